@@ -88,11 +88,13 @@
 //! | `observe` | Watches server logs, processes and the cluster. Decides nothing | terms, format, client, mirror |
 //! | `settings` | Reads the environment and the configuration files | terms, format, plan |
 //! | `present` | View models and text for both front ends. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe |
-//! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `engine` uses, engine, demo, client, observe, settings, present |
+//! | `host` | Finds and opens a broker, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, present, ops (the context and the connections) |
+//! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, host |
 //! | `app` | The dashboard's state and its updates. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, present |
 //! | `tui` | Draws the state and turns keys into actions. No I/O | all that `app` uses, app |
 //! | `dashboard` | The event loop: threads and channels over `ops` | all that `ops` uses, ops, app, tui |
 //! | `cli` | Arguments, prompts, and text and JSON output | all that `ops` uses, ops |
+//! | `compat` | The released paths and adapters, for other programs. The other layers only re-export them | all that `dashboard` uses, dashboard, cli |
 
 #![cfg_attr(
     not(feature = "tui"),

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 
 use super::output::{self, Align, Table};
 use super::report::{FreedLine, JsonReport, Line};
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::ops::admin::freed::{FreedSample, FreedWatch};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, OpError, clock};
@@ -40,7 +41,7 @@ impl FreedReport<'_> {
         };
         if is_final && !self.json {
             let (context, live) = (self.context, self.live);
-            let local = Inspection::open(context, ReadWhileRunning::StructureOnly).ok();
+            let local = Host::find(context, HostAccess::FILES).ok();
             let (host, local) = (live.host.as_ref(), local.as_ref());
             let reasons = self.watch.why_segments_remain(context, &live.client, host, local);
             let reasons = live.run(reasons)?;

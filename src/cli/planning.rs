@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::report::{ProgressLine, ProgressReport, RunLine};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::host::{Candidate, Inspection, SearchResult, only_candidate};
+use crate::host::{Candidate, Host, SearchResult, only_candidate};
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 
@@ -17,7 +17,7 @@ pub(super) fn only_candidate_with_notes(found: SearchResult) -> Result<Candidate
     only_candidate(found)
 }
 
-impl Inspection {
+impl Host {
     /// Returns the `run` line, which says what was inspected.
     pub(super) fn run_line(&self, context: &Context, command: &'static str, reading: Reading) -> RunLine {
         let broker = &self.candidate.broker;
@@ -37,7 +37,7 @@ impl Inspection {
             broker: self.presence.label(),
             pid: self.presence.pid().or(self.candidate.pid),
             unit: self.candidate.unit.clone(),
-            topic_settings: self.topics.source.clone(),
+            topic_settings: self.topics().source.clone(),
             reading: match reading {
                 Reading::Structure => "structure",
                 Reading::AsBoot => "as_boot",

@@ -1,7 +1,7 @@
 //! The released paths of items that have moved or were renamed.
 #![expect(missing_docs, reason = "the items are documented at their new paths")]
 
-pub use crate::host::{Inspection as Look, ReadWhileRunning as BesideBroker};
+pub use crate::compat::inspection::{Inspection as Look, ReadWhileRunning as BesideBroker};
 pub use crate::ops::admin::{LiveApply, MoveEnd, kafka_options, make_live_plan};
 pub use crate::ops::cluster::{HostBroker, LiveClient, ReportedLogs as LivingLogs, forecast_truncations, live_client};
 pub use crate::ops::recording::{Recorder, Recording};
@@ -20,13 +20,14 @@ pub mod boot_ports {
 
 pub mod target {
     pub use crate::host::{
-        Candidate, Identity, NOT_DETECTED, Presence, SearchResult as Found, TopicSettings, VersionBasis, VersionChoice,
+        Candidate, Identity, Presence, SearchResult as Found, TopicSettings, VersionBasis, VersionChoice,
         choose_version, find_candidates, only_candidate, presence_of, topic_settings,
     };
     pub use crate::ops::retention::{
         EffectiveConfig, HostLogs, ReportedSettings as TopicsTold, Unsure, read_host_logs,
         read_logs_with_answers as read_living_logs,
     };
+    pub use crate::plan::version_source::NOT_DETECTED;
 }
 
 pub(crate) mod args {

@@ -7,6 +7,7 @@ pub(crate) mod client;
 pub(crate) mod cluster;
 pub(crate) mod disk;
 pub(crate) mod engine;
+pub(crate) mod inspection;
 pub(crate) mod log;
 pub(crate) mod mirror;
 pub(crate) mod observe;

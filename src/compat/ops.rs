@@ -2,15 +2,17 @@
 #![expect(missing_docs, reason = "the items are documented at their new paths")]
 
 pub mod broker {
+    pub use crate::compat::inspection::{Inspection, ReadWhileRunning};
     pub use crate::host::{
-        Candidate, Identity, Inspection, Presence, ReadWhileRunning, SearchResult, TopicSettings, VersionBasis,
-        VersionChoice, choose_version, find_candidates, only_candidate, presence_of, topic_settings,
+        Candidate, Identity, Presence, SearchResult, TopicSettings, VersionBasis, VersionChoice, choose_version,
+        find_candidates, only_candidate, presence_of, topic_settings,
     };
     pub use crate::plan::version_source::NOT_DETECTED;
 }
 
 mod methods {
-    use crate::host::{Candidate, Inspection, Presence, ReadWhileRunning};
+    use crate::compat::inspection::{Inspection, ReadWhileRunning};
+    use crate::host::{Candidate, Presence};
     use crate::ops::cluster::{LiveClient, ReportedLogs};
     use crate::ops::retention::{EffectiveConfig, ReportedSettings};
     use crate::ops::{Context, OpError};

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::clock::now;
 use crate::app::state::advice::{Advice, FullDir, Offer, Refused};
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::ops::check::Checked;
 use crate::ops::leaders::startup::election_for;
 use crate::ops::next_step::Step;
@@ -30,10 +30,11 @@ impl Offered {
 }
 
 /// Returns the way to open the next step of a check, if it has one yet.
-pub(super) fn advice(inspection: &Inspection, checked: &Checked) -> Option<Advice> {
+pub(super) fn advice(host: &Host, checked: &Checked) -> Option<Advice> {
     let (report, step) = (&checked.report, checked.step.as_ref());
     let next = report.next.as_ref()?;
-    let is_locked = |path: &Path| matches!(&inspection.presence, Presence::Running { locked, .. } if locked.iter().any(|it| it == path));
+    let is_locked =
+        |path: &Path| matches!(&host.presence, Presence::Running { locked, .. } if locked.iter().any(|it| it == path));
     Some(Advice {
         step: next.kind.clone(),
         offer: match (offer(next), step) {

@@ -12,7 +12,7 @@ use super::clock::now;
 use super::inspect::Message;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{AppEvent, Event, Level};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
@@ -34,28 +34,28 @@ impl BootObserver {
     /// Starts to watch the broker's process. Returns `None` if there is none.
     pub(super) fn start(
         context: &Arc<Context>,
-        inspection: &Arc<Inspection>,
+        host: &Arc<Host>,
         bans: Option<Bans>,
         messages: &UnboundedSender<Message>,
     ) -> Option<Self> {
-        let process = broker_process(inspection.presence.pid())?;
+        let process = broker_process(host.presence.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
         let observer = Self { process, stop: Arc::clone(&stop) };
-        let (context, inspection, messages) = (Arc::clone(context), Arc::clone(inspection), messages.clone());
+        let (context, host, messages) = (Arc::clone(context), Arc::clone(host), messages.clone());
         let has_ended = Arc::new(AtomicBool::new(false));
-        watch_lifecycle(process, Arc::clone(&inspection), [&has_ended, &stop].map(Arc::clone), messages.clone());
+        watch_lifecycle(process, Arc::clone(&host), [&has_ended, &stop].map(Arc::clone), messages.clone());
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
             let send = |event: Event| drop(messages.send(Message::of(event)));
             let checks = messages.clone();
-            let checker = Cell::new(launched_at(&inspection, process).map(|_| {
-                StartupChecker::start(&context, &inspection, bans, move |it| {
+            let checker = Cell::new(launched_at(&host, process).map(|_| {
+                StartupChecker::start(&context, &host, bans, move |it| {
                     drop(checks.send(Message::of(AppEvent::StartupChecked(it))));
                 })
             }));
             let watch = BackgroundWatch {
                 context: &context,
-                inspection: &inspection.unshared(),
+                host: &host.live(),
                 process,
                 stop: &stop,
                 emit: &|report: &BootReport| {
@@ -84,12 +84,12 @@ impl BootObserver {
 /// Reports that `process` is launching, until the watch of its startup `has_ended`, and later that it is shutting down.
 fn watch_lifecycle(
     process: ProcessIdentity,
-    inspection: Arc<Inspection>,
+    host: Arc<Host>,
     [has_ended, stop]: [Arc<AtomicBool>; 2],
     messages: UnboundedSender<Message>,
 ) {
     std::thread::spawn(move || {
-        let launched_at = launched_at(&inspection, process);
+        let launched_at = launched_at(&host, process);
         let (mut watch, mut last) = (ShutdownWatch::new(process), None);
         while !stop.load(Ordering::Relaxed) {
             let phase = match (watch.poll(), last, launched_at) {

@@ -10,20 +10,20 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::{Offered, advice, error_text};
 use super::clock::now;
-use super::host_watch::{RuleDigest, unrequested_facts};
+use super::host_watch::RuleDigest;
 use super::inspect::Message;
 use super::planning::Task;
 use crate::app::Event;
 use crate::app::state::advice::Advice;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
-use crate::host::{Inspection, presence_of};
+use crate::host::HostAccess;
+use crate::host::{Host, Network, presence_of};
 use crate::log::Finding;
-use crate::ops::check::{Bans, CheckObserver, Checked, Depth, HostFacts, check};
+use crate::ops::check::{Bans, CheckObserver, Checked, Depth, check};
 use crate::ops::offline::prepare::Observer;
-use crate::ops::preflight::Ports;
-use crate::ops::preflight::facts::startup_facts_of_dirs;
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
+use crate::plan::preflight::StartupFacts;
 use crate::present::host_report::HostReport;
 
 /// How often the thread reports its progress, and looks whether it was cancelled.
@@ -40,7 +40,7 @@ pub(super) enum CheckMessage {
     Digest(Box<RuleDigest>, usize),
     Report(Reported),
     /// The other brokers have answered, after the check had stopped waiting for them.
-    LateAnswer(Arc<Inspection>),
+    LateAnswer(Arc<Host>),
     /// The broker started or stopped, so the result is void.
     PresenceChanged,
     Failed(String),
@@ -74,8 +74,9 @@ impl RunningCheck {
 pub(super) struct CheckWorker {
     pub(super) id: u64,
     pub(super) context: Arc<Context>,
-    pub(super) inspection: Arc<Inspection>,
-    pub(super) ports: Ports,
+    pub(super) host: Arc<Host>,
+    /// What the check may read of a stopped broker.
+    pub(super) access: HostAccess,
     /// The damage that a verify has found in each partition, and that a read-only session could not record.
     pub(super) unrecorded: HashMap<String, Vec<Finding>>,
     pub(super) messages: UnboundedSender<Message>,
@@ -97,58 +98,58 @@ impl CheckWorker {
     }
 
     fn run(&mut self) -> Result<(), OpError> {
-        if self.inspection.presence.is_running() {
-            // The files of a running broker have changed since it was inspected.
-            let mut current = self.inspection.unshared();
+        let opened = Arc::clone(&self.host);
+        let (host, _facts) = if opened.presence.is_running() {
+            // The files of a running broker have changed since it was opened.
+            let mut current = opened.at(&self.context, HostAccess::METADATA).refreshed();
             current.presence = presence_of(&current.candidate, &current.guarded);
             if !current.presence.is_running() {
                 self.send(CheckMessage::PresenceChanged);
                 return Ok(());
             }
-            current.read_metadata(&self.context)?;
-            self.inspection = Arc::new(current);
-        }
-        let (context, opened) = (Arc::clone(&self.context), Arc::clone(&self.inspection));
-        opened.take_snapshot();
-        let deadline = Instant::now() + CLUSTER_TIMEOUT;
-        let answer = self.ask_cluster();
-        let facts = unrequested_facts(&context, &opened);
-        if opened.presence.is_down() && !opened.has_cluster_answer() {
-            let partitions = facts.startup.dirs.iter().flat_map(|it| &it.partitions);
-            let files = partitions.map(|it| it.entries.len()).sum();
-            self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&facts)), files));
-        }
-        if let Ok(asked) = answer.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
-            self.inspection = asked;
-        }
-        drop(answer);
-        let inspection = Arc::clone(&self.inspection);
-        let ports = self.ports.if_stopped(&inspection.presence);
-        let mut startup = startup_facts_of_dirs(&context, &inspection, ports, facts.startup.dirs);
-        startup.config.controllers = facts.startup.config.controllers;
-        let facts = HostFacts { context: &context, inspection: &inspection, startup };
-        let checked = check(&facts, Depth::Batches, self)?;
+            (current, None)
+        } else if opened.has_cluster_answer() {
+            (opened.at(&self.context, self.access).with_answer_of(&opened), None)
+        } else {
+            let (host, facts) = self.wait_for_cluster(&opened);
+            (host, Some(facts))
+        };
+        self.host = Arc::new(host.clone());
+        let checked = check(&host, Depth::Batches, self)?;
         self.on_partial(&checked)
     }
 
-    /// Asks the other brokers of a stopped one which replicas they hold, in a thread.
-    fn ask_cluster(&self) -> Receiver<Arc<Inspection>> {
+    /// Runs the rules while the other brokers are asked. Returns the host with their answer, or without it if they are
+    /// late, and the facts that were read in the meantime.
+    fn wait_for_cluster(&self, opened: &Host) -> (Host, Arc<StartupFacts>) {
+        let deadline = Instant::now() + CLUSTER_TIMEOUT;
+        let answer = self.ask_cluster(opened.at(&self.context, self.access));
+        let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Nobody));
+        let facts = unasked.startup();
+        if opened.presence.is_down() {
+            let files = facts.dirs.iter().flat_map(|it| &it.partitions).map(|it| it.entries.len()).sum();
+            self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&unasked)), files));
+        }
+        let asked = answer.recv_timeout(deadline.saturating_duration_since(Instant::now()));
+        let host = asked.unwrap_or_else(|_| unasked.with_access(self.access.limited_to(Network::Nobody)));
+        (host, facts)
+    }
+
+    /// Lets `host` ask the other brokers which replicas they hold, in a thread.
+    fn ask_cluster(&self, host: Host) -> Receiver<Host> {
         // Without a buffer, an answer is either taken or returned to its sender.
         let (sender, answer) = mpsc::sync_channel(0);
-        if self.inspection.presence.is_down() && !self.inspection.has_cluster_answer() {
-            let worker = self.clone();
-            std::thread::spawn(move || {
-                let mut asked = worker.inspection.sharing();
-                if let Some(finding) = asked.ask_cluster(&worker.context) {
-                    tracing::debug!(target: "client", "{}", finding.text);
-                }
-                if let Err(late) = sender.send(Arc::new(asked))
-                    && late.0.has_cluster_answer()
-                {
-                    worker.send(CheckMessage::LateAnswer(late.0));
-                }
-            });
-        }
+        let worker = self.clone();
+        std::thread::spawn(move || {
+            if let Some(finding) = host.cluster_error() {
+                tracing::debug!(target: "client", "{}", finding.text);
+            }
+            if let Err(late) = sender.send(host)
+                && late.0.has_cluster_answer()
+            {
+                worker.send(CheckMessage::LateAnswer(Arc::new(late.0)));
+            }
+        });
         answer
     }
 
@@ -188,12 +189,12 @@ impl Observer for CheckWorker {
 
 impl CheckObserver for CheckWorker {
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        if !self.inspection.presence.is_down() {
+        if !self.host.presence.is_down() {
             return self.follow(handle);
         }
 
         let mut made = self.wait(handle, true)?;
-        if !presence_of(&self.inspection.candidate, &self.inspection.guarded).is_down() {
+        if !presence_of(&self.host.candidate, &self.host.guarded).is_down() {
             self.send(CheckMessage::PresenceChanged);
             return Err(EngineError::Cancelled.into());
         }
@@ -213,7 +214,7 @@ impl CheckObserver for CheckWorker {
         let next = checked.report.next.as_ref();
         self.send(CheckMessage::Report(Reported {
             report: Arc::new(checked.report.clone()),
-            advice: advice(&self.inspection, checked).map(Arc::new),
+            advice: advice(&self.host, checked).map(Arc::new),
             offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
             plan: checked.plan.clone(),
             bans: checked.bans.clone(),

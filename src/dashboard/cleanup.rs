@@ -10,7 +10,8 @@ use super::inspect::{Message, Opened, with_current_time};
 use super::request::is_beside_broker;
 use crate::app::state::free_space::FreeFacts;
 use crate::app::{AppEvent, Event};
-use crate::host::Inspection;
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::ops::cleanup::{CleanupInspection, backup_place, dirs_of_volume, is_served, live_ways};
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::Choices;
@@ -51,40 +52,38 @@ fn send_offer(
     let request =
         CleanupRequest { ask: CleanupAsk::Free(amount.bytes), on: Some(dir.to_owned()), copies: Copies::Kept };
     // The list must be that of the command line, which reads the metadata log and asks the cluster.
-    let mut inspection = opened.for_plan(context)?;
-    inspection.take_snapshot();
-    inspection.read_metadata(context)?;
-    let facts = facts(context, &inspection, dir, amount)?;
+    let host = opened.for_plan(context, HostAccess::PLAN_WITH_METADATA)?;
+    let facts = facts(context, &host, dir, amount)?;
     let is_live = facts.live.is_some();
     let _ = messages.send(Message::of(AppEvent::FreeFacts(Box::new(facts))));
     if is_live {
         return Ok(());
     }
-    inspection.ask_cluster(context);
-    let inspection = &inspection;
-    let beside_broker = is_beside_broker(inspection, &request);
-    let mut cleanup = CleanupInspection::read(context, inspection, (&request, &Choices::default()), beside_broker)?;
-    cleanup.read_groups_for_proposal(context, inspection);
+
+    let host = &host;
+    let beside_broker = is_beside_broker(host, &request);
+    let mut cleanup = CleanupInspection::read(context, host, (&request, &Choices::default()), beside_broker)?;
+    cleanup.read_groups_for_proposal(context, host);
     let made = cleanup.preview()?;
-    let mut offer = cleanup.offer(context, inspection, &made, dir);
+    let mut offer = cleanup.offer(context, host, &made, dir);
     offer.at = now();
-    let candidates = Arc::new(cleanup.candidates(inspection, &made, dir));
+    let candidates = Arc::new(cleanup.candidates(host, &made, dir));
     let _ = messages.send(Message::of(AppEvent::CleanupCandidates(candidates)));
     let _ = messages.send(Message::of(Event::FreeOffer(Ok(Arc::new(offer.clone())))));
-    cleanup.add_alternatives(context, inspection, &mut offer);
+    cleanup.add_alternatives(context, host, &mut offer);
     let _ = messages.send(Message::of(AppEvent::CleanupAlternatives(Box::new(offer))));
     Ok(())
 }
 
-fn facts(context: &Context, inspection: &Inspection, dir: &Path, amount: Amount) -> Result<FreeFacts, OpError> {
-    let dirs = dirs_of_volume(inspection, Some(dir))?;
+fn facts(context: &Context, host: &Host, dir: &Path, amount: Amount) -> Result<FreeFacts, OpError> {
+    let dirs = dirs_of_volume(host, Some(dir))?;
     let real = |it: &PathBuf| Some((it.clone(), it.canonicalize().ok()?));
     let amount = amount.is_given.then_some(amount.bytes);
-    let live = is_served(inspection, dir).then(|| live_ways(context, inspection, dir, amount));
+    let live = is_served(host, dir).then(|| live_ways(context, host, dir, amount));
     Ok(FreeFacts {
         dir: dir.to_owned(),
         real_dirs: dirs.iter().filter_map(real).collect(),
-        backup_space: backup_place(context, inspection).space_for(&dirs),
+        backup_space: backup_place(context, host).space_for(&dirs),
         amount,
         live: live.transpose()?,
     })

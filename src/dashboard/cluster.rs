@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use crate::app::Event;
 use crate::app::state::StoredReplicas;
 use crate::cluster::MetadataImage;
-use crate::host::{Candidate, Identity, Inspection, topic_settings};
+use crate::host::{Candidate, Host, Identity, topic_settings};
 use crate::observe::cluster::{CATCH_UP_PAUSE, HiddenTopics, ReplicaRow};
 use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::runtime;
@@ -45,18 +45,18 @@ impl ClusterWatch {
     pub(super) fn start(
         context: &Arc<Context>,
         candidate: Option<Candidate>,
-        inspection: Option<&Inspection>,
+        host: Option<&Host>,
         messages: &UnboundedSender<Message>,
     ) -> Self {
         let (demand, demands) = watch::channel(Demand::default());
         let mut sampler = Sampler {
             context: Arc::clone(context),
             candidate,
-            image: inspection.and_then(|it| it.topics.image.clone()),
+            image: host.and_then(|it| it.topics().image.clone()),
             live: None,
             cluster: ClusterSampler::new(ReplicaScope::default(), SampleMode::Monitor),
         };
-        if let Some(stopped) = inspection.filter(|it| it.presence.is_down()) {
+        if let Some(stopped) = host.filter(|it| it.presence.is_down()) {
             sampler.cluster.snapshot = stopped.disk().clone();
         }
         let messages = messages.clone();

@@ -15,10 +15,11 @@ use crate::app::state::forms::service::ServiceEvent;
 use crate::app::{AppEvent, Event};
 use crate::demo::startup::{FileChange, RecordedStartup, is_recorded};
 use crate::engine::volume_facts;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::context::story;
 use crate::ops::recording::Recording;
-use crate::ops::retention::read_logs_with_answers;
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::read_logs;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, OpError, clock};
 use crate::present::volumes::VolumesFacts;
@@ -32,7 +33,7 @@ impl Dashboard {
     /// Turns the session into a replay of the startup of the broker in `folder`.
     pub(super) fn replay_startup(&mut self, folder: &Path) -> Result<(), OpError> {
         let is_ready = self.gate.is_none() && self.job.is_none() && is_recorded(folder);
-        let inspection = self.inspection.clone().filter(|_| is_ready).ok_or_else(|| {
+        let host = self.host.clone().filter(|_| is_ready).ok_or_else(|| {
             OpError::refused(
                 "a demo has no broker to start, only a recording of the startup after the recommended recovery",
             )
@@ -44,7 +45,7 @@ impl Dashboard {
         self.abandon_inspection();
         self.stop_check();
         // Nothing polls the host or the cluster without these.
-        (self.candidates, self.inspection, self.cluster) = (Vec::new(), None, None);
+        (self.candidates, self.host, self.cluster) = (Vec::new(), None, None);
         clock::skip_to(startup.begins);
         let replay = ReplayClock::new(startup.begins, 1);
         self.replay = Some(replay.clone());
@@ -66,7 +67,7 @@ impl Dashboard {
                     return;
                 }
                 clock::skip_to(replay.now());
-                for event in read_files(&with_current_time(&context), &inspection.unshared()) {
+                for event in read_files(&with_current_time(&context), &host.refreshed()) {
                     // Sending fails only after the dashboard has closed.
                     let _ = messages.send(Message::of(event));
                 }
@@ -77,12 +78,12 @@ impl Dashboard {
 }
 
 /// Reads the facts of the Segments and Volumes panes.
-fn read_files(context: &Context, inspection: &Inspection) -> [Event; 2] {
-    let segments = read_logs_with_answers(context, inspection, (None, None), &|| true)
+fn read_files(context: &Context, host: &Host) -> [Event; 2] {
+    let segments = read_logs(context, host, (None, None), Extent::Everything, &|| true)
         .map(|read| Arc::new(super::retention::facts(context, read)))
         .map_err(|error| error.to_string());
-    let mut walk = Walk::new(context, volume_facts(&inspection.log_dirs));
-    walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
+    let mut walk = Walk::new(context, volume_facts(&host.log_dirs));
+    walk.run(host.disk(), |_| ControlFlow::Continue(()));
     let volumes = VolumesFacts { report: walk.report(100), dirs_done: walk.done, dirs_total: walk.total, at: now() };
     [Event::Retention(segments), without_forecast(volumes)]
 }

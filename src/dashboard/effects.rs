@@ -51,7 +51,7 @@ impl Dashboard {
                 apply_live(context, candidate(), (hash, true), messages);
             }
             AppEffect::MakeChecklist(request) => {
-                make_checklist(context, self.inspection.as_deref(), request, messages);
+                make_checklist(context, self.host.as_deref(), request, messages);
             }
             AppEffect::UseVersion(version) => self.use_version(version),
             AppEffect::Ask(question) => self.answer_query(question),
@@ -119,13 +119,13 @@ impl Dashboard {
     /// Starts or pauses the polling of the cluster.
     fn watch_cluster(&mut self, looks: bool) {
         let candidate = self.candidates.get(self.chosen).cloned();
-        let start = || ClusterWatch::start(&self.context, candidate, self.inspection.as_deref(), &self.messages);
+        let start = || ClusterWatch::start(&self.context, candidate, self.host.as_deref(), &self.messages);
         self.cluster.get_or_insert_with(start).set(looks);
     }
 
     /// Reads the MirrorMaker 2 sources that were named, or else this broker's log dirs, in a thread.
     fn read_mirror(&self) {
-        let dirs = self.inspection.as_ref().map(|inspection| inspection.log_dirs.clone());
+        let dirs = self.host.as_ref().map(|host| host.log_dirs.clone());
         let context = with_current_time(&self.context);
         spawn_event(&self.messages, move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
@@ -141,30 +141,30 @@ impl Dashboard {
 
     /// Returns the open broker for a pane or a form.
     pub(super) fn opened(&self, shares_snapshot: bool) -> Option<Opened> {
-        Some(Opened { inspection: self.inspection.clone()?, shares_snapshot })
+        Some(Opened { host: self.host.clone()?, shares_snapshot })
     }
 
     /// Reads what retention depends on, in a thread.
     fn read_retention(&mut self) {
-        let Some(inspection) = self.opened(self.state.world.retention.is_none()) else {
+        let Some(host) = self.opened(self.state.world.retention.is_none()) else {
             let cause = "no broker is open".to_owned();
             return self.update(Event::Retention(Err(cause)));
         };
-        read_retention(&self.context, inspection, &self.messages);
+        read_retention(&self.context, host, &self.messages);
     }
 
     /// Inspects the volumes, in a thread.
     fn read_volumes(&mut self) {
-        let Some(inspection) = self.opened(self.state.world.volumes.is_none()) else {
+        let Some(host) = self.opened(self.state.world.volumes.is_none()) else {
             let cause = "no broker is open".to_owned();
             return self.update(Event::Volumes(Err(cause)));
         };
-        read_volumes(&self.context, inspection, &self.failures, &self.messages);
+        read_volumes(&self.context, host, &self.failures, &self.messages);
     }
 
     /// Finds what can be deleted to free space, in a thread.
     fn offer_free(&mut self, dir: PathBuf, target: u64) {
-        let Some(inspection) = self.opened(self.is_snapshot_current()) else {
+        let Some(host) = self.opened(self.is_snapshot_current()) else {
             let cause = "no broker is open".to_owned();
             return self.update(Event::FreeOffer(Err(cause)));
         };
@@ -172,20 +172,20 @@ impl Dashboard {
             bytes: target,
             is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(it)) if it.fields.is_given && it.fields.target.is_some()),
         };
-        offer(&self.context, inspection, dir, amount, &self.messages);
+        offer(&self.context, host, dir, amount, &self.messages);
     }
 
     /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.
     fn apply(&mut self, hash: String) {
         let shown = self.state.world.plan.as_ref().filter(|it| it.hash == hash);
-        let (Some(shown), Some(inspection), None) = (shown, self.inspection.clone(), &self.gate) else {
+        let (Some(shown), Some(host), None) = (shown, self.host.clone(), &self.gate) else {
             return self.update(Event::ApplyFailed("A newer plan replaced this one.".to_owned()));
         };
         let (context, plan, name) = (Arc::clone(&self.context), Arc::clone(&shown.plan), hash.clone());
         self.abandon_inspection();
         self.stop_check();
         let thread = std::thread::spawn(move || {
-            let token = offline::gate::pass(&context, &inspection, (&plan, &name), false);
+            let token = offline::gate::pass(&context, &host, (&plan, &name), false);
             offline::start_job(&context, token.map_err(|it| it.error)?, Confirmed::Typed)
         });
         self.gate = Some(RunningGate { hash, thread });

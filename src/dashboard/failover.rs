@@ -7,7 +7,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::advice::error_text;
 use super::inspect::{Message, spawn_event, with_current_time};
 use crate::app::{AppEvent, Event, Level};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::mirror::checklist::failover_checklist;
 use crate::present::mirror::failover::ChecklistRequest;
@@ -15,7 +15,7 @@ use crate::present::mirror::failover::ChecklistRequest;
 /// Answers `request` in a thread. Without named sources, the log dirs of `broker` are read.
 pub(super) fn make_checklist(
     context: &Context,
-    broker: Option<&Inspection>,
+    broker: Option<&Host>,
     request: ChecklistRequest,
     messages: &UnboundedSender<Message>,
 ) {

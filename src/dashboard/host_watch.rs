@@ -6,12 +6,10 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use crate::disk::{Volume, unless_hung};
-use crate::host::ports::controllers;
-use crate::host::{Candidate, Inspection, find_candidates};
+use crate::host::{Candidate, Host, find_candidates};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
-use crate::ops::check::{HostFacts, check_rules};
-use crate::ops::preflight::Ports;
+use crate::ops::check::check_rules;
 use crate::plan::preflight::Problem;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::startup::unit_failure::UNIT_RULE;
@@ -61,8 +59,8 @@ pub(super) struct RuleDigest {
 }
 
 impl RuleDigest {
-    pub(super) fn of(facts: &HostFacts<'_>) -> Self {
-        let run = check_rules(facts);
+    pub(super) fn of(host: &Host) -> Self {
+        let run = check_rules(host);
         let serious = run.problems.iter().filter(|it| it.finding.severity > Severity::Routine);
         let key = |it: &Problem| {
             (
@@ -75,15 +73,6 @@ impl RuleDigest {
         };
         Self { problems: serious.map(key).collect(), last_stop: run.last_stop }
     }
-}
-
-/// Reads the facts of `preflight` without binding a port, because a broker that starts at that moment would fail on it.
-pub(super) fn unrequested_facts<'a>(context: &'a Context, inspection: &'a Inspection) -> HostFacts<'a> {
-    let mut facts = HostFacts::read(context, inspection, Ports::Look);
-    if inspection.presence.is_down() && !inspection.launch.is_in_container() {
-        facts.startup.config.controllers = controllers(&inspection.candidate.broker, Ports::Try);
-    }
-    facts
 }
 
 /// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no

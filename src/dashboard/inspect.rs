@@ -12,8 +12,9 @@ use crate::app::state::forms::service::ServiceEvent;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{AppEvent, Event, Level};
 use crate::engine::{JobId, JobState, JobSummary};
+use crate::host::HostAccess;
 use crate::host::presence::wait_for_job_exit;
-use crate::host::{Candidate, Inspection, ReadWhileRunning};
+use crate::host::{Candidate, Host};
 use crate::log::Severity;
 use crate::observe::History;
 use crate::ops::listing::{broker_facts_with_job, list_log_dirs};
@@ -39,11 +40,11 @@ pub(super) enum Message {
     /// The inspection has reported everything.
     InspectionEnded,
     /// The broker was inspected.
-    Inspected(Arc<Inspection>),
+    Inspected(Arc<Host>),
     /// The inspection began with this configuration and these files.
     Began(Box<Candidate>, Modified),
     /// The log dirs were listed, unless none can be used. The check can follow.
-    Listed(Arc<Inspection>, Vec<LogDirFacts>),
+    Listed(Arc<Host>, Vec<LogDirFacts>),
     /// The rules ran again, in this time. There is no result unless the broker is stopped.
     RulesPolled(Option<Box<RuleDigest>>, Duration),
     /// A message from the check with this number.
@@ -51,7 +52,7 @@ pub(super) enum Message {
     /// The step that leads on from the newest refusal.
     Offered(Option<Box<Offered>>),
     /// The broker was inspected for a requested scan, or that failed.
-    ReadyToScan(Result<Arc<Inspection>, String>),
+    ReadyToScan(Result<Arc<Host>, String>),
     /// The result of a poll. The presence is polled only once a log dir could be inspected.
     Presence(Option<broker::Presence>, Modified),
     /// A job is running on these log dirs.
@@ -78,25 +79,26 @@ pub(super) fn spawn_event<E: Into<AppEvent>>(
 
 /// The dashboard's inspection, for a thread that reads more about the broker.
 pub(super) struct Opened {
-    pub(super) inspection: Arc<Inspection>,
+    pub(super) host: Arc<Host>,
     /// Whether the thread may use what was read already.
     pub(super) shares_snapshot: bool,
 }
 
 impl Opened {
     /// Returns the inspection through which a pane reads the log dirs.
-    pub(super) fn for_pane(&self) -> Inspection {
-        if self.shares_snapshot { self.inspection.sharing() } else { self.inspection.unshared() }
+    pub(super) fn for_pane(&self, context: &Context) -> Host {
+        let host = self.host.at(context, HostAccess::FILES);
+        if self.shares_snapshot { host } else { host.refreshed() }
     }
 
     /// Returns the inspection for a plan. A job compares its plan with the disk, so the files of a broker that is still
     /// stopped need not be listed again.
-    pub(super) fn for_plan(&self, context: &Context) -> Result<Inspection, OpError> {
-        let opened = &self.inspection;
+    pub(super) fn for_plan(&self, context: &Context, access: HostAccess) -> Result<Host, OpError> {
+        let opened = &self.host;
         if self.shares_snapshot && broker::presence_of(&opened.candidate, &opened.guarded).is_down() {
-            return Ok(opened.sharing());
+            return Ok(opened.at(context, access));
         }
-        Inspection::of(context, opened.candidate.clone(), ReadWhileRunning::StructureOnly)
+        Host::open(context, opened.candidate.clone(), access)
     }
 }
 
@@ -148,39 +150,39 @@ impl InspectionThread {
             Purpose::First | Purpose::AfterJob => candidate,
         };
         self.send(Message::Began(Box::new(candidate.clone()), Modified::read(&candidate)));
-        let inspection = match Inspection::of(context, candidate.clone(), ReadWhileRunning::StructureOnly) {
-            Ok(inspection) => Arc::new(inspection),
+        let host = match Host::open(context, candidate.clone(), HostAccess::FILES) {
+            Ok(host) => Arc::new(host),
             Err(error) => return self.without_log_dirs(candidate, error.to_string()),
         };
-        inspection.take_snapshot();
+
         // The locks of a job show no process id.
-        let may_be_job = inspection.presence.is_running() && inspection.presence.pid().is_none();
+        let may_be_job = host.presence.is_running() && host.presence.pid().is_none();
         let is_first = self.purpose == Purpose::First;
-        let job = (is_first || may_be_job).then(|| inspection.last_job(context)).flatten();
+        let job = (is_first || may_be_job).then(|| host.last_job(context)).flatten();
         let job = job.filter(|job| is_first || job.state == JobState::Running);
         if may_be_job {
-            let other = locking_krescue(&inspection.presence);
+            let other = locking_krescue(&host.presence);
             let phase = other.map_or(Phase::Running, Phase::OtherKrescue);
             self.emit(AppEvent::Lifecycle(Lifecycle { pid: None, phase }));
         }
-        let facts = broker_facts_with_job(context, &inspection, job.as_ref(), now());
+        let facts = broker_facts_with_job(context, &host, job.as_ref(), now());
         let job = job.and_then(|job| job_message(context, job));
         let is_job_running = matches!(job, Some(Message::JobRuns(_)));
-        if let Some(process) = broker_process(inspection.presence.pid())
-            && let Some(at) = launched_at(&inspection, process)
+        if let Some(process) = broker_process(host.presence.pid())
+            && let Some(at) = launched_at(&host, process)
         {
             let (pid, phase) = (Some(process.pid), Phase::Launching(at));
             self.emit(AppEvent::Lifecycle(Lifecycle { pid, phase }));
         }
-        self.send(Message::Inspected(Arc::clone(&inspection)));
+        self.send(Message::Inspected(Arc::clone(&host)));
         self.emit(Event::Opened(Box::new(facts)));
-        let is_available = control::is_available(context, &inspection) || super::demo_startup::is_available();
+        let is_available = control::is_available(context, &host) || super::demo_startup::is_available();
         self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
-        let checks = inspection.presence.is_down() && !is_job_running;
+        let checks = host.presence.is_down() && !is_job_running;
         if checks {
             self.emit(Event::Check(CheckEvent::Started));
         }
-        let listed = list_log_dirs(context, &inspection);
+        let listed = list_log_dirs(context, &host);
         // On a refresh, a listing without the preflight problems would hide them until the second listing arrives.
         match &listed {
             Ok(listed) if self.purpose == Purpose::First || !checks => {
@@ -196,9 +198,9 @@ impl InspectionThread {
         if let Ok(listed) = listed
             && !is_job_running
         {
-            self.send(Message::Listed(Arc::clone(&inspection), listed));
+            self.send(Message::Listed(Arc::clone(&host), listed));
         }
-        if let (Some(unit), broker::Presence::Down) = (&inspection.candidate.unit, &inspection.presence) {
+        if let (Some(unit), broker::Presence::Down) = (&host.candidate.unit, &host.presence) {
             let history = History::of_unit(Path::new("/"), unit);
             self.emit(Event::PastBoots(Box::new(history)));
         }
@@ -206,9 +208,9 @@ impl InspectionThread {
 
     /// Reports a broker without a usable log dir. The rules can still say whether it would start.
     fn without_log_dirs(&self, candidate: Candidate, cause: String) {
-        let inspection = Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly);
-        if let Some(inspection) = inspection.ok().filter(|inspection| inspection.presence.is_down()) {
-            self.send(Message::Listed(Arc::new(inspection), Vec::new()));
+        let host = Host::open_in_any_state(&self.context, candidate, HostAccess::FILES);
+        if let Some(host) = host.ok().filter(|host| host.presence.is_down()) {
+            self.send(Message::Listed(Arc::new(host), Vec::new()));
         }
         self.emit(Event::ListFailed(cause));
     }
@@ -227,8 +229,8 @@ impl InspectionThread {
 pub(super) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, messages: &UnboundedSender<Message>) {
     let (context, messages) = (Arc::clone(context), messages.clone());
     std::thread::spawn(move || {
-        let inspection = Inspection::of(&context, candidate, ReadWhileRunning::ReadBatches).map(|mut inspection| {
-            if let Some(finding) = inspection.ask_cluster(&context) {
+        let host = Host::open(&context, candidate, HostAccess::PLAN_WITH_METADATA).map(|host| {
+            if let Some(finding) = host.cluster_error() {
                 let level = match finding.severity {
                     Severity::Routine => Level::Note,
                     _ => Level::Warn,
@@ -236,21 +238,17 @@ pub(super) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, mes
                 let text = finding.text.clone();
                 let _ = messages.send(Message::of(Event::Notice { level, text }));
             }
-            Arc::new(inspection)
+            Arc::new(host)
         });
-        let _ = messages.send(Message::ReadyToScan(inspection.map_err(|error| error.to_string())));
+        let _ = messages.send(Message::ReadyToScan(host.map_err(|error| error.to_string())));
     });
 }
 
 /// Looks whether the broker is running and whether its files were modified, in a thread.
-pub(super) fn poll_presence(
-    candidate: &Candidate,
-    inspection: Option<&Arc<Inspection>>,
-    messages: &UnboundedSender<Message>,
-) {
-    let (candidate, inspection, messages) = (candidate.clone(), inspection.cloned(), messages.clone());
+pub(super) fn poll_presence(candidate: &Candidate, host: Option<&Arc<Host>>, messages: &UnboundedSender<Message>) {
+    let (candidate, host, messages) = (candidate.clone(), host.cloned(), messages.clone());
     std::thread::spawn(move || {
-        let presence = inspection.map(|it| broker::presence_of(&it.candidate, &it.guarded));
+        let presence = host.map(|it| broker::presence_of(&it.candidate, &it.guarded));
         let _ = messages.send(Message::Presence(presence, Modified::read(&candidate)));
     });
 }

@@ -9,7 +9,8 @@ use crate::app::state::TemporaryChange;
 use crate::app::state::forms::{AdminCheck, BrokerResults};
 use crate::app::{AppEvent, Event, Level};
 use crate::engine::{Confirmed, LiveStore};
-use crate::host::{Candidate, Inspection, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::{Candidate, Host};
 use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::FROM_DASHBOARD;
 use crate::ops::admin::freed::{AppliedChange, FreedWatch};
@@ -222,7 +223,7 @@ async fn why_segments_remain(
     own: Option<Candidate>,
 ) -> Vec<String> {
     let context = with_current_time(context);
-    let local = own.and_then(|own| Inspection::of(&context, own, ReadWhileRunning::StructureOnly).ok());
+    let local = own.and_then(|own| Host::open(&context, own, HostAccess::FILES).ok());
     let stays = watch.why_segments_remain(&context, &live.client, live.host.as_ref(), local.as_ref()).await;
     stays.unwrap_or_else(|error| vec![error.to_string()])
 }

@@ -16,7 +16,8 @@ use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
 use crate::app::{AppEvent, Event, Level};
 use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
-use crate::host::Inspection;
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::ops::cleanup::{CleanupInspection, still_missing};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::PreparedPlan;
@@ -78,15 +79,15 @@ impl Worker {
         }
     }
 
-    fn request(&self, inspection: &Inspection) -> Result<Request, OpError> {
+    fn request(&self, host: &Host) -> Result<Request, OpError> {
         match (&self.asked, &self.step) {
-            (Asked::Plan(wanted), _) => request_of(&self.context, inspection, wanted),
+            (Asked::Plan(wanted), _) => request_of(&self.context, host, wanted),
             (Asked::Form(FormRequest::AcceptLoss), _) => Ok(Request::AcceptLoss),
             (Asked::Form(FormRequest::Evacuate(dir)), _) => {
                 Ok(Request::Evacuate(EvacuationRequest::new(dir.clone(), Vec::new())))
             }
             (Asked::Form(FormRequest::Rescue(rescue)), _) => rescue_request(rescue),
-            (Asked::Form(FormRequest::Cleanup(it)), _) => Ok(cleanup_request(inspection, &it.request, &it.rows)),
+            (Asked::Form(FormRequest::Cleanup(it)), _) => Ok(cleanup_request(host, &it.request, &it.rows)),
             (Asked::Form(FormRequest::Step(_)), Some(step)) => Ok(step.clone()),
             (Asked::Form(FormRequest::Recovery { .. } | FormRequest::Repairs { .. }), _) => {
                 Ok(Request::Recover(self.recovery()))
@@ -110,15 +111,21 @@ impl Worker {
         recovery
     }
 
+    /// Returns the request, and the host with what its plan may read.
+    fn open(&self) -> Result<(Host, Request), OpError> {
+        let host = self.opened.for_plan(&self.context, HostAccess::FILES)?;
+        let request = self.request(&host)?;
+        Ok((host.with_access(prepare::access_of(&request)), request))
+    }
+
     fn plan(&self) -> Result<(), OpError> {
         let context = &self.context;
-        let mut inspection = self.opened.for_plan(context)?;
-        let request = self.request(&inspection)?;
-        let completed = prepare::complete(context, &mut inspection, &request, Purpose::Review);
+        let (host, request) = self.open()?;
+        let completed = prepare::check_before_planning(&host, &request, Purpose::Review);
         let prepared = completed.and_then(|()| {
             let mut planner = Planner {
                 context,
-                inspection: &inspection,
+                host: &host,
                 purpose: Purpose::Review,
                 earlier: self.scan.clone().map(|plan| EarlierScan { plan, is_for_gate: false }),
                 observer: &mut Progress(self),
@@ -131,7 +138,7 @@ impl Worker {
             Ok(None) => return Ok(()),
             Err(error) if error.exit != Exit::Refused => return Err(error),
             Err(error) => {
-                match self.refused(&inspection, &request, &error.into()) {
+                match self.refused(&host, &request, &error.into()) {
                     Refused { cause, offer: None } => self.fail(cause),
                     refused => self.emit(AppEvent::PlanRefused(refused)),
                 }
@@ -143,12 +150,12 @@ impl Worker {
             PreparedPlan::Shown { plan, hash } => (*plan, hash, Some(unstored_cause(context))),
         };
         let gate = has_work(&plan).then(|| {
-            let answer = gate::check_plan(context, &inspection, &plan, false);
-            answer.map_err(|refusal| self.refused(&inspection, &request, &refusal))
+            let answer = gate::check_plan(context, &host, &plan, false);
+            answer.map_err(|refusal| self.refused(&host, &request, &refusal))
         });
         self.emit(AppEvent::PlanFacts(Arc::new(PlanFacts {
             gate,
-            arguments: Some(arguments(context, &inspection, &request)),
+            arguments: Some(arguments(context, &host, &request)),
             ..PlanFacts::of_loss(&hash, prepared.loss)
         })));
         let plan = Arc::new(plan);
@@ -161,9 +168,9 @@ impl Worker {
         Ok(())
     }
 
-    fn refused(&self, inspection: &Inspection, request: &Request, refusal: &Refusal) -> Refused {
+    fn refused(&self, host: &Host, request: &Request, refusal: &Refusal) -> Refused {
         let mut progress = Progress(self);
-        let mut advisor = Advisor::new(&self.context, inspection, self.scan.clone(), &mut progress);
+        let mut advisor = Advisor::new(&self.context, host, self.scan.clone(), &mut progress);
         let next = advisor.after_refusal(request, refusal);
         let refused = refused(refusal, &next.shown);
         self.send(Message::Offered(Offered::of(&next.shown, next.step)));
@@ -173,22 +180,16 @@ impl Worker {
     /// Tries each repair option of `partitions`.
     fn compare(&self, partitions: &[PartitionDir]) -> Result<(), OpError> {
         let (context, base) = (&self.context, self.recovery());
-        let mut inspection = self.opened.for_plan(context)?;
-        let request = self.request(&inspection)?;
-        prepare::complete(context, &mut inspection, &request, Purpose::Review)?;
-        let mut planner = Planner {
-            context,
-            inspection: &inspection,
-            purpose: Purpose::Trial,
-            earlier: None,
-            observer: &mut Progress(self),
-        };
+        let (host, request) = self.open()?;
+        prepare::check_before_planning(&host, &request, Purpose::Review)?;
+        let mut planner =
+            Planner { context, host: &host, purpose: Purpose::Trial, earlier: None, observer: &mut Progress(self) };
         let scan = match self.scan.clone().filter(|_| !base.distrusts_marker) {
             Some(scan) => scan,
             None => Arc::new(planner.recovery(&base)?.plan),
         };
         let is_wanted = |log: &PartitionPlan| partitions.iter().any(|it| it.name == log.dir_name);
-        let repairs = repair_options((context, &inspection), (&scan, &base), is_wanted, planner.observer)?;
+        let repairs = repair_options((context, &host), (&scan, &base), is_wanted, planner.observer)?;
         self.answer(FormAnswer::Choices(RepairChoices(repairs)));
         Ok(())
     }
@@ -199,10 +200,10 @@ impl Worker {
         // Without a state dir nothing is written. A trial would be refused for a guessed version.
         let mut context = self.context.clone();
         context.settings.state_dir = None;
-        let inspection = self.opened.for_pane();
+        let host = self.opened.for_pane(&context);
         let mut planner = Planner {
             context: &context,
-            inspection: &inspection,
+            host: &host,
             purpose: Purpose::Review,
             earlier: None,
             observer: &mut Progress(self),
@@ -210,7 +211,7 @@ impl Worker {
         let request = Request::Truncate { partition, target, hand_over: None };
         if let Some(draft) = planner.plan(&request)? {
             let plan = draft.made.plan;
-            let loss = LossAccount::of_plan(&plan, Outlook::AfterPlan, &inspection.holders());
+            let loss = LossAccount::of_plan(&plan, Outlook::AfterPlan, &host.holders());
             self.answer(FormAnswer::Preview(Box::new(plan), Arc::new(PlanFacts::of_loss("", loss))));
         }
         Ok(())

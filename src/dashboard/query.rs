@@ -56,7 +56,7 @@ impl Dashboard {
 
     fn opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
         let context = Arc::clone(&self.context);
-        let is_stopped = self.inspection.as_ref().is_some_and(|it| it.presence.is_down());
+        let is_stopped = self.host.as_ref().is_some_and(|it| it.presence.is_down());
         move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
     }
 
@@ -66,8 +66,12 @@ impl Dashboard {
         };
         let context = with_current_time(&self.context);
         spawn_event(&self.messages, move || {
-            let (mut commits, _) =
-                commits_within(&context, &opened.for_pane(), std::slice::from_ref(&partition), CommitReach::All);
+            let (mut commits, _) = commits_within(
+                &context,
+                &opened.for_pane(&context),
+                std::slice::from_ref(&partition),
+                CommitReach::All,
+            );
             let groups = commits.committed.remove(&partition).unwrap_or_default();
             AppEvent::Answered(Answer::Commits(dir, groups))
         });
@@ -75,8 +79,8 @@ impl Dashboard {
 
     /// Runs the command in a process of its own, so that both front ends show the same text.
     fn run_report(&self, report: Report) {
-        let options = match &self.inspection {
-            Some(inspection) => global_arguments(&naming_the_broker(&self.context, inspection)),
+        let options = match &self.host {
+            Some(host) => global_arguments(&naming_the_broker(&self.context, host)),
             None => global_arguments(&self.context),
         };
         spawn_event(&self.messages, move || {

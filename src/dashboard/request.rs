@@ -4,7 +4,7 @@ use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Rescue, RescueSubject};
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::cleanup::{dirs_of_volume, spares_broker};
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::evacuation::EvacuationRequest;
@@ -18,7 +18,7 @@ use crate::present::cleanup::request::CleanupRequest;
 use crate::settings::{Source, Sourced};
 use crate::terms::TopicPartition;
 
-pub(super) fn request_of(context: &Context, inspection: &Inspection, wanted: &PlanRequest) -> Result<Request, OpError> {
+pub(super) fn request_of(context: &Context, host: &Host, wanted: &PlanRequest) -> Result<Request, OpError> {
     if let Some(hash) = &wanted.undoes {
         return Ok(Request::Undo(hash.clone()));
     }
@@ -27,9 +27,9 @@ pub(super) fn request_of(context: &Context, inspection: &Inspection, wanted: &Pl
         Scope::Balance => {
             return Ok(Request::Balance { tolerance: DEFAULT_TOLERANCE });
         }
-        Scope::Metadata => return recommended_request(context, inspection),
+        Scope::Metadata => return recommended_request(context, host),
         Scope::Cleanup(request) => {
-            return Ok(cleanup_request(inspection, request, &[]));
+            return Ok(cleanup_request(host, request, &[]));
         }
         Scope::All => Vec::new(),
         Scope::Logs(logs) => {
@@ -74,20 +74,19 @@ pub(super) fn rescue_request(rescue: &Rescue) -> Result<Request, OpError> {
 }
 
 /// Returns the request for a cleanup with the `rows` that were selected in the form. A move needs a stopped broker.
-pub(super) fn cleanup_request(inspection: &Inspection, request: &CleanupRequest, rows: &[RowName]) -> Request {
+pub(super) fn cleanup_request(host: &Host, request: &CleanupRequest, rows: &[RowName]) -> Request {
     let has_move = rows.iter().any(|row| matches!(row, RowName::Move(_)));
     Request::Cleanup {
-        beside_broker: spares_broker(inspection, request, rows) || !has_move && is_beside_broker(inspection, request),
+        beside_broker: spares_broker(host, request, rows) || !has_move && is_beside_broker(host, request),
         request: request.clone(),
         choices: Choices { rows: rows.to_vec(), ..Choices::default() },
     }
 }
 
 /// Checks whether a running broker has taken offline all the log dirs that a cleanup changes.
-pub(super) fn is_beside_broker(inspection: &Inspection, request: &CleanupRequest) -> bool {
-    inspection.presence.is_running()
-        && dirs_of_volume(inspection, request.on.as_deref())
-            .is_ok_and(|dirs| check_dirs_offline(inspection, &dirs).is_ok())
+pub(super) fn is_beside_broker(host: &Host, request: &CleanupRequest) -> bool {
+    host.presence.is_running()
+        && dirs_of_volume(host, request.on.as_deref()).is_ok_and(|dirs| check_dirs_offline(host, &dirs).is_ok())
 }
 
 pub(super) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
@@ -95,14 +94,14 @@ pub(super) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
 }
 
 /// Returns the arguments of the command that makes the plan of `request`. They select the open broker, even on a host with several.
-pub(super) fn arguments(context: &Context, inspection: &Inspection, request: &Request) -> Vec<String> {
-    request.arguments(&naming_the_broker(context, inspection))
+pub(super) fn arguments(context: &Context, host: &Host, request: &Request) -> Vec<String> {
+    request.arguments(&naming_the_broker(context, host))
 }
 
 /// Returns the options of a command that selects the open broker.
-pub(super) fn naming_the_broker(context: &Context, inspection: &Inspection) -> Context {
+pub(super) fn naming_the_broker(context: &Context, host: &Host) -> Context {
     let mut context = context.clone();
-    if let Some(path) = inspection.candidate.broker.path.clone() {
+    if let Some(path) = host.candidate.broker.path.clone() {
         context.settings.config = Some(Sourced::new(path, Source::Flag { name: "--config" }));
     }
     context

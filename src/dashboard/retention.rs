@@ -9,27 +9,28 @@ use super::inspect::{Message, Opened, spawn_event};
 use super::live::with_cluster;
 use crate::app::state::RetentionFacts;
 use crate::app::{AppEvent, Event};
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::ops::cleanup::backup_place;
 use crate::ops::cluster::ReportedLogs;
-use crate::ops::retention::{HostLogs, read_logs_with_answers};
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::{HostLogs, host_logs::read_logs};
 use crate::ops::{Context, OpError};
 
 /// Reads all partitions of a broker in a thread of its own.
 pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &UnboundedSender<Message>) {
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
-        let inspection = opened.for_pane();
-        let _ = listener.send(Message::of(AppEvent::BackupPlace(backup_place(&context, &inspection))));
+        let host = opened.for_pane(&context);
+        let _ = listener.send(Message::of(AppEvent::BackupPlace(backup_place(&context, &host))));
         let is_wanted = || !listener.is_closed();
-        let (answer, failure) = match &inspection.presence {
+        let (answer, failure) = match &host.presence {
             Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => (None, None),
-            _ => match ask(&context, &inspection) {
+            _ => match ask(&context, &host) {
                 Ok(answer) => (Some(answer), None),
                 Err(error) => (None, Some(error.in_one_line())),
             },
         };
-        let read = read_logs_with_answers(&context, &inspection, (None, answer.as_ref()), &is_wanted);
+        let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Everything, &is_wanted);
         Event::Retention(
             read.map(|mut read| {
                 read.sources.silence = failure;
@@ -41,10 +42,8 @@ pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &
 }
 
 /// Asks the brokers for high watermarks, log start offsets and settings, which are newer than those in the files.
-fn ask(context: &Context, inspection: &Inspection) -> Result<ReportedLogs, OpError> {
-    with_cluster(context, Some(inspection.candidate.clone()), async |live| {
-        ReportedLogs::query_with(live, inspection).await
-    })
+fn ask(context: &Context, host: &Host) -> Result<ReportedLogs, OpError> {
+    with_cluster(context, Some(host.candidate.clone()), async |live| ReportedLogs::query(live, host).await)
 }
 
 pub(super) fn facts(context: &Context, read: HostLogs) -> RetentionFacts {

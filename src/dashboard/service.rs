@@ -7,7 +7,8 @@ use super::inspect::{spawn_event, with_current_time};
 use super::run::Dashboard;
 use crate::app::AppEvent;
 use crate::app::state::forms::service::{ServiceEvent, StopCheck};
-use crate::host::{Candidate, Inspection, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::{Candidate, Host};
 use crate::ops::context::story;
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::{command, control};
@@ -23,16 +24,16 @@ impl Dashboard {
             }
             return;
         }
-        self.with_broker(self.inspection.clone(), move |context, inspection| {
-            let command = inspection.as_ref().ok().and_then(|it| command(it, action));
-            let checked = inspection.and_then(|it| control::check(context, &it, action));
+        self.with_broker(self.host.clone(), move |context, host| {
+            let command = host.as_ref().ok().and_then(|it| command(it, action));
+            let checked = host.and_then(|it| control::check(context, &it, action));
             let refusal = checked.err().map(|it| error_text(&it));
             ServiceEvent::Offered(id, ServiceOffer { command, refusal })
         });
         if action == ServiceAction::Stop {
             // The replicas that are in sync may have changed since the dashboard inspected the broker.
-            self.with_broker(None, move |context, inspection| {
-                let checked = inspection.map(|it| check_shutdown(context, &it, None));
+            self.with_broker(None, move |context, host| {
+                let checked = host.map(|it| check_shutdown(context, &it, None));
                 let (headline, problems) = match checked {
                     Ok(checked) => (checked.headline, checked.problems),
                     Err(error) => (format!("UNKNOWN: {}", error_text(&error)), Vec::new()),
@@ -43,8 +44,8 @@ impl Dashboard {
     }
 
     pub(super) fn run_service(&self, order: ServiceOrder) {
-        self.with_broker(self.inspection.clone(), move |context, inspection| {
-            let result = inspection.and_then(|it| control::run(context, &it, &order));
+        self.with_broker(self.host.clone(), move |context, host| {
+            let result = host.and_then(|it| control::run(context, &it, &order));
             ServiceEvent::Ended(order, result.map_err(|it| error_text(&it)))
         });
     }
@@ -52,23 +53,20 @@ impl Dashboard {
     /// Runs `work` in a thread, with the `known` inspection or else a new one.
     fn with_broker(
         &self,
-        known: Option<Arc<Inspection>>,
-        work: impl FnOnce(&Context, Result<Arc<Inspection>, OpError>) -> ServiceEvent + Send + 'static,
+        known: Option<Arc<Host>>,
+        work: impl FnOnce(&Context, Result<Arc<Host>, OpError>) -> ServiceEvent + Send + 'static,
     ) {
         let context = with_current_time(&self.context);
         let candidate = self.candidates.get(self.chosen).cloned();
         spawn_event(&self.messages, move || {
-            let inspection = known.map_or_else(|| inspect(&context, candidate), Ok);
-            AppEvent::Service(work(&context, inspection))
+            let host = known.map_or_else(|| inspect(&context, candidate), Ok);
+            AppEvent::Service(work(&context, host))
         });
     }
 }
 
-fn inspect(context: &Context, candidate: Option<Candidate>) -> Result<Arc<Inspection>, OpError> {
+fn inspect(context: &Context, candidate: Option<Candidate>) -> Result<Arc<Host>, OpError> {
     let candidate = candidate.ok_or_else(|| OpError::refused("no broker is open"))?;
     // The check of a stop needs the metadata log of the running broker.
-    let mut inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::ReadBatches)?;
-    inspection.take_snapshot();
-    inspection.read_zookeeper(context);
-    Ok(Arc::new(inspection))
+    Ok(Arc::new(Host::open_in_any_state(context, candidate, HostAccess::METADATA)?))
 }

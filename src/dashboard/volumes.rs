@@ -45,18 +45,16 @@ pub(super) fn read_volumes(
     let (context, messages) = (with_current_time(context), messages.clone());
     let failures = Arc::clone(failures);
     std::thread::spawn(move || {
-        let inspection = opened.for_pane();
-        if !opened.shares_snapshot {
-            inspection.take_snapshot();
-        }
+        let host = opened.for_pane(&context);
+
         let facts = {
             let mut failures = failures.lock().unwrap_or_else(PoisonError::into_inner);
-            usage::reinspect_volumes(&inspection, &mut failures)
+            usage::reinspect_volumes(&host, &mut failures)
         };
         let mut walk = Walk::new(&context, facts);
         send_update(&messages, VolumeUpdate::Stored(walk.samples.clone()));
         let mut next_report = send_progress(&walk, &messages);
-        walk.run(inspection.disk(), |walk| {
+        walk.run(host.disk(), |walk| {
             if Instant::now() >= next_report {
                 next_report = send_progress(walk, &messages);
             }
@@ -66,12 +64,12 @@ pub(super) fn read_volumes(
         for facts in &mut walk.facts {
             facts.usage.is_whole = true;
         }
-        let proved = reclaimable(&context, &inspection, &walk.facts);
+        let proved = reclaimable(&context, &host, &walk.facts);
         send_update(&messages, VolumeUpdate::Reclaimable(proved));
         send_progress(&walk, &messages);
         let dirs = walk.facts.into_iter().map(|facts| facts.dir);
         send_update(&messages, measure(dirs, with_current_time(&context).now));
-        let pressures = read_pressures(&context, &inspection, Examine::Always);
+        let pressures = read_pressures(&context, &host, Examine::Always);
         let _ = messages.send(Message::of(AppEvent::Pressures(pressures)));
     });
 }

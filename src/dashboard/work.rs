@@ -13,7 +13,7 @@ use crate::engine::{
     EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore, Reading, start_plan,
 };
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, Severity};
 use crate::ops::Context;
 use crate::ops::offline::{self, PlanOptions};
@@ -31,8 +31,8 @@ pub(super) struct RunningScan {
 
 impl RunningScan {
     /// Starts to read batches.
-    pub(super) fn start(context: &Context, inspection: &Inspection, request: PlanRequest) -> Result<Self, String> {
-        let mut spec = scan_spec(&with_current_time(context), inspection);
+    pub(super) fn start(context: &Context, host: &Host, request: PlanRequest) -> Result<Self, String> {
+        let mut spec = scan_spec(&with_current_time(context), host);
         if let Scope::Logs(logs) = &request.scope {
             let names = logs.iter().map(|(_, name)| DirName::parse(name));
             spec.selection = Some(names.filter_map(|it| it.partition().cloned()).collect());
@@ -87,10 +87,10 @@ impl RunningScan {
 }
 
 /// Returns the engine's input for a scan that predicts Kafka's startup. Unlike a recovery, it salvages nothing.
-fn scan_spec(context: &Context, inspection: &Inspection) -> PlanSpec {
+fn scan_spec(context: &Context, host: &Host) -> PlanSpec {
     // An unusable quarantine prevents a recovery, but not a scan.
-    let spec = offline::plan_spec(context, inspection, PlanOptions::default());
-    let mut spec = spec.unwrap_or_else(|_| inspection.spec(context));
+    let spec = offline::plan_spec(context, host, PlanOptions::default());
+    let mut spec = spec.unwrap_or_else(|_| host.spec(context));
     spec.reading = Reading::AsBoot;
     // A read-only session does not even write temporary files.
     spec.state_dir = offline::writable_state_dir(context);

@@ -25,9 +25,9 @@ const MAX_FILE_BYTES: usize = 16 << 20;
 /// What a map entry and its allocations cost beyond their contents, roughly.
 const OVERHEAD_BYTES: usize = 96;
 
-/// A view of the disk. It remembers only between [`Self::begin`] and [`Self::end`], and its clones share the memory.
+/// A view of the disk. Its clones share the memory. The default view remembers nothing.
 #[derive(Clone, Default)]
-pub(crate) struct Snapshot(Arc<Mutex<Option<Arc<Memory>>>>);
+pub(crate) struct Snapshot(Option<Arc<Memory>>);
 
 #[derive(Default)]
 struct Memory {
@@ -39,18 +39,13 @@ struct Memory {
 }
 
 impl Snapshot {
-    /// Begins to remember what is read. An error is never remembered.
-    pub(crate) fn begin(&self) {
-        lock(&self.0).get_or_insert_default();
-    }
-
-    /// Forgets everything, and reads the disk from now on.
-    pub(crate) fn end(&self) {
-        lock(&self.0).take();
+    /// Returns a view that remembers what it reads. An error is never remembered.
+    pub(crate) fn remembering() -> Self {
+        Self(Some(Arc::default()))
     }
 
     fn memory(&self) -> Option<Arc<Memory>> {
-        lock(&self.0).clone()
+        self.0.clone()
     }
 }
 

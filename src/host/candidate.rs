@@ -24,6 +24,11 @@ pub struct Candidate {
 }
 
 impl Candidate {
+    /// Returns the node id from the configuration, or else from the `identity` of the log dirs.
+    pub(crate) fn node_id(&self, identity: &super::Identity) -> Option<i32> {
+        self.broker.node_id.as_ref().map(|id| id.value).or(identity.node_id)
+    }
+
     /// Returns a candidate with only a configuration.
     pub fn new(found_by: impl Into<String>, broker: BrokerConfig) -> Self {
         Self { found_by: found_by.into(), broker, replaced_log_dirs: Vec::new(), pid: None, unit: None, jar: None }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::path::PathBuf;
 
 use super::Candidate;
-use super::Inspection;
+use super::Host;
 use super::Presence;
 use crate::client::{Client, ConfigEntry, ConfigOrigin, ConfigResource, Recipient};
 use crate::format::config_table::{Key, Release, Type};
@@ -64,9 +64,9 @@ pub(crate) fn dropped_log_dirs(candidate: &Candidate, presence: &Presence) -> Ve
 }
 
 /// Asks the broker only if its file has changed.
-pub(super) fn find(context: &Context, inspection: &Inspection) -> Option<ConfigEdits> {
-    let path = inspection.candidate.broker.path.as_ref()?;
-    let pid = inspection.presence.pid().filter(|pid| is_broker(Path::new("/proc"), *pid))?;
+pub(super) fn find(context: &Context, host: &Host) -> Option<ConfigEdits> {
+    let path = host.candidate.broker.path.as_ref()?;
+    let pid = host.presence.pid().filter(|pid| is_broker(Path::new("/proc"), *pid))?;
     let stat = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
     let began = jvm_began_ms(pid)?;
     let is_later = |seconds: i64| seconds.saturating_mul(1000) >= began + SLACK_MS;
@@ -74,20 +74,20 @@ pub(super) fn find(context: &Context, inspection: &Inspection) -> Option<ConfigE
         return None;
     }
     // A new owner or mode changes only the ctime, but so does a copy that keeps its time.
-    compare(context, inspection, path).or_else(|| is_later(stat.mtime()).then_some(ConfigEdits::Unknown))
+    compare(context, host, path).or_else(|| is_later(stat.mtime()).then_some(ConfigEdits::Unknown))
 }
 
-fn compare(context: &Context, inspection: &Inspection, path: &Path) -> Option<ConfigEdits> {
+fn compare(context: &Context, host: &Host, path: &Path) -> Option<ConfigEdits> {
     let file = Properties::parse(read_text(path).ok()?.as_bytes()).ok()?;
     let file = file.entries.into_iter().map(|it| (it.key, it.value.trim().to_owned()));
-    let mut in_effect: BTreeMap<_, _> = file.chain(inspection.launch.overrides.iter().cloned()).collect();
-    let live = live_client(context, Ok(inspection.candidate.clone())).ok()?;
-    let id = inspection.identity.node_id.or(live.node_id)?;
+    let mut in_effect: BTreeMap<_, _> = file.chain(host.launch.overrides.iter().cloned()).collect();
+    let live = live_client(context, Ok(host.candidate.clone())).ok()?;
+    let id = host.identity.node_id.or(live.node_id)?;
     // The caller may be inside a runtime.
     let ask = move || runtime().ok()?.block_on(broker_settings(&live.client, id));
     let reported = std::thread::Builder::new().spawn(ask).ok()?.join().ok()??;
     let mut edits = Vec::new();
-    for (&key, definition) in Release::nearest(inspection.version.version).keys() {
+    for (&key, definition) in Release::nearest(host.version.version).keys() {
         // A dynamic config hides the static value.
         let is_static = |it: &&ConfigEntry| matches!(it.origin, ConfigOrigin::File | ConfigOrigin::Default);
         let Some(entry) = reported.get(key).filter(is_static) else {

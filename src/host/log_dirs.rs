@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use super::inspection::broken_dir;
-use super::{Candidate, Inspection};
+use super::broken_dir;
+use super::{Candidate, Host};
 use crate::disk::{CHECK_LOG_DIRS, LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text};
 use crate::engine::is_failed_dir;
 use crate::ops::{ErrorCode, OpError};
@@ -11,7 +11,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::terms::TopicPartition;
 
-impl Inspection {
+impl Host {
     /// Checks whether `dir` was read, and has none of the files that prove a log dir.
     pub(crate) fn is_foreign_dir(&self, dir: &Path) -> bool {
         matches!(is_log_dir(self.disk(), dir, self.named_by), Ok(false))
@@ -67,7 +67,7 @@ impl Inspection {
 }
 
 impl Candidate {
-    /// Works like [`Inspection::not_found`]. Only if every log dir can be listed is `what` known to be in none.
+    /// Works like [`Host::not_found`]. Only if every log dir can be listed is `what` known to be in none.
     pub(crate) fn not_found(&self, what: &str) -> OpError {
         let mut error = OpError::usage(format!("no log dir contains {what}")).code(ErrorCode::PartitionNotFound);
         for dir in &self.broker.log_dirs.value {

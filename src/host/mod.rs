@@ -1,35 +1,217 @@
-//! Finds the broker and reads its configuration, log dirs, version, state and topic settings.
+//! Finds and opens a broker. A [`Host`] reads each fact on first use, within its [`HostAccess`], and remembers it.
 
+mod access;
 pub(crate) mod candidate;
 pub(crate) mod cluster;
 pub(crate) mod config_edits;
-mod duplicate;
 pub(crate) mod encoding;
+mod findings;
 pub(crate) mod hung_dirs;
 pub(crate) mod identity;
-pub(crate) mod inspection;
 pub(crate) mod launch;
 mod log_dirs;
 pub(crate) mod names;
 pub(crate) mod old_listeners;
 pub(crate) mod partition_paths;
 mod permissions;
+mod plans;
 pub(crate) mod ports;
 pub(crate) mod presence;
+mod reads;
+mod replicas;
 pub(crate) mod search;
-mod shared;
+pub(crate) mod startup;
+mod stop;
 pub(crate) mod topic_file;
 pub(crate) mod topics;
 pub(crate) mod version;
 pub(crate) mod zookeeper;
 
-pub use candidate::Candidate;
-pub use identity::Identity;
-pub use inspection::{Inspection, ReadWhileRunning};
-pub use presence::{Presence, presence_of};
-pub use search::{SearchResult, find_candidates, only_candidate};
-pub(crate) use topics::cluster_topic_settings;
-pub use topics::{TopicSettings, topic_settings};
-pub use version::{VersionBasis, VersionChoice, choose_version};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
-pub use crate::plan::version_source::NOT_DETECTED;
+pub(crate) use self::access::{Batches, HostAccess, Network, WhileRunning};
+pub use self::candidate::Candidate;
+pub(crate) use self::findings::{broken_dir, has_problems};
+use self::hung_dirs::check_answering;
+pub use self::identity::Identity;
+use self::launch::{Launch, Launches};
+use self::old_listeners::derive_listeners;
+pub(crate) use self::plans::overflow_dir;
+pub use self::presence::{Presence, presence_of};
+use self::reads::{Answers, DiskReads};
+pub use self::search::{SearchResult, find_candidates, only_candidate};
+pub(crate) use self::topics::cluster_topic_settings;
+pub use self::topics::{TopicSettings, topic_settings};
+pub use self::version::{VersionBasis, VersionChoice, choose_version};
+use crate::disk::NamedBy;
+use crate::ops::{Context, OpError};
+use crate::plan::version_source::guessed;
+use crate::settings::{SettingsError, check_state_dir};
+
+/// A broker of this host, as it was when each fact was first read. A clone shares everything that is read.
+#[derive(Debug, Clone)]
+pub(crate) struct Host {
+    /// The broker's configuration, and how it was found.
+    pub(crate) candidate: Candidate,
+    /// The node id and cluster id in the log dirs.
+    pub(crate) identity: Identity,
+    /// The log dirs that can be read.
+    pub(crate) log_dirs: Vec<PathBuf>,
+    /// The log dirs that must not be locked or in use during a change. See [`Candidate::guarded`].
+    pub(crate) guarded: Vec<PathBuf>,
+    /// One error for each log dir that cannot be used.
+    pub(crate) broken: Arc<Vec<SettingsError>>,
+    pub(crate) presence: Presence,
+    /// The Kafka version whose startup is predicted.
+    pub(crate) version: VersionChoice,
+    /// Who has named the log dirs.
+    pub(crate) named_by: NamedBy,
+    /// How the broker is started.
+    pub(crate) launch: Launch,
+    context: Arc<Context>,
+    access: HostAccess,
+    /// The topic settings that were read when the host was opened.
+    first_topics: Arc<TopicSettings>,
+    reads: Arc<DiskReads>,
+    answers: Arc<Answers>,
+    /// The bytes that the plans did not read, because `prescan` had.
+    skipped_by_plans: Arc<AtomicU64>,
+}
+
+impl Host {
+    /// Opens the only broker of this host.
+    ///
+    /// # Errors
+    ///
+    /// There is no broker or more than one, and those of [`Self::open`].
+    pub(crate) fn find(context: &Context, access: HostAccess) -> Result<Self, OpError> {
+        Self::open(context, only_candidate(find_candidates(context)?)?, access)
+    }
+
+    /// Opens a broker that has a usable log dir.
+    ///
+    /// # Errors
+    ///
+    /// No log dir can be used, and those of [`Self::open_in_any_state`].
+    pub(crate) fn open(context: &Context, candidate: Candidate, access: HostAccess) -> Result<Self, OpError> {
+        let mut host = Self::open_in_any_state(context, candidate, access)?;
+        match Arc::get_mut(&mut host.broken).filter(|it| !it.is_empty()) {
+            Some(broken) if host.log_dirs.is_empty() => Err(broken.swap_remove(0).into()),
+            _ => Ok(host),
+        }
+    }
+
+    /// Opens a broker, even if none of its log dirs can be used.
+    ///
+    /// # Errors
+    ///
+    /// The log dirs conflict with each other or with the state dir, or the `--topic-config` file is invalid.
+    pub(crate) fn open_in_any_state(
+        context: &Context,
+        mut candidate: Candidate,
+        access: HostAccess,
+    ) -> Result<Self, OpError> {
+        let checked = check_answering(&candidate.broker.log_dirs)?;
+        if let Some(state_dir) = &context.settings.state_dir {
+            check_state_dir(state_dir, &checked.usable)?;
+            check_state_dir(state_dir, &candidate.replaced_log_dirs)?;
+        }
+        let guarded = candidate.guarded(&checked.usable);
+        let presence = presence_of(&candidate, &guarded);
+        // The metadata log has the Kafka version, so it cannot wait for its first use.
+        let may_read = presence.is_down() || access.metadata == WhileRunning::Read;
+        let topics = Arc::new(topic_settings(&context.settings, &candidate, &checked.usable, may_read)?);
+        let launch = Launches::of_candidate(context, &candidate);
+        let mut version = choose_version(&context.settings, &candidate, topics.metadata_version);
+        if let (VersionBasis::Assumed, Some(last)) = (version.basis, &launch.last_jar) {
+            version.version = last.version;
+            version.source = guessed(&format!("the broker last ran with {}", last.jar));
+        }
+        derive_listeners(&mut candidate.broker.properties, version.version);
+        Ok(Self {
+            launch,
+            named_by: if context.settings.log_dirs.is_some() { NamedBy::Operator } else { NamedBy::Configuration },
+            candidate,
+            identity: Identity::read(&checked.usable),
+            log_dirs: checked.usable,
+            guarded,
+            broken: Arc::new(checked.broken),
+            presence,
+            version,
+            context: Arc::new(context.clone()),
+            access,
+            reads: Arc::new(DiskReads::starting_with(&topics)),
+            first_topics: topics,
+            answers: Arc::default(),
+            skipped_by_plans: Arc::default(),
+        })
+    }
+
+    /// Opens this broker again, so that every fact is new.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Self::open_in_any_state`].
+    pub(crate) fn reopen(&self, access: HostAccess) -> Result<Self, OpError> {
+        Self::open_in_any_state(&self.context, self.candidate.clone(), access)
+    }
+
+    /// Returns this host with another access. It shares what was read from the disk, but asks the cluster again.
+    pub(crate) fn with_access(&self, access: HostAccess) -> Self {
+        Self { access, answers: Arc::default(), ..self.clone() }
+    }
+
+    /// Returns this host for a later time. It shares what was read from the disk, but asks the cluster again.
+    pub(crate) fn at(&self, context: &Context, access: HostAccess) -> Self {
+        Self { context: Arc::new(context.clone()), ..self.with_access(access) }
+    }
+
+    /// Returns this host after its files may have changed. It reads them again, and keeps the cluster's answer.
+    pub(crate) fn refreshed(&self) -> Self {
+        self.reading_through(DiskReads::remembering())
+    }
+
+    /// Returns this host for code that waits for a change. Each listing and each small file is read from the disk.
+    pub(crate) fn live(&self) -> Self {
+        self.reading_through(DiskReads::default())
+    }
+
+    fn reading_through(&self, reads: DiskReads) -> Self {
+        Self { reads: Arc::new(reads), answers: Arc::new(self.answers.of_cluster()), ..self.clone() }
+    }
+
+    /// Returns this host with the given topic settings, in place of its own.
+    pub(crate) fn with_topics(&self, topics: TopicSettings) -> Self {
+        Self { first_topics: Arc::new(topics), answers: Arc::new(self.answers.of_cluster()), ..self.clone() }
+    }
+
+    /// Returns this host with the answer that the cluster has given to `other`.
+    pub(crate) fn with_answer_of(self, other: &Self) -> Self {
+        Self { answers: Arc::new(other.answers.of_cluster()), ..self }
+    }
+
+    /// Returns the settings and the clock with which the facts are read.
+    pub(crate) fn context(&self) -> &Context {
+        &self.context
+    }
+
+    pub(crate) fn access(&self) -> HostAccess {
+        self.access
+    }
+
+    pub(crate) fn skips_batches(&self) -> bool {
+        self.access.batches == Batches::Never
+    }
+
+    /// Returns the node id from the configuration, or else from the log dirs.
+    pub(crate) fn node_id(&self) -> Option<i32> {
+        self.candidate.node_id(&self.identity)
+    }
+
+    /// Returns the log dirs that a running broker does not serve.
+    pub(crate) fn offline_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.log_dirs.iter().filter(|dir| self.presence.is_offline(dir))
+    }
+}

@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
 use crate::format::file_name::META_PROPERTIES;
-use crate::host::{Candidate, Inspection};
+use crate::host::{Candidate, Host};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{DirState, LogDirFacts, Problem, SmallFile, StartupEffect, StartupFacts};
 use crate::terms::rights;
@@ -36,7 +36,7 @@ impl Candidate {
     }
 }
 
-impl Inspection {
+impl Host {
     /// Returns the error of `finding` if it is a "permission denied" that Kafka's user need not meet.
     pub(crate) fn denied<'a>(&self, finding: &'a Finding) -> Option<&'a str> {
         permission_denied(finding.error_text()?).filter(|_| !self.candidate.runs_as_broker_user())

@@ -7,7 +7,6 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
 use crate::client::network;
-use crate::host::Presence;
 use crate::observe::listening_here;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
@@ -27,11 +26,6 @@ pub enum Ports {
 }
 
 impl Ports {
-    /// Returns `self` for a stopped broker. Any other may hold its ports, so they are not checked.
-    pub(crate) fn if_stopped(self, presence: &Presence) -> Self {
-        if presence.is_down() { self } else { Self::Leave }
-    }
-
     /// A demo's broker never starts, so the ports of this host and its controllers say nothing about it.
     fn unless_demo(self) -> Self {
         match network::disabled() {

@@ -214,8 +214,7 @@ fn collect(
     let dir = metadata_dir(candidate, log_dirs);
     topics.is_zookeeper = dir.is_none() && is_zookeeper(candidate, log_dirs);
     // The first snapshot is also the bootstrap metadata.
-    let disk = Snapshot::default();
-    disk.begin();
+    let disk = Snapshot::remembering();
     let folded = dir.as_ref().filter(|_| may_read).and_then(|dir| read_image(&disk, dir, &mut topics));
     topics.node = dir.as_ref().map(|dir| node_metadata(&disk, candidate, dir, log_dirs, folded.as_ref()));
     let image = folded.map(|folded| folded.image).zip(dir);

@@ -2,7 +2,7 @@
 
 use crate::engine::{EngineError, JobState, JobSummary};
 use crate::host::identity::read_meta;
-use crate::host::{Inspection, VersionBasis};
+use crate::host::{Host, VersionBasis};
 use crate::log::Severity;
 use crate::observe::UnitCommands;
 use crate::ops::Context;
@@ -15,26 +15,26 @@ use crate::settings::Source;
 use crate::terms::Timestamp;
 
 /// Reads the names, sizes and checkpoints of the log dirs, but no batch.
-pub(crate) fn list_log_dirs(context: &Context, inspection: &Inspection) -> Result<Vec<LogDirFacts>, EngineError> {
-    let made = inspection.start_plan(inspection.structure_spec(context))?.join()?;
-    Ok(listed_facts(&made.plan, inspection))
+pub(crate) fn list_log_dirs(context: &Context, host: &Host) -> Result<Vec<LogDirFacts>, EngineError> {
+    let made = host.start_plan(host.structure_spec(context))?.join()?;
+    Ok(listed_facts(&made.plan, host))
 }
 
 /// Returns the facts of each log dir, from a plan that read no batch. Unreadable log dirs are included, so that they
 /// are not mistaken for empty ones.
-pub(crate) fn listed_facts(plan: &RecoveryPlan, inspection: &Inspection) -> Vec<LogDirFacts> {
+pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirFacts> {
     let mut facts: Vec<LogDirFacts> = plan.log_dirs.iter().map(dir_facts).collect();
-    add_broken(&mut facts, inspection);
+    add_broken(&mut facts, host);
     for dir in &mut facts {
         let of_partitions = dir.partitions.iter_mut().flat_map(|log| {
             let mut findings = log.findings.iter();
-            if findings.any(|it| inspection.denied(it).is_some()) {
+            if findings.any(|it| host.denied(it).is_some()) {
                 log.boot_reads = None;
             }
             &mut log.findings
         });
         for finding in dir.findings.iter_mut().chain(of_partitions) {
-            *finding = inspection.unknown_if_denied(finding.clone());
+            *finding = host.unknown_if_denied(finding.clone());
         }
     }
     facts
@@ -68,8 +68,8 @@ fn dir_facts(dir: &LogDirPlan) -> LogDirFacts {
     }
 }
 
-fn add_broken(facts: &mut Vec<LogDirFacts>, inspection: &Inspection) {
-    for (dir, finding) in inspection.findings() {
+fn add_broken(facts: &mut Vec<LogDirFacts>, host: &Host) {
+    for (dir, finding) in host.findings() {
         let Some(path) = dir else { continue };
         match facts.iter_mut().find(|facts| facts.path == path) {
             Some(known) => known.findings.push(finding),
@@ -87,11 +87,11 @@ fn add_broken(facts: &mut Vec<LogDirFacts>, inspection: &Inspection) {
 /// Returns [`broker_facts`] for log dirs that `job` locked last. A running job holds their locks, so the broker is stopped.
 pub(crate) fn broker_facts_with_job(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     job: Option<&JobSummary>,
     at: Timestamp,
 ) -> BrokerFacts {
-    let mut facts = broker_facts(context, inspection, at);
+    let mut facts = broker_facts(context, host, at);
     if job.is_some_and(|job| job.state == JobState::Running) {
         facts.presence = Presence::Down;
     }
@@ -99,9 +99,9 @@ pub(crate) fn broker_facts_with_job(
 }
 
 /// Returns the facts about the broker, stamped with the time `at`.
-pub(crate) fn broker_facts(context: &Context, inspection: &Inspection, at: Timestamp) -> BrokerFacts {
-    let broker = &inspection.candidate.broker;
-    let identity = inspection.log_dirs.iter().find_map(|dir| read_meta(dir));
+pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> BrokerFacts {
+    let broker = &host.candidate.broker;
+    let identity = host.log_dirs.iter().find_map(|dir| read_meta(dir));
     BrokerFacts {
         node_id: broker
             .node_id
@@ -109,26 +109,26 @@ pub(crate) fn broker_facts(context: &Context, inspection: &Inspection, at: Times
             .map(|id| id.value)
             .or_else(|| identity.as_ref().and_then(|identity| identity.node_id)),
         cluster_id: identity.and_then(|identity| identity.cluster_id),
-        version: inspection.version.version,
-        version_source: inspection.version.source.clone(),
+        version: host.version.version,
+        version_source: host.version.source.clone(),
         config: broker.path.clone(),
-        presence: inspection.presence.summary(),
-        supervisor: inspection.candidate.unit.clone().map(|name| {
+        presence: host.presence.summary(),
+        supervisor: host.candidate.unit.clone().map(|name| {
             let UnitCommands { hold, release } = UnitCommands::of(&name);
             Supervisor { name, hold, release }
         }),
-        flags: flags(context, inspection),
-        metadata: metadata_lines(inspection),
-        act_refused: check_version_before_planning(inspection, PlanKind::Recover).err().map(|it| it.message),
+        flags: flags(context, host),
+        metadata: metadata_lines(host),
+        act_refused: check_version_before_planning(host, PlanKind::Recover).err().map(|it| it.message),
         at,
     }
 }
 
 /// Describes the cluster metadata on disk, a line for each subject.
-pub(crate) fn metadata_lines(inspection: &Inspection) -> Vec<String> {
-    match &inspection.topics.node {
+pub(crate) fn metadata_lines(host: &Host) -> Vec<String> {
+    match &host.topics().node {
         Some(node) => metadata::lines(node),
-        None if inspection.topics.is_zookeeper => vec![
+        None if host.topics().is_zookeeper => vec![
             "The broker uses ZooKeeper, so its disk has no cluster metadata. If ZooKeeper cannot be read, give \
              krescue the topic settings with --topic-config FILE or --bootstrap."
                 .to_owned(),
@@ -138,18 +138,18 @@ pub(crate) fn metadata_lines(inspection: &Inspection) -> Vec<String> {
 }
 
 /// Returns the flags that select this broker, independently of environment variables.
-fn flags(context: &Context, inspection: &Inspection) -> Vec<String> {
-    let broker = &inspection.candidate.broker;
+fn flags(context: &Context, host: &Host) -> Vec<String> {
+    let broker = &host.candidate.broker;
     let mut flags = Vec::new();
     if let Some(path) = &broker.path {
         flags.extend(["--config".to_owned(), path.display().to_string()]);
     }
-    if !inspection.candidate.has_configured_log_dirs() || broker.path.is_none() {
+    if !host.candidate.has_configured_log_dirs() || broker.path.is_none() {
         let dirs: Vec<String> = broker.log_dirs.value.iter().map(|dir| dir.display().to_string()).collect();
         flags.extend(["--log-dirs".to_owned(), dirs.join(",")]);
     }
-    if inspection.version.basis == VersionBasis::Given {
-        flags.extend(["--kafka-version".to_owned(), inspection.version.version.to_string()]);
+    if host.version.basis == VersionBasis::Given {
+        flags.extend(["--kafka-version".to_owned(), host.version.version.to_string()]);
     }
     if let Some(dir) = &context.settings.state_dir
         && let Source::Flag { .. } = dir.source

@@ -13,7 +13,8 @@ use super::{Context, ErrorCode, OpError, clock};
 use crate::disk::{ReadRateLimiter, VolumeSync, release_free_memory, sleep_unless_stopped};
 use crate::engine::{PassDir, PassFailure, Prescanner, TopicConfigs};
 use crate::format::argument::parse_partition;
-use crate::host::{Candidate, Inspection, ReadWhileRunning, cluster_topic_settings, find_candidates, presence_of};
+use crate::host::HostAccess;
+use crate::host::{Candidate, Host, cluster_topic_settings, find_candidates, presence_of};
 use crate::present::prescan::{PassProblem, PassReport};
 use crate::terms::shell;
 
@@ -30,8 +31,8 @@ struct FollowedBroker {
 
 impl FollowedBroker {
     fn new(context: &Context, candidate: Candidate) -> Result<Self, OpError> {
-        let inspection = Inspection::of(context, candidate, ReadWhileRunning::StructureOnly)?;
-        Ok(Self { configs: inspection.topics.lookup(), candidate: inspection.candidate, topics: BTreeSet::new() })
+        let host = Host::open(context, candidate, HostAccess::FILES)?;
+        Ok(Self { configs: host.topics().lookup(), candidate: host.candidate, topics: BTreeSet::new() })
     }
 
     fn log_dirs(&self) -> &[PathBuf] {

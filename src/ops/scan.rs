@@ -1,8 +1,9 @@
 //! Scans the batches, checksums and indexes of the partitions. Nothing is changed.
 
 use crate::engine::{PlanSpec, Reading};
-use crate::host::inspection::{has_problems, overflow_dir};
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::Host;
+use crate::host::HostAccess;
+use crate::host::{has_problems, overflow_dir};
 use crate::log::FindingCode;
 use crate::ops::check::version_check;
 use crate::ops::{Context, Exit, OpError};
@@ -25,26 +26,23 @@ pub(crate) enum ReadBatches {
 ///
 /// # Errors
 ///
-/// Those of [`Inspection::open`].
+/// Those of [`Host::find`].
 pub(crate) fn prepare(
     context: &Context,
     batches: ReadBatches,
     partitions: &[TopicPartition],
-) -> Result<(Inspection, PlanSpec), OpError> {
-    let beside = match batches {
-        ReadBatches::Always => ReadWhileRunning::ReadBatches,
-        ReadBatches::Never | ReadBatches::IfStopped => ReadWhileRunning::StructureOnly,
-    };
-    let inspection = Inspection::open(context, beside)?;
-    let mut spec = inspection.spec(context);
+) -> Result<(Host, PlanSpec), OpError> {
+    let access = if batches == ReadBatches::Always { HostAccess::ALL_FILES } else { HostAccess::FILES };
+    let host = Host::find(context, access)?;
+    let mut spec = host.spec(context);
     spec.reading = match batches {
         ReadBatches::Always => Reading::Everything,
-        ReadBatches::IfStopped if inspection.presence.is_down() => Reading::Everything,
+        ReadBatches::IfStopped if host.presence.is_down() => Reading::Everything,
         ReadBatches::Never | ReadBatches::IfStopped => Reading::Structure,
     };
     spec.state_dir = overflow_dir(context);
     spec.selection = (!partitions.is_empty()).then(|| partitions.iter().cloned().collect());
-    Ok((inspection, spec))
+    Ok((host, spec))
 }
 
 /// Checks whether a partition has a finding that is not harmless, or cannot be recovered without help.
@@ -53,16 +51,16 @@ pub(crate) fn has_problem(log: &PartitionPlan) -> bool {
 }
 
 /// Returns the exit code of a scan.
-pub(crate) fn exit(inspection: &Inspection, plan: &RecoveryPlan) -> Exit {
-    let of_host = inspection.findings();
+pub(crate) fn exit(host: &Host, plan: &RecoveryPlan) -> Exit {
+    let of_host = host.findings();
     let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
     let others = of_host.iter().map(|(_, finding)| finding).chain(of_dirs);
     if has_problems(others) || plan.partitions().any(has_problem) { Exit::Findings } else { Exit::Ok }
 }
 
 /// Returns the findings of the host and of the log dirs themselves.
-pub(crate) fn host_problems(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<Problem> {
-    let of_host = inspection.findings().into_iter();
+pub(crate) fn host_problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
+    let of_host = host.findings().into_iter();
     let mut problems: Vec<Problem> = of_host.map(|(dir, finding)| host_problem(dir, &finding)).collect();
     for dir in &plan.log_dirs {
         problems.extend(dir.findings.iter().map(|it| problem_of(it, &dir.path)));
@@ -71,8 +69,8 @@ pub(crate) fn host_problems(inspection: &Inspection, plan: &RecoveryPlan) -> Vec
 }
 
 /// Returns everything that a scan found, and the assumption about the Kafka version if it made one.
-pub(crate) fn problems(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<Problem> {
-    let mut problems = host_problems(inspection, plan);
+pub(crate) fn problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
+    let mut problems = host_problems(host, plan);
     for dir in &plan.log_dirs {
         for log in &dir.partitions {
             let found = log.findings.iter().map(|it| problem_of(it, &dir.path));
@@ -80,8 +78,8 @@ pub(crate) fn problems(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<Prob
             problems.extend(all.map(|problem| problem.partition(&log.dir_name)));
         }
     }
-    inspection.mark_unknown(&mut problems);
-    problems.extend(version_check(inspection));
+    host.mark_unknown(&mut problems);
+    problems.extend(version_check(host));
     problems
 }
 

@@ -10,7 +10,7 @@ use crate::cli::report::cleanup::write_json;
 use crate::cli::report::cleanup_text::CleanupText;
 use crate::cli::report::{JsonReport, Report as _, live_ways};
 use crate::engine::CleanupDraft;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cleanup::{
     CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs, still_missing, ways_for,
@@ -21,7 +21,6 @@ use crate::ops::offline::lists;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
-use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::Class;
 use crate::plan::cleanup::{RowName, StaleProof, Way};
@@ -53,7 +52,7 @@ pub(in crate::cli) fn cleanup(
 /// Prints what the cleanup deletes and keeps, its warnings, and what the next startup needs.
 pub(super) fn report(
     run: &mut PlanRun<'_>,
-    inspection: &Inspection,
+    host: &Host,
     cleanup: &CleanupInspection,
     made: &CleanupDraft,
 ) -> Result<(), OpError> {
@@ -67,10 +66,10 @@ pub(super) fn report(
     if run.hides_plan() {
         return Ok(());
     }
-    write_offer(run, inspection, &request, cleanup, made)?;
+    write_offer(run, host, &request, cleanup, made)?;
     if run.live_step.is_none() {
         let better =
-            Advisor::new(run.context, inspection, None, &mut Unobserved).with_less_loss((&request, &choices), cleanup);
+            Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss((&request, &choices), cleanup);
         run.better_step = better.map(|it| it.shown);
     }
     if depends_on_given_time(run.context, made) {
@@ -81,33 +80,33 @@ pub(super) fn report(
 }
 
 /// Prints the ways that need no stop, if the request is for an amount on a volume that the broker serves.
-pub(super) fn report_live_ways(run: &mut PlanRun<'_>, inspection: &Inspection) -> Result<(), OpError> {
-    let Some(ways) = ways_for(run.context, inspection, &run.request) else {
+pub(super) fn report_live_ways(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
+    let Some(ways) = ways_for(run.context, host, &run.request) else {
         return Ok(());
     };
     let write = if run.json { live_ways::write_json } else { live_ways::write_text };
     write(run.out, run.context, &ways)?;
-    run.live_step = Some(Advisor::new(run.context, inspection, None, &mut Unobserved).after_list(&ways).shown);
+    run.live_step = Some(Advisor::new(run.context, host, None, &mut Unobserved).after_list(&ways).shown);
     Ok(())
 }
 
 /// Checks whether `request` is for the stale files, while the records of a deleted topic can still be saved.
-pub(super) fn ends_deleted_topic(context: &Context, inspection: &Inspection, request: &Request) -> bool {
+pub(super) fn ends_deleted_topic(context: &Context, host: &Host, request: &Request) -> bool {
     matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, CleanupAsk::Leftovers))
-        && deleted_topics(context, inspection, inspection.topics.image.as_deref()).is_some()
+        && deleted_topics(context, host, host.topics().image.as_deref()).is_some()
 }
 
 fn write_offer(
     run: &mut PlanRun<'_>,
-    inspection: &Inspection,
+    host: &Host,
     request: &CleanupRequest,
     cleanup: &CleanupInspection,
     made: &CleanupDraft,
 ) -> Result<(), OpError> {
     let first = cleanup.dirs().first().map(PathBuf::as_path);
     let dir = request.on.as_deref().or(first).unwrap_or(Path::new(""));
-    let mut offer = cleanup.offer(run.context, inspection, made, dir);
-    cleanup.add_alternatives(run.context, inspection, &mut offer);
+    let mut offer = cleanup.offer(run.context, host, made, dir);
+    cleanup.add_alternatives(run.context, host, &mut offer);
     offer.notes.extend(shortfall_text(made));
     let options = planning_options(run.context);
     let too_full = cleanup.missing_after(made).filter_map(|(need, missing)| {
@@ -134,12 +133,12 @@ fn write_offer(
     };
     // The findings about the topics' settings are printed with the plan.
     let findings = cleanup.findings.iter();
-    let findings = findings.filter(|(_, finding)| !inspection.topics.findings.contains(finding));
+    let findings = findings.filter(|(_, finding)| !host.topics().findings.contains(finding));
     if !run.json {
         let findings = findings.map(|(_, finding)| finding);
         let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, it)| it)).collect();
         let text = CleanupText {
-            least_risk: if ends_deleted_topic(run.context, inspection, &run.request) { Class::B } else { Class::A },
+            least_risk: if ends_deleted_topic(run.context, host, &run.request) { Class::B } else { Class::A },
             ask: &request.ask,
             made,
             offer: &offer,
@@ -180,12 +179,12 @@ fn file_finding(way: &Way) -> Option<Finding> {
 }
 
 /// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
-pub(super) fn warn_if_still_full(run: &mut PlanRun<'_>, inspection: &Inspection) -> Result<(), OpError> {
+pub(super) fn warn_if_still_full(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
     let Request::Cleanup { request, .. } = &run.request else {
         return Ok(());
     };
-    let on = dirs_of_volume(inspection, request.on.as_deref())?;
-    let needs = space_needs(inspection, &startup_facts(run.context, inspection, Ports::Leave));
+    let on = dirs_of_volume(host, request.on.as_deref())?;
+    let needs = space_needs(host, &host.startup());
     let options = planning_options(run.context);
     for need in needs.iter().filter(|it| it.dirs.iter().any(|dir| on.contains(dir))) {
         if let Some(it) = still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &options) {

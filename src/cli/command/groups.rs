@@ -8,7 +8,8 @@ use crate::cli::args::GroupsArgs;
 use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{Advice, GroupLine, JsonReport, Line, Report as _, Summary};
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::BlockingClient;
@@ -89,11 +90,11 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
     if context.bootstrap.is_some() || !is_away {
         return Err(error);
     }
-    let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly);
-    let Some(inspection) = inspection.ok().filter(|it| it.presence.is_down()) else {
+    let host = Host::find(context, HostAccess::FILES);
+    let Some(host) = host.ok().filter(|it| it.presence.is_down()) else {
         return Err(error);
     };
-    let mut report = on_disk(context, &inspection, &args.group)?;
+    let mut report = on_disk(context, &host, &args.group)?;
     let reset = narrow(&mut report, args)?;
     let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
         let command = krescue_command(context, &shell::join(reset.arguments()));

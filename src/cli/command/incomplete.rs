@@ -11,7 +11,8 @@ use crate::cli::output::{self, paragraph};
 use crate::cli::report::live_ways::write_rows;
 use crate::disk::VolumeSpace;
 use crate::engine::CleanupDraft;
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::ops::cleanup::{CleanupInspection, is_served, live_ways};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::planning_options;
@@ -62,8 +63,8 @@ impl Observer for Freeable {
 }
 
 fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<(), OpError> {
-    let inspection = match stopped_broker(context) {
-        Ok(inspection) => inspection,
+    let host = match stopped_broker(context) {
+        Ok(host) => host,
         Err(error) if error.code == ErrorCode::BrokerRunning && list_live_ways(context, on, err)? => {
             return Ok(());
         }
@@ -79,7 +80,7 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
         ("Past retention", CleanupAsk::PastRetention(Vec::new()), on),
         ("Stray partitions", CleanupAsk::Strays, on),
     ];
-    let dirs = inspection.log_dirs.iter().map(PathBuf::as_path);
+    let dirs = host.log_dirs.iter().map(PathBuf::as_path);
     let dirs = dirs.filter(|_| on.is_none()).chain(on);
     let volumes = dirs.filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
     if let Some((dir, space)) = volumes.min_by_key(|(_, space)| space.free) {
@@ -96,7 +97,7 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
                 beside_broker: false,
             };
             let mut found = Freeable::default();
-            try_plan(context, &inspection, &request, &mut found).map(|_| (request, found))
+            try_plan(context, &host, &request, &mut found).map(|_| (request, found))
         };
         // A backup on the same volume would free nothing, and is refused.
         let (request, found) = match attempt(Copies::Kept).or_else(|_| attempt(Copies::None)) {
@@ -121,26 +122,25 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
 
 /// Lists the ways to free the volume of `on`, or the fullest one. Returns `false` if the broker does not serve it.
 fn list_live_ways(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
-    let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
-    inspection.take_snapshot();
-    let volumes = pressures(context, &inspection);
+    let host = Host::find(context, HostAccess::FILES)?;
+    let volumes = pressures(context, &host);
     let fullest = volumes.first().and_then(|it| it.dirs.first()).map(PathBuf::as_path);
-    let Some(dir) = on.or(fullest).filter(|dir| is_served(&inspection, dir)) else {
+    let Some(dir) = on.or(fullest).filter(|dir| is_served(&host, dir)) else {
         return Ok(false);
     };
-    write_rows(err, context, &live_ways(context, &inspection, dir, None)?)?;
+    write_rows(err, context, &live_ways(context, &host, dir, None)?)?;
     writeln!(err, "\nEach command only shows a plan.")?;
     Ok(true)
 }
 
 fn list_truncations(context: &Context, partition: &TopicPartition, err: &mut dyn Write) -> Result<(), OpError> {
-    let inspection = stopped_broker(context).map_err(|error| {
+    let host = stopped_broker(context).map_err(|error| {
         when_running(error, "To delete the oldest records on a running cluster, use krescue delete-records.")
     })?;
     let mut range = None;
     for target in [TruncationTarget::HighWatermark, TruncationTarget::LastStable] {
         let request = Request::Truncate { partition: partition.clone(), target, hand_over: None };
-        let plan = try_plan(context, &inspection, &request, &mut Unobserved)?;
+        let plan = try_plan(context, &host, &request, &mut Unobserved)?;
         let mut logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let Some(log) = logs.find(|it| it.topic_partition.as_ref() == Some(partition)) else {
             continue;
@@ -177,12 +177,10 @@ fn list_truncations(context: &Context, partition: &TopicPartition, err: &mut dyn
 }
 
 /// Inspects the broker as the complete command does, and refuses unless it is stopped.
-fn stopped_broker(context: &Context) -> Result<Inspection, OpError> {
-    let mut inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
-    check_stopped(&inspection)?;
-    inspection.read_metadata(context)?;
-    inspection.ask_cluster(context);
-    Ok(inspection)
+fn stopped_broker(context: &Context) -> Result<Host, OpError> {
+    let host = Host::find(context, HostAccess::PLAN_WITH_METADATA)?;
+    check_stopped(&host)?;
+    Ok(host)
 }
 
 /// Adds `alternative` to the refusal for a running broker.
@@ -192,13 +190,13 @@ fn when_running(error: OpError, alternative: &str) -> OpError {
 
 fn try_plan(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     request: &Request,
     observer: &mut dyn Observer,
 ) -> Result<Option<RecoveryPlan>, OpError> {
     // A trial passes the checks of an apply, which refuse `--now`. This list is only a preview for that time.
     let context = &Context { now_given: false, ..context.clone() };
-    let mut planner = Planner { context, inspection, purpose: Purpose::Trial, earlier: None, observer };
+    let mut planner = Planner { context, host, purpose: Purpose::Trial, earlier: None, observer };
     Ok(planner.plan(request)?.map(|draft| draft.made.plan))
 }
 

@@ -4,7 +4,7 @@ use super::plan_run::PlanRun;
 use crate::cli::planning::follow;
 use crate::cli::report::balance::write_balance;
 use crate::engine::{CleanupDraft, DraftPlan, PlanHandle};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::OpError;
 use crate::ops::cleanup::CleanupInspection;
 use crate::ops::offline::prepare::Observer;
@@ -15,14 +15,14 @@ use crate::present::balance::BalanceReport;
 
 pub(super) struct Printer<'a, 'run> {
     run: &'a mut PlanRun<'run>,
-    inspection: &'a Inspection,
+    host: &'a Host,
     /// The report of a balance, which also says why it needs no move.
     pub(super) balance: Option<BalanceReport>,
 }
 
 impl<'a, 'run> Printer<'a, 'run> {
-    pub(super) fn new(run: &'a mut PlanRun<'run>, inspection: &'a Inspection) -> Self {
-        Self { run, inspection, balance: None }
+    pub(super) fn new(run: &'a mut PlanRun<'run>, host: &'a Host) -> Self {
+        Self { run, host, balance: None }
     }
 }
 
@@ -47,7 +47,7 @@ impl Observer for Printer<'_, '_> {
     }
 
     fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
-        super::cleanup::report(self.run, self.inspection, read, made)
+        super::cleanup::report(self.run, self.host, read, made)
     }
 
     fn on_balance(&mut self, report: &BalanceReport) -> Result<(), OpError> {

@@ -7,7 +7,7 @@ use super::findings::write_next_step;
 use crate::cli::apply::Applied;
 use crate::cli::output::{self, danger, good, heading, name_some, next, next_command, paragraph, warning};
 use crate::cli::report::{MAX_NAMES, PartitionState, write_review};
-use crate::host::{Inspection, VersionBasis};
+use crate::host::{Host, VersionBasis};
 use crate::log::FindingCode;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
@@ -30,7 +30,7 @@ use crate::terms::shell;
 /// A plan, and what is needed to suggest commands for it.
 pub(super) struct PlanText<'a> {
     pub(super) context: &'a Context,
-    pub(super) inspection: &'a Inspection,
+    pub(super) host: &'a Host,
     pub(super) plan: &'a RecoveryPlan,
     pub(super) hash: &'a str,
     pub(super) loss: &'a LossAccount,
@@ -41,7 +41,7 @@ pub(super) struct PlanText<'a> {
 impl PlanText<'_> {
     /// Prints what the plan does and what it leaves unresolved.
     pub(super) fn headline(&mut self, is_preview: bool) -> io::Result<()> {
-        if let Some(text) = start_warning(self.plan, &self.inspection.holders()) {
+        if let Some(text) = start_warning(self.plan, &self.host.holders()) {
             paragraph(self.out, 0, danger(text))?;
         }
         let answer = heading(summary::headline(self.plan, self.hash));
@@ -54,7 +54,7 @@ impl PlanText<'_> {
             paragraph(self.out, 0, danger(text))?;
         }
         self.unresolved()?;
-        if is_preview && self.plan.needs_kafka_version() && self.inspection.version.basis == VersionBasis::Assumed {
+        if is_preview && self.plan.needs_kafka_version() && self.host.version.basis == VersionBasis::Assumed {
             let version = self.plan.kafka_version;
             let text = format!("The Kafka version is unknown, so this assumes {version}. Set it with --kafka-version.");
             paragraph(self.out, 0, warning(text))?;
@@ -67,18 +67,18 @@ impl PlanText<'_> {
         if !has_work(self.plan) {
             return Ok(());
         }
-        let broker = self.inspection.node_id().map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
+        let broker = self.host.node_id().map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
         let version = if self.plan.needs_kafka_version() {
             format!(" (Kafka {})", self.plan.kafka_version)
         } else {
             String::new()
         };
-        let (hash, host) = (short_hash(self.hash), &self.context.host);
+        let (hash, host_name) = (short_hash(self.hash), &self.context.host);
         let mut review = PlanReview::of(self.plan, self.loss);
-        if ends_deleted_topic(self.context, self.inspection, self.request) {
+        if ends_deleted_topic(self.context, self.host, self.request) {
             review.note_deleted_topic(self.loss);
         }
-        write_review(self.out, (&review, self.loss), &format!("Plan {hash} for {broker} on {host}{version}"))
+        write_review(self.out, (&review, self.loss), &format!("Plan {hash} for {broker} on {host_name}{version}"))
     }
 
     /// Names the same recovery with the clean hand-over, if the operator chose no mode and that one is faster.
@@ -155,10 +155,7 @@ impl PlanText<'_> {
             let when = if self.plan.is_outside_only() { ", once the broker is stopped" } else { "" };
             writeln!(self.out, "To undo{when}: {}", output::command(command))?;
         }
-        if is_done
-            && start_warning(self.plan, &self.inspection.holders()).is_none()
-            && self.plan.config_change().is_none()
-        {
+        if is_done && start_warning(self.plan, &self.host.holders()).is_none() && self.plan.config_change().is_none() {
             self.how_to_start()
         } else {
             Ok(())
@@ -206,7 +203,7 @@ impl PlanText<'_> {
         }
         let preflight = format!("krescue{} preflight", repeated_options(self.context));
         next_command(self.out, "Check that it is safe to start the broker:", preflight)?;
-        if let Some(start) = service::command_line(self.inspection, ServiceAction::Start) {
+        if let Some(start) = service::command_line(self.host, ServiceAction::Start) {
             writeln!(self.out, "Then start it:")?;
             writeln!(self.out, "      {}", output::command(start))?;
         }

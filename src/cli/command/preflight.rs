@@ -17,13 +17,13 @@ use crate::cli::planning::follow;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::host::{Inspection, ReadWhileRunning, SearchResult};
+use crate::host::HostAccess;
+use crate::host::{Host, SearchResult};
 use crate::log::Severity;
-use crate::ops::check::{CheckObserver, Checked, Depth, FailPolicy, HostFacts, check, exit_of};
+use crate::ops::check::{CheckObserver, Checked, Depth, FailPolicy, check, exit_of};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
-use crate::ops::preflight::Ports;
 use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
 use crate::ops::service;
 use crate::ops::{Context, Exit, OpError};
@@ -50,28 +50,28 @@ pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &m
     if let Some(exit) = run.begin()? {
         return Ok(exit);
     }
-    // These two checks need the metadata log even while the broker is running. It is small.
-    let beside = if args.stop || args.failed.is_some() {
-        ReadWhileRunning::ReadBatches
-    } else {
-        ReadWhileRunning::StructureOnly
+    let depth = if args.structure || wants_plan(args) { Depth::Structure } else { Depth::Batches };
+    let access = match depth {
+        // These two checks need the metadata log even while the broker is running. It is small.
+        _ if args.stop || args.failed.is_some() => HostAccess::METADATA,
+        Depth::Structure => HostAccess::PREFLIGHT_STRUCTURE,
+        Depth::Batches => HostAccess::PREFLIGHT,
     };
     let candidate = only_candidate_with_notes(SearchResult::to_check(context)?)?;
-    let mut inspection = Inspection::of_any_state(context, candidate, beside)?;
+    let host = Host::open_in_any_state(context, candidate, access)?;
     if wants_plan(args) {
-        check_stopped(&inspection)?;
+        check_stopped(&host)?;
     }
-    inspection.take_snapshot();
-    inspection.read_zookeeper(context);
+
     if args.stop {
-        let checked = check_shutdown(context, &inspection, args.grace);
-        return write_checked(&mut run, &inspection, &checked, Occasion::Shutdown);
+        let checked = check_shutdown(context, &host, args.grace);
+        return write_checked(&mut run, &host, &checked, Occasion::Shutdown);
     }
     if let Some(dir) = &args.failed {
-        let checked = check_failed_dir(context, &inspection, dir)?;
-        return write_checked(&mut run, &inspection, &checked, Occasion::FailedDisk);
+        let checked = check_failed_dir(&host, dir)?;
+        return write_checked(&mut run, &host, &checked, Occasion::FailedDisk);
     }
-    start(&mut run, &mut inspection, args)
+    start(&mut run, &host, depth, args)
 }
 
 fn wants_plan(args: &PreflightArgs) -> bool {
@@ -79,28 +79,24 @@ fn wants_plan(args: &PreflightArgs) -> bool {
 }
 
 /// Checks whether the broker can be started, and plans the repairs on request.
-fn start(run: &mut PlanRun<'_>, inspection: &mut Inspection, args: &PreflightArgs) -> Result<Exit, OpError> {
-    let depth = if args.structure || wants_plan(args) { Depth::Structure } else { Depth::Batches };
-    let (context, reading) = (run.context, depth.reading(inspection));
-    if reading != Reading::Structure {
-        inspection.ask_cluster(context);
-    }
-    let line = inspection.run_line(context, "preflight", reading);
+fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs) -> Result<Exit, OpError> {
+    let (context, reading) = (run.context, depth.reading(host));
+
+    let line = host.run_line(context, "preflight", reading);
     write_json(run, Some(&line), &[])?;
     let mut printer = Printer { run, wants_step: !wants_plan(args), early_step: None, start_risk: None };
-    let Checked { report, by_rules, .. } =
-        check(&HostFacts::read(context, inspection, Ports::Try), depth, &mut printer)?;
+    let Checked { report, by_rules, .. } = check(host, depth, &mut printer)?;
     if !run.json {
         write_account(run.out, &report.loss)?;
         run.print_skipped(report.skipped_bytes)?;
         let settings = &context.settings;
         if settings.config.is_none() && settings.log_dirs.is_none() && !crate::cli::output::verbose() {
-            writeln!(run.out, "\nChecked: {}", printable(&inspection.candidate.label()))?;
+            writeln!(run.out, "\nChecked: {}", printable(&host.candidate.label()))?;
         }
         write_provenance(run.out, &line)?;
     }
     if wants_plan(args) {
-        return fix(run, inspection, &by_rules);
+        return fix(run, host, &by_rules);
     }
     let policy = match args.fail_on {
         None => FailPolicy::Findings,
@@ -247,12 +243,12 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
 /// Prints the result of `--stop` or `--failed`. Their notes are part of the answer, so none is hidden.
 fn write_checked(
     run: &mut PlanRun<'_>,
-    inspection: &Inspection,
+    host: &Host,
     checked: &stop::Checked,
     occasion: Occasion,
 ) -> Result<Exit, OpError> {
     let stop::Checked { headline, problems } = checked;
-    let line = inspection.run_line(run.context, "preflight", Reading::Structure);
+    let line = host.run_line(run.context, "preflight", Reading::Structure);
     let exit = exit_of(problems);
     if run.json {
         write_json(run, Some(&line), problems)?;
@@ -262,8 +258,8 @@ fn write_checked(
         write_answer(run.out, worst_style(problems), headline)?;
         write_findings(run.out, problems, occasion, Layout::Verbose)?;
         if matches!(occasion, Occasion::Shutdown)
-            && !inspection.presence.is_down()
-            && let Some(stop) = service::command_line(inspection, ServiceAction::Stop)
+            && !host.presence.is_down()
+            && let Some(stop) = service::command_line(host, ServiceAction::Stop)
         {
             writeln!(run.out)?;
             next_command(run.out, "When the broker may stop, this command stops it:", stop)?;
@@ -288,13 +284,13 @@ fn write_json(run: &mut PlanRun<'_>, line: Option<&RunLine>, problems: &[Problem
 }
 
 /// Plans the repairs, and applies them on request.
-fn fix(run: &mut PlanRun<'_>, inspection: &Inspection, problems: &[Problem]) -> Result<Exit, OpError> {
+fn fix(run: &mut PlanRun<'_>, host: &Host, problems: &[Problem]) -> Result<Exit, OpError> {
     let remains = |it: &&Problem| it.finding.severity > Severity::Routine && it.fixes.is_empty();
     run.unfixed_problems = problems.iter().filter(remains).count();
     if !run.json {
         writeln!(run.out)?;
     }
-    let exit = run.plan_and_show(inspection)?;
+    let exit = run.plan_and_show(host)?;
     if run.unfixed_problems > 0 {
         let problems = plural(run.unfixed_problems as u64, "problem", "problems");
         run.note(&format!("The plan does not repair {problems}. Follow the steps in the list above."))?;

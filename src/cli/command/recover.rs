@@ -89,9 +89,9 @@ pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Wri
     }
     // The plan comes first, because it names the broker.
     let made = plan_undo(&context.state_dir()?.value, undone, context.now)?;
-    let inspection = inspect_broker_of(context, &made.plan)?;
-    check_stopped(&inspection)?;
-    let prepared = Draft::from(made).store(context, &inspection)?;
-    run.print_run(&inspection, prepared.kept.plan())?;
-    run.show(&inspection, &prepared)
+    let host = inspect_broker_of(context, &made.plan)?;
+    check_stopped(&host)?;
+    let prepared = Draft::from(made).store(context, &host)?;
+    run.print_run(&host, prepared.kept.plan())?;
+    run.show(&host, &prepared)
 }

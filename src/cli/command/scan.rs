@@ -13,7 +13,7 @@ use crate::cli::output::{self, Style};
 use crate::cli::planning::{ScanProgress, follow};
 use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
 use crate::engine::Reading;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::request::Recovery;
 use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};
@@ -30,46 +30,45 @@ pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Wri
         (false, true) => ReadBatches::Always,
         (false, false) => ReadBatches::IfStopped,
     };
-    let (inspection, spec) = prepare(context, batches, &args.partition)?;
-    inspection.take_snapshot();
+    let (host, spec) = prepare(context, batches, &args.partition)?;
     let reading = spec.reading;
-    let run = inspection.run_line(context, "scan", reading);
+    let run = host.run_line(context, "scan", reading);
     if args.json {
         JsonReport::new(out).run(&run)?;
     }
-    let made = follow(inspection.start_plan(spec)?, |line| {
+    let made = follow(host.start_plan(spec)?, |line| {
         if args.json {
             JsonReport::new(out).line(&Line::Progress(line))?;
         }
         Ok(())
     })?;
-    inspection.check_selection(&args.partition, &made.plan)?;
-    let scanned = Scanned { inspection: &inspection, plan: &made.plan, reading };
+    host.check_selection(&args.partition, &made.plan)?;
+    let scanned = Scanned { host: &host, plan: &made.plan, reading };
     if args.json {
         scanned.write_json(out)?;
     } else {
         scanned.write_text(context, args, &run, out)?;
     }
-    Ok(exit(&inspection, &made.plan))
+    Ok(exit(&host, &made.plan))
 }
 
 struct Scanned<'a> {
-    inspection: &'a Inspection,
+    host: &'a Host,
     plan: &'a RecoveryPlan,
     reading: Reading,
 }
 
 impl Scanned<'_> {
     fn write_json(&self, out: &mut dyn Write) -> Result<(), OpError> {
-        let (inspection, plan) = (self.inspection, self.plan);
+        let (host, plan) = (self.host, self.plan);
         let mut report = JsonReport::new(out);
-        for (dir, finding) in inspection.findings() {
+        for (dir, finding) in host.findings() {
             report.finding(dir.as_deref(), None, &finding)?;
         }
         write_plan(&mut report, plan, Parts::All(Detail::Segments), &|_, _| PartitionState::Planned)?;
-        let summary = Summary { exit: exit(inspection, plan), ..Summary::empty() };
+        let summary = Summary { exit: exit(host, plan), ..Summary::empty() };
         report.summary(plan, &summary)?;
-        if let Some(danger) = start_warning(plan, &inspection.holders()) {
+        if let Some(danger) = start_warning(plan, &host.holders()) {
             report.note(&danger)?;
         }
         Ok(())
@@ -82,22 +81,22 @@ impl Scanned<'_> {
         run: &RunLine,
         out: &mut dyn Write,
     ) -> Result<(), OpError> {
-        let (inspection, plan) = (self.inspection, self.plan);
-        let found = problems(inspection, plan);
-        let danger = start_warning(plan, &inspection.holders());
+        let (host, plan) = (self.host, self.plan);
+        let found = problems(host, plan);
+        let danger = start_warning(plan, &host.holders());
         if let Some(danger) = &danger {
             write_answer(out, Style::Danger, danger)?;
         }
         let summary = scan_summary(plan, &args.partition, has_problem, &found, self.reading == Reading::Structure);
         write_answer(out, worst_style(&found), &summary)?;
-        let presence = inspection.presence.summary();
+        let presence = host.presence.summary();
         if let Some(text) = unread_text(&presence, self.reading == Reading::Structure) {
             output::paragraph(out, 0, text)?;
         }
         if args.partition.is_empty() {
             let dirs: Vec<StatusLogDir> =
                 plan.log_dirs.iter().map(|dir| StatusLogDir::of(dir, plan.kafka_version)).collect();
-            write_log_dirs(out, &dirs, &inspection.presence, self.reading)?;
+            write_log_dirs(out, &dirs, &host.presence, self.reading)?;
         }
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;
@@ -105,7 +104,7 @@ impl Scanned<'_> {
             let request = Recovery { partitions: args.partition.clone(), ..Recovery::default() };
             let mut progress = ScanProgress(|_| Ok(()));
             let scan = Some(Arc::new(plan.clone()));
-            let mut advisor = Advisor::new(context, inspection, scan, &mut progress);
+            let mut advisor = Advisor::new(context, host, scan, &mut progress);
             if let Some(next) = advisor.repair(request) {
                 write_options(out, &advisor.repairs, false)?;
                 write_next_step(out, &next.shown)?;
@@ -114,7 +113,7 @@ impl Scanned<'_> {
             let rate = crate::present::text::rate(context.settings.live_read_rate.value);
             let text = format!("Check the batches too, at {rate}:");
             write_next(out, context, &text, "scan --read-batches")?;
-        } else if inspection.presence.is_down() && plan.partitions().any(has_problem) {
+        } else if host.presence.is_down() && plan.partitions().any(has_problem) {
             let text = "Check whether the broker can be started:";
             write_next(out, context, text, "preflight")?;
         }

@@ -10,8 +10,9 @@ use crate::cli::report::retention_advice::{Explanation, write_host_explanations}
 use crate::cli::report::retention_text::{write_partition, write_topics};
 use crate::cli::report::{JsonReport, Line, Report, Summary, TextReport, log_line, segment_lines, setting_lines};
 use crate::engine::Reading;
+use crate::host::HostAccess;
 use crate::host::names::topic_arguments;
-use crate::host::{Inspection, ReadWhileRunning, inspection};
+use crate::host::{Host, has_problems};
 use crate::log::{Finding, FindingCode};
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
@@ -23,24 +24,23 @@ use crate::present::retention::summary::RetentionSummary;
 use crate::terms::{TopicPartition, shell};
 
 pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
-    inspection.take_snapshot();
+    let host = Host::find(context, HostAccess::FILES)?;
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
-    let mut read = read_logs_with_cluster(context, &inspection, selection)?;
-    check_selection(args, &inspection, &read)?;
+    let mut read = read_logs_with_cluster(context, &host, selection)?;
+    check_selection(args, &host, &read)?;
     let what_if = args.what_if.unwrap_or_default();
     for log in &mut read.host.logs {
         log.set_limits(what_if);
     }
     let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
-    let mut run = inspection.run_line(context, "segments", Reading::Structure);
+    let mut run = host.run_line(context, "segments", Reading::Structure);
     run.topic_settings.clone_from(&read.settings_source);
     run.now = read.host.now.rfc3339();
-    let exit = exit(&inspection, &read);
+    let exit = exit(&host, &read);
     if args.json {
         let mut report = JsonReport::new(out);
         report.run(&run)?;
-        for (dir, finding) in findings(&inspection, &read) {
+        for (dir, finding) in findings(&host, &read) {
             report.finding(dir.as_deref(), None, &finding)?;
         }
         if !args.partition.is_empty() {
@@ -69,7 +69,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
         let summary = RetentionSummary::of(&read.host, &judged);
         output::paragraph(out, 0, output::heading(output::lines(summary.headline(what_if).lines())))?;
         write_tables(out, context, args, &read, &judged)?;
-        for (index, (dir, mut finding)) in findings(&inspection, &read).into_iter().enumerate() {
+        for (index, (dir, mut finding)) in findings(&host, &read).into_iter().enumerate() {
             if index == 0 {
                 writeln!(out)?;
             }
@@ -162,33 +162,29 @@ fn write_next(
 }
 
 /// Returns the findings about the host, the log dirs and the partitions, each with its dir.
-fn findings(inspection: &Inspection, read: &HostLogs) -> Vec<(Option<PathBuf>, Finding)> {
-    let broken = inspection.findings().into_iter().filter(|(dir, _)| dir.is_some());
+fn findings(host: &Host, read: &HostLogs) -> Vec<(Option<PathBuf>, Finding)> {
+    let broken = host.findings().into_iter().filter(|(dir, _)| dir.is_some());
     let of_logs = read.host.logs.iter().flat_map(|log| {
         let dir = log.facts.log_dir.join(&log.facts.dir_name);
         let findings = log.facts.findings.iter();
         findings.map(move |finding| (Some(dir.clone()), finding.clone()))
     });
     let all = broken.chain(read.findings.iter().cloned()).chain(of_logs);
-    all.map(|(dir, finding)| (dir, inspection.unknown_if_denied(finding))).collect()
+    all.map(|(dir, finding)| (dir, host.unknown_if_denied(finding))).collect()
 }
 
-fn exit(inspection: &Inspection, read: &HostLogs) -> Exit {
+fn exit(host: &Host, read: &HostLogs) -> Exit {
     let of_logs = read.host.logs.iter().flat_map(|log| &log.facts.findings);
     // The files only suggest that a transaction hangs, and it leaves every verdict valid.
     let of_logs = of_logs.filter(|finding| finding.code != FindingCode::HangingTransaction);
     let of_host = read.findings.iter().map(|(_, finding)| finding);
-    if inspection.broken.is_empty() && !inspection::has_problems(of_host.chain(of_logs)) {
-        Exit::Ok
-    } else {
-        Exit::Findings
-    }
+    if host.broken.is_empty() && !has_problems(of_host.chain(of_logs)) { Exit::Ok } else { Exit::Findings }
 }
 
-fn check_selection(args: &SegmentsArgs, inspection: &Inspection, read: &HostLogs) -> Result<(), OpError> {
+fn check_selection(args: &SegmentsArgs, host: &Host, read: &HostLogs) -> Result<(), OpError> {
     let is_there = |partition: &TopicPartition| {
         let mut logs = read.host.logs.iter();
         logs.any(|log| log.facts.topic_partition == *partition)
     };
-    inspection.check_named(&args.partition, is_there)
+    host.check_named(&args.partition, is_there)
 }

@@ -13,14 +13,14 @@ use crate::cli::report::{Advice, JsonReport, Line, ProgressReport, Report, Summa
 use crate::cli::signals::StopSignal;
 use crate::engine::{DraftPlan, PlanHandle, Reading, VerifiedLog};
 use crate::format::file_name::DirName;
-use crate::host::{Inspection, ReadWhileRunning, inspection};
+use crate::host::HostAccess;
+use crate::host::{Host, has_problems};
 use crate::log::FindingCode;
-use crate::ops::check::{CheckObserver, Depth, HostFacts, check};
+use crate::ops::check::{CheckObserver, Depth, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
-use crate::ops::preflight::Ports;
 use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
@@ -37,27 +37,29 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     if let Some(exit) = run.begin()? {
         return Ok(exit);
     }
-    let mut inspection = Inspection::open(context, ReadWhileRunning::ReadBatches)?;
+    let host = Host::find(context, HostAccess::ALL_FILES)?;
     // A running broker deletes segments while a long verification reads others.
-    if inspection.presence.is_down() {
-        inspection.take_snapshot();
-    }
+    let host = if host.presence.is_down() { host } else { host.live() };
     let wants_plan = args.fix || answers.apply;
     if wants_plan {
-        check_stopped(&inspection)?;
+        check_stopped(&host)?;
     }
-    let line = inspection.run_line(context, "verify", Reading::Everything);
+    let line = host.run_line(context, "verify", Reading::Everything);
     if args.json {
         JsonReport::new(run.out).run(&line)?;
     }
-    let result = read(&mut run, &inspection, args)?;
+    let result = read(&mut run, &host, args)?;
     // Some intact partitions say nothing about the broker, and a plan has its own answer.
     let is_partial = result.is_stopped || !args.partition.is_empty() && result.exit() == Exit::Ok;
-    let report = if is_partial || wants_plan && !result.wrong_indexes().is_empty() {
-        None
-    } else {
-        Some(check_broker(context, &mut inspection, &result)?)
+    let is_judged = !(is_partial || wants_plan && !result.wrong_indexes().is_empty());
+    let host = match is_judged {
+        // A running broker has created and deleted partitions since its metadata was read.
+        true if !host.presence.is_down() => host.reopen(HostAccess::PREFLIGHT)?,
+        true => host.with_access(HostAccess::PREFLIGHT),
+        false => host,
     };
+    let report =
+        is_judged.then(|| check(&host, Depth::Batches, &mut Verified(&result))).transpose()?.map(|it| it.report);
     if args.json {
         write_json(run.out, &result)?;
     } else {
@@ -75,11 +77,11 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         if !wrong.is_empty() {
             run.request = request(wrong);
             run.unfixed_problems = result.unrepairable();
-            return run.plan_and_show(&inspection);
+            return run.plan_and_show(&host);
         }
         run.note("No index needs to be rebuilt.")?;
     }
-    let next = next_step(context, &inspection, args, &result, report.as_ref());
+    let next = next_step(context, &host, args, &result, report.as_ref());
     let exit = result.exit();
     if args.json {
         let mut advice = Advice::of(&next, None);
@@ -93,19 +95,6 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         write_next_step(run.out, &next)?;
     }
     Ok(exit)
-}
-
-fn check_broker(context: &Context, inspection: &mut Inspection, result: &VerifyResult) -> Result<HostReport, OpError> {
-    // A running broker has created and deleted partitions since its metadata was read.
-    let again = || Inspection::of_any_state(context, inspection.candidate.clone(), ReadWhileRunning::StructureOnly);
-    let mut newer = inspection.presence.is_running().then(again).transpose()?;
-    let inspection = newer.as_mut().unwrap_or(inspection);
-    inspection.take_snapshot();
-    if inspection.presence.is_down() {
-        inspection.ask_cluster(context);
-    }
-    let facts = HostFacts::read(context, inspection, Ports::Try);
-    Ok(check(&facts, Depth::Batches, &mut Verified(result))?.report)
 }
 
 /// Gives the check what a verification has found.
@@ -124,10 +113,10 @@ impl CheckObserver for Verified<'_> {
 }
 
 /// Verifies the partitions while showing the progress. SIGINT and SIGTERM stop it.
-fn read(run: &mut PlanRun<'_>, inspection: &Inspection, args: &VerifyArgs) -> Result<VerifyResult, OpError> {
+fn read(run: &mut PlanRun<'_>, host: &Host, args: &VerifyArgs) -> Result<VerifyResult, OpError> {
     let context = run.context;
-    let listing = follow(inspection.start_plan(inspection.structure_spec(context))?, |_| Ok(()))?.plan;
-    let verification = Verification::prepare(context, inspection, &listing, &args.partition, args.resume)?;
+    let listing = follow(host.start_plan(host.structure_spec(context))?, |_| Ok(()))?.plan;
+    let verification = Verification::prepare(context, host, &listing, &args.partition, args.resume)?;
     let stop = StopSignal::on_signals();
     let mut progress = ProgressReport::start();
     verification.run(|handle| {
@@ -153,7 +142,7 @@ fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
 
 fn next_step(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     args: &VerifyArgs,
     result: &VerifyResult,
     report: Option<&HostReport>,
@@ -177,7 +166,7 @@ fn next_step(
         return of_broker;
     }
     let mut progress = CheckProgress { wants_step: true };
-    let mut advisor = Advisor::new(context, inspection, None, &mut progress);
+    let mut advisor = Advisor::new(context, host, None, &mut progress);
     // The check before a start does not read what Kafka trusts.
     if matches!(of_broker.kind, StepKind::Start(_))
         && let Some(salvage) = advisor.first_salvage(result.damaged())
@@ -217,7 +206,7 @@ fn write_json_log(report: &mut JsonReport<'_>, log: &VerifiedLog) -> Result<(), 
         segments: log.segments,
         bytes: log.bytes,
         findings: log.findings.len() as u64,
-        good: !inspection::has_problems(&log.findings),
+        good: !has_problems(&log.findings),
     }))?;
     for finding in &log.findings {
         report.log_finding(&log.log_dir, &log.dir_name, finding)?;

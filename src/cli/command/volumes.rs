@@ -10,7 +10,8 @@ use crate::cli::output;
 use crate::cli::report::volume_text::{write_next, write_volumes};
 use crate::cli::report::{Advice, JsonReport, Line, Report, Summary, TextReport, VolumeLine};
 use crate::engine::Reading;
-use crate::host::{Inspection, ReadWhileRunning, inspection};
+use crate::host::HostAccess;
+use crate::host::{Host, has_problems};
 use crate::log::Finding;
 use crate::ops::listing::metadata_lines;
 use crate::ops::next_step::Advisor;
@@ -26,27 +27,23 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     if context.bootstrap.is_some() {
         return cluster_volumes(context, args, out);
     }
-    let mut inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
-    inspection.take_snapshot();
     // Which dirs are cordoned is a dynamic setting.
-    inspection.read_metadata(context)?;
-    let (volumes, log_problem) = usage::inspect_volumes_and_log(&inspection, args.log.as_deref());
+    let host = Host::find(context, HostAccess::METADATA)?;
+    let (volumes, log_problem) = usage::inspect_volumes_and_log(&host, args.log.as_deref());
     if let Some(problem) = log_problem {
         output::warn(problem);
     }
     let mut walk = Walk::new(context, volumes);
-    walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
+    walk.run(host.disk(), |_| ControlFlow::Continue(()));
     let report = walk.report(u64::from(args.full_at));
-    let pressures = read_pressures(context, &inspection, Examine::Always);
-    let loads = loads(context, &inspection, &pressures, report.full_at);
-    let run = inspection.run_line(context, "volumes", Reading::Structure);
+    let pressures = read_pressures(context, &host, Examine::Always);
+    let loads = loads(context, &host, &pressures, report.full_at);
+    let run = host.run_line(context, "volumes", Reading::Structure);
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
-    let has_problems = inspection::has_problems(findings.iter().flat_map(|(_, findings)| findings));
+    let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));
     let exit = if has_problems { Exit::Findings } else { Exit::Ok };
-    let next = inspection
-        .presence
-        .is_running()
-        .then(|| Advisor::new(context, &inspection, None, &mut Unobserved).for_tight_volume());
+    let next =
+        host.presence.is_running().then(|| Advisor::new(context, &host, None, &mut Unobserved).for_tight_volume());
     let next = next.flatten().map(|it| it.shown);
     if args.json {
         let mut json = JsonReport::new(out);
@@ -67,7 +64,7 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
         return Ok(exit);
     }
     TextReport::new(out).run(&run)?;
-    for line in metadata_lines(&inspection) {
+    for line in metadata_lines(&host) {
         output::detail(out, format!("Metadata: {line}"))?;
     }
     write_volumes(out, &findings, &loads, &pressures)?;
@@ -75,7 +72,7 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
         write_next_step(out, &next)?;
         return Ok(exit);
     }
-    let is_stopped = inspection.presence.is_down();
+    let is_stopped = host.presence.is_down();
     write_next(out, &report, is_stopped, &planning_options(context))?;
     Ok(exit)
 }

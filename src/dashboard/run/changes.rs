@@ -4,9 +4,10 @@ use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use crate::app::AppEvent;
-use crate::dashboard::host_watch::{Modified, RuleDigest, unrequested_facts};
+use crate::dashboard::host_watch::{Modified, RuleDigest};
 use crate::dashboard::inspect::{Message, Purpose, with_current_time};
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::{Host, Network};
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INTERVAL: Duration = Duration::from_secs(3);
@@ -46,7 +47,7 @@ impl Changes {
 impl Dashboard {
     /// Inspects the broker again if its configuration or a log dir has changed.
     pub(super) fn on_modified(&mut self, modified: &Modified) {
-        let is_running = self.inspection.is_some() && !self.is_broker_down();
+        let is_running = self.host.is_some() && !self.is_broker_down();
         let seen = self.changes.modified.as_ref();
         if seen.is_some_and(|seen| seen.differs_from(modified, is_running)) {
             self.inspect_changed_host(if is_running { MIN_INTERVAL_RUNNING } else { MIN_INTERVAL });
@@ -68,12 +69,8 @@ impl Dashboard {
         let id = self.newest_inspection();
         std::thread::spawn(move || {
             let begin = Instant::now();
-            let inspection = Inspection::of_any_state(&context, candidate, ReadWhileRunning::StructureOnly);
-            let rules = inspection
-                .ok()
-                .filter(|it| it.presence.is_down())
-                .inspect(Inspection::take_snapshot)
-                .map(|it| RuleDigest::of(&unrequested_facts(&context, &it)));
+            let host = Host::open_in_any_state(&context, candidate, HostAccess::DASHBOARD.limited_to(Network::Nobody));
+            let rules = host.ok().filter(|it| it.presence.is_down()).map(|it| RuleDigest::of(&it));
             let polled = Message::RulesPolled(rules.map(Box::new), begin.elapsed());
             // Sending fails only after the dashboard has closed.
             let _ = messages.send(Message::Inspection(id, Box::new(polled)));

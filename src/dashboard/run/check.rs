@@ -16,10 +16,10 @@ use crate::dashboard::advice::Offered;
 use crate::dashboard::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Purpose, with_current_time};
-use crate::host::Inspection;
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::log::{FindingCode, Severity};
 use crate::ops::check::Bans;
-use crate::ops::preflight::Ports;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::DirState;
@@ -36,7 +36,7 @@ const PAUSE_PER_CHECK: u32 = 8;
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::dashboard) struct AutoCheck {
     /// The inspection whose check has yet to start.
-    due: Option<Arc<Inspection>>,
+    due: Option<Arc<Host>>,
     worker: Option<RunningCheck>,
     /// Changes with each start and each cancellation, so that the late messages of an earlier check are ignored.
     id: u64,
@@ -65,7 +65,7 @@ pub(in crate::dashboard) struct AutoCheck {
 
 impl Dashboard {
     pub(super) fn is_broker_down(&self) -> bool {
-        self.inspection.as_ref().is_some_and(|inspection| inspection.presence.is_down())
+        self.host.as_ref().is_some_and(|host| host.presence.is_down())
     }
 
     pub(super) fn is_check_scanning(&self) -> bool {
@@ -78,10 +78,10 @@ impl Dashboard {
     }
 
     /// Lets the check follow a listing. A scan that is under way continues, because it may have read for hours.
-    pub(super) fn on_listed(&mut self, inspection: Arc<Inspection>, listing: Vec<LogDirFacts>) {
-        let is_wanted = self.check.is_requested || !inspection.presence.is_running();
+    pub(super) fn on_listed(&mut self, host: Arc<Host>, listing: Vec<LogDirFacts>) {
+        let is_wanted = self.check.is_requested || !host.presence.is_running();
         (self.check.listing, self.check.listed_problems) = (listing, None);
-        self.check.due = Some(inspection).filter(|_| is_wanted && !self.is_check_scanning());
+        self.check.due = Some(host).filter(|_| is_wanted && !self.is_check_scanning());
         self.start_due_check();
     }
 
@@ -94,15 +94,15 @@ impl Dashboard {
     /// Starts the check if it is due and nothing that the operator asked for is running.
     pub(super) fn start_due_check(&mut self) {
         let is_free = self.scan.is_none() && self.gate.is_none() && self.state.world.running().is_none();
-        let Some(inspection) = self.check.due.take_if(|_| is_free) else {
+        let Some(host) = self.check.due.take_if(|_| is_free) else {
             return;
         };
         self.discard_check_result();
-        if inspection.presence.is_down() && !inspection.log_dirs.is_empty() {
+        if host.presence.is_down() && !host.log_dirs.is_empty() {
             self.update(Event::Check(CheckEvent::ScanStarted(now())));
         }
         if self.check.is_full {
-            inspection.ignore_saved_scans();
+            host.ignore_saved_scans();
         }
         let is_read_only = self.context.forbidden().is_some();
         let rows = self.state.world.logs.rows().filter(|_| is_read_only);
@@ -113,8 +113,8 @@ impl Dashboard {
         let worker = CheckWorker {
             id: self.check.id,
             context: Arc::new(with_current_time(&self.context)),
-            inspection,
-            ports: if self.check.is_requested { Ports::Try } else { Ports::Look },
+            host,
+            access: if self.check.is_requested { HostAccess::PREFLIGHT } else { HostAccess::DASHBOARD },
             unrecorded: unrecorded.collect(),
             messages: self.messages.clone(),
             is_cancelled: Arc::default(),
@@ -128,7 +128,7 @@ impl Dashboard {
         let is_free = !self.is_inspecting() && self.state.view.overlays.is_empty();
         let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
         if is_due.is_some()
-            && let Some(running) = self.inspection.clone().filter(|it| it.presence.is_running())
+            && let Some(running) = self.host.clone().filter(|it| it.presence.is_running())
         {
             self.check.listing.clear();
             self.check.due = Some(running);
@@ -141,10 +141,10 @@ impl Dashboard {
             CheckMessage::Progress(events) => events.into_iter().for_each(|it| self.update(it)),
             CheckMessage::Digest(rules, files) => self.changes.on_rules(*rules, files),
             CheckMessage::Report(reported) => self.on_report(reported),
-            CheckMessage::LateAnswer(inspection) => {
+            CheckMessage::LateAnswer(host) => {
                 let waiting = self.check.waiting.take();
                 self.stop_check();
-                (self.check.due, self.check.waiting) = (Some(inspection), waiting);
+                (self.check.due, self.check.waiting) = (Some(host), waiting);
                 self.start_due_check();
             }
             CheckMessage::PresenceChanged => {
@@ -162,7 +162,7 @@ impl Dashboard {
     fn on_report(&mut self, reported: Reported) {
         let (stage, pending) = (reported.report.stage, self.state.view.pending);
         self.list_problems(&reported.report.problems);
-        if self.inspection.as_ref().is_some_and(|it| it.presence.is_running()) {
+        if self.host.as_ref().is_some_and(|it| it.presence.is_running()) {
             // The step on screen stays until the new one is known.
             if stage != Stage::Complete && self.state.world.logs.advice().is_some() {
                 return;
@@ -260,7 +260,7 @@ impl Dashboard {
         if self.is_check_scanning() {
             self.stop_check();
             // The answer of the cluster will be old by then.
-            self.check.due = self.inspection.as_ref().map(|it| Arc::new(it.unshared()));
+            self.check.due = self.host.as_ref().map(|it| Arc::new(it.refreshed()));
         }
     }
 
@@ -283,10 +283,10 @@ impl Dashboard {
             return;
         }
         let is_full = short.iter().any(|(_, is_full)| *is_full);
-        if self.inspection.as_ref().is_some_and(|it| it.presence.is_running()) {
+        if self.host.as_ref().is_some_and(|it| it.presence.is_running()) {
             // The problems of the next startup are listed only on request.
             self.check.listing.clear();
-            self.check.due = self.inspection.clone();
+            self.check.due = self.host.clone();
         } else {
             match world.logs.advice().map(|it| it.full_dir.is_some()) {
                 None => return,

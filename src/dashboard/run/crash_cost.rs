@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use crate::app::{AppEvent, PaneId};
-use crate::ops::preflight::{Ports, startup_facts};
+use crate::host::HostAccess;
 use crate::ops::status::crash_cost::crash_costs;
 use crate::present::crash_cost::CrashCost;
 
@@ -25,7 +25,7 @@ impl Dashboard {
     pub(super) fn poll_crash_cost(&mut self) {
         let is_shown =
             self.state.view.pane == PaneId::Recovery && self.replay.is_none() && self.state.world.booting().is_none();
-        let running = self.inspection.clone().filter(|it| is_shown && it.presence.is_running());
+        let running = self.host.clone().filter(|it| is_shown && it.presence.is_running());
         let poll = &mut self.changes.crash_cost;
         let finished = poll.thread.take_if(|it| it.is_finished());
         let Some(running) = running else {
@@ -42,10 +42,9 @@ impl Dashboard {
             let context = Arc::clone(&self.context);
             poll.thread = Some(std::thread::spawn(move || {
                 let begin = Instant::now();
-                let mut inspection = running.unshared();
-                inspection.skip_batches();
-                let facts = startup_facts(&context, &inspection, Ports::Leave);
-                (crash_costs(&context, &inspection, &facts), begin.elapsed())
+                let host = running.with_access(HostAccess::STATUS).refreshed();
+                let facts = host.startup();
+                (crash_costs(&context, &host, &facts), begin.elapsed())
             }));
         }
     }

@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use super::Dashboard;
 use crate::app::AppEvent;
 use crate::dashboard::inspect::with_current_time;
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::ops::diagnosis::diagnose;
 use crate::present::health::diagnosis::Diagnosis;
 
@@ -25,7 +26,7 @@ pub(super) struct DiagnosisPoll {
 impl Dashboard {
     pub(super) fn poll_diagnosis(&mut self) {
         let is_serving = self.replay.is_none() && self.state.world.booting().is_none();
-        let running = self.inspection.clone().filter(|it| is_serving && it.presence.is_running());
+        let running = self.host.clone().filter(|it| is_serving && it.presence.is_running());
         let poll = &mut self.changes.diagnosis;
         if let Some(thread) = poll.thread.take_if(|it| it.is_finished()) {
             let (found, took) = thread.join().unwrap_or_default();
@@ -42,8 +43,8 @@ impl Dashboard {
             let (context, candidate) = (with_current_time(&self.context), running.candidate.clone());
             poll.thread = Some(std::thread::spawn(move || {
                 let begin = Instant::now();
-                let inspection = Inspection::of_any_state(&context, candidate, ReadWhileRunning::StructureOnly);
-                let running = inspection.ok().filter(|it| it.presence.is_running()).inspect(Inspection::take_snapshot);
+                let host = Host::open_in_any_state(&context, candidate, HostAccess::FILES);
+                let running = host.ok().filter(|it| it.presence.is_running());
                 (running.map(|it| diagnose(&context, &it)).unwrap_or_default(), begin.elapsed())
             }));
         }

@@ -12,7 +12,7 @@ use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Message, Purpose, inspect, poll_presence};
 use crate::dashboard::work::WatchedJob;
 use crate::engine::JobId;
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::present::start_verdict::StartVerdict;
 
 /// The time between two checks of whether the broker is running.
@@ -65,7 +65,7 @@ impl Dashboard {
             }
             Message::Inspection(..) => {}
             Message::InspectionEnded => self.inspections.is_running = false,
-            Message::Inspected(inspection) => self.on_inspected(inspection),
+            Message::Inspected(host) => self.on_inspected(host),
             Message::Began(candidate, modified) => {
                 // A scan that is under way rests on older facts, so the change must be noticed again after it.
                 if !self.is_check_scanning() {
@@ -75,11 +75,11 @@ impl Dashboard {
                     *chosen = *candidate;
                 }
             }
-            Message::Listed(inspection, listing) => self.on_listed(inspection, listing),
+            Message::Listed(host, listing) => self.on_listed(host, listing),
             Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_deref(), took),
             Message::Offered(offered) => self.offered = offered,
             Message::Check(id, message) => self.on_check_message(id, message),
-            Message::ReadyToScan(inspection) => self.on_inspected_for_scan(inspection),
+            Message::ReadyToScan(host) => self.on_inspected_for_scan(host),
             Message::Presence(presence, modified) => {
                 if let Some(presence) = presence {
                     self.on_presence(&presence);
@@ -109,22 +109,22 @@ impl Dashboard {
         self.update(event);
     }
 
-    pub(in crate::dashboard) fn on_inspected(&mut self, inspection: Arc<Inspection>) {
-        if inspection.presence != Presence::Down {
+    pub(in crate::dashboard) fn on_inspected(&mut self, host: Arc<Host>) {
+        if host.presence != Presence::Down {
             self.stop_reading();
         }
-        let pid = inspection.presence.pid();
+        let pid = host.presence.pid();
         if self.boot.as_ref().is_none_or(|boot| !boot.watches(pid)) {
-            self.boot = BootObserver::start(&self.context, &inspection, self.check.bans.clone(), &self.messages);
+            self.boot = BootObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
         }
-        self.inspection = Some(inspection);
+        self.host = Some(host);
         self.forget_space();
         self.polled_at = Instant::now();
     }
 
     /// Stops the scans that began while the broker was stopped. They read at full speed, and their results are void now.
     fn stop_reading(&mut self) {
-        if self.inspection.as_ref().is_some_and(|inspection| inspection.presence == Presence::Down) {
+        if self.host.as_ref().is_some_and(|host| host.presence == Presence::Down) {
             self.stop_check();
             if let Some(scan) = &self.scan {
                 scan.cancel();
@@ -160,7 +160,7 @@ impl Dashboard {
             && let Some(candidate) = self.candidates.get(self.chosen)
         {
             self.polled_at = Instant::now();
-            poll_presence(candidate, self.inspection.as_ref(), &self.messages);
+            poll_presence(candidate, self.host.as_ref(), &self.messages);
         }
     }
 
@@ -170,7 +170,7 @@ impl Dashboard {
 
     /// Inspects the broker again if it started or stopped.
     pub(in crate::dashboard) fn on_presence(&mut self, presence: &Presence) {
-        if self.inspection.as_ref().is_some_and(|inspection| inspection.presence == *presence) {
+        if self.host.as_ref().is_some_and(|host| host.presence == *presence) {
             self.update(Event::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
             self.stop_reading();

@@ -24,7 +24,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use crate::app::effect::Target;
 use crate::app::state::{Overlay, Setup, Subject};
 use crate::app::{Action, AppEvent, Event, Level, PaneId, PlanRequest, State, handle};
-use crate::host::{Candidate, Inspection};
+use crate::host::{Candidate, Host};
 use crate::ops::Context;
 use crate::ops::recording::{Recorder, Recording};
 use crate::ops::volumes::usage::FailureLog;
@@ -149,7 +149,7 @@ pub(super) struct Dashboard {
     pub(super) candidates: Vec<Candidate>,
     /// The index of the open broker among the candidates.
     pub(super) chosen: usize,
-    pub(super) inspection: Option<Arc<Inspection>>,
+    pub(super) host: Option<Arc<Host>>,
     inspections: Inspections,
     check: AutoCheck,
     changes: Changes,
@@ -244,7 +244,7 @@ impl Dashboard {
             context: Arc::new(opening.context.clone()),
             candidates: std::mem::take(&mut opening.candidates),
             chosen: 0,
-            inspection: None,
+            host: None,
             inspections: Inspections::default(),
             check: AutoCheck::default(),
             changes: Changes::default(),

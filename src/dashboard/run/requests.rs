@@ -11,7 +11,7 @@ use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
 use crate::dashboard::planning::{Asked, Task, Worker};
 
 use crate::dashboard::work::RunningScan;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::listing::broker_facts;
 use crate::ops::next_step::Step;
@@ -104,19 +104,19 @@ impl Dashboard {
         }
     }
 
-    pub(super) fn on_inspected_for_scan(&mut self, inspection: Result<Arc<Inspection>, String>) {
+    pub(super) fn on_inspected_for_scan(&mut self, host: Result<Arc<Host>, String>) {
         let Some(request) = self.requested.take() else {
             return;
         };
-        let inspection = match inspection {
-            Ok(inspection) => inspection,
+        let host = match host {
+            Ok(host) => host,
             Err(cause) => return self.update(Event::PlanFailed(cause)),
         };
-        self.on_presence(&inspection.presence);
-        self.on_inspected(Arc::clone(&inspection));
-        self.update(Event::Opened(Box::new(broker_facts(&self.context, &inspection, now()))));
+        self.on_presence(&host.presence);
+        self.on_inspected(Arc::clone(&host));
+        self.update(Event::Opened(Box::new(broker_facts(&self.context, &host, now()))));
         self.pause_check();
-        match RunningScan::start(&self.context, &inspection, request) {
+        match RunningScan::start(&self.context, &host, request) {
             Ok(scan) => {
                 let kind = scan.kind();
                 if let Some(earlier) = self.scan.replace(scan) {

@@ -6,9 +6,10 @@ use super::apply::ApplyResult;
 use super::facts::{replica_sizes, retention_check_interval, topic_values};
 use crate::client::Client;
 use crate::engine::ActiveChange;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::cluster::{HostBroker, running_logs};
-use crate::ops::retention::read_logs_with_answers;
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::read_logs;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, RetentionVerdict, WhatIf, WhatIfScope};
 use crate::plan::{
@@ -159,7 +160,7 @@ impl FreedWatch {
         context: &Context,
         client: &Client,
         broker: Option<&HostBroker>,
-        inspection: Option<&Inspection>,
+        host: Option<&Host>,
     ) -> Result<Vec<String>, OpError> {
         let partition = self.partition.unwrap_or(0);
         let mut lines: Vec<String> = self.unknown_timing_warning().into_iter().collect();
@@ -167,23 +168,23 @@ impl FreedWatch {
             let topic = &self.topic;
             format!("To see why segments remain, run this on a broker's host: krescue segments {topic}-{partition}")
         };
-        let Some(inspection) = inspection else {
+        let Some(host) = host else {
             lines.push(elsewhere());
             return Ok(lines);
         };
         // If the brokers do not answer, the values in the files are used.
-        let reported = running_logs::ask(client, broker, inspection).await.ok();
-        let mut host = read_logs_with_answers(context, inspection, (None, reported.as_ref()), &|| true)?.host;
+        let reported = running_logs::ask(client, broker, host).await.ok();
+        let mut retention = read_logs(context, host, (None, reported.as_ref()), Extent::Everything, &|| true)?.host;
         // The command may have waited for minutes, so its start time is too old.
         if !context.now_given {
-            host.now = clock::now();
+            retention.now = clock::now();
         }
-        let judged = host.judge(WhatIf::default(), &WhatIfScope::Host);
+        let judged = retention.judge(WhatIf::default(), &WhatIfScope::Host);
         let before = lines.len();
-        for (log, judged) in host.logs.iter().zip(&judged) {
+        for (log, judged) in retention.logs.iter().zip(&judged) {
             let of = &log.facts.topic_partition;
             if of.topic == self.topic && self.partition.is_none_or(|it| it == of.partition) {
-                lines.extend(remaining_segments(log, judged, host.now));
+                lines.extend(remaining_segments(log, judged, retention.now));
             }
         }
         if lines.len() == before {

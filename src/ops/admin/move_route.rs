@@ -1,23 +1,24 @@
 //! Decides who moves a replica to another log dir: a running broker does it itself, and krescue does it for a stopped one.
 
-use crate::host::{Inspection, Presence, ReadWhileRunning, find_candidates, only_candidate};
+use crate::host::HostAccess;
+use crate::host::{Host, Presence, find_candidates, only_candidate};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::{TopicPartition, shell};
 
 /// Inspects this host's broker. Returns `None` if there is no single one, or if it is unreadable and `--bootstrap` is set.
-pub(crate) fn inspect_local_broker(context: &Context) -> Result<Option<Inspection>, OpError> {
+pub(crate) fn inspect_local_broker(context: &Context) -> Result<Option<Host>, OpError> {
     let Ok(candidate) = find_candidates(context).and_then(only_candidate) else {
         return Ok(None);
     };
-    match Inspection::of(context, candidate, ReadWhileRunning::StructureOnly) {
-        Ok(inspection) => Ok(Some(inspection)),
+    match Host::open(context, candidate, HostAccess::FILES) {
+        Ok(host) => Ok(Some(host)),
         Err(_) if context.bootstrap.is_some() => Ok(None),
         Err(error) => Err(error),
     }
 }
 
 /// Returns the refusal for a partition in a log dir that the running broker has taken offline.
-pub(crate) fn offline_refusal(broker: &Inspection, partition: &TopicPartition) -> Option<OpError> {
+pub(crate) fn offline_refusal(broker: &Host, partition: &TopicPartition) -> Option<OpError> {
     let mut dirs = broker.offline_dirs();
     let dir = dirs.find(|dir| dir.join(partition.to_string()).is_dir())?.display();
     let message = format!("cannot move {partition}: it is in {dir}, which the running broker has taken offline");

@@ -8,10 +8,11 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::HostFacts;
 use crate::disk::{Storage as _, files, unless_hung};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::host::Presence;
 use crate::log::Finding;
 use crate::plan::loss::{Cause, Copies, LossEntry};
@@ -48,7 +49,7 @@ struct Ban {
 
 impl Bans {
     /// Takes the bans from the report of a scan, and stores them if that is possible.
-    pub(super) fn record(host: &HostFacts<'_>, report: &HostReport) -> Option<Self> {
+    pub(super) fn record(host: &Host, report: &HostReport) -> Option<Self> {
         let mut problems: BTreeMap<&str, Vec<Problem>> = BTreeMap::new();
         for problem in &report.problems {
             let Some(name) = problem.partition.as_deref() else {
@@ -64,7 +65,7 @@ impl Bans {
         let bans = problems.values().filter_map(|it| Ban::of(host, it, report));
         let partitions: Vec<_> = bans.take(MAX_BANS).collect();
         let bans = (!partitions.is_empty()).then(|| Self { job: last_job(host), partitions });
-        if let Some(file) = file(host).filter(|_| host.context.forbidden().is_none()) {
+        if let Some(file) = file(host).filter(|_| host.context().forbidden().is_none()) {
             // Without the file, only the preflight rules judge a startup.
             let _ = files::remove_file(&file);
             if let Some(Ok(bytes)) = bans.as_ref().map(serde_json::to_vec) {
@@ -75,7 +76,7 @@ impl Bans {
         bans
     }
 
-    pub(super) fn load(host: &HostFacts<'_>) -> Option<Self> {
+    pub(super) fn load(host: &Host) -> Option<Self> {
         let file = files::open(&file(host)?).ok()?;
         let mut bytes = Vec::new();
         file.take(limits::SMALL_FILE.bytes()).read_to_end(&mut bytes).ok()?;
@@ -83,7 +84,7 @@ impl Bans {
     }
 
     /// Returns the bans whose partitions neither Kafka nor the operator has changed.
-    fn unchanged(&self, host: &HostFacts<'_>) -> Vec<&Ban> {
+    fn unchanged(&self, host: &Host) -> Vec<&Ban> {
         let is_current = self.job == last_job(host);
         let bans = self.partitions.iter();
         bans.filter(|it| is_current && it.stamp.is_some() && it.stamp == it.read_stamp(host)).collect()
@@ -91,7 +92,7 @@ impl Bans {
 
     /// Puts the cuts that are still ahead into the report of a starting broker. Its files do not show which segments
     /// Kafka recovers, so the report has their damage as unread.
-    pub(super) fn add_cuts(&self, host: &HostFacts<'_>, report: &mut HostReport) {
+    pub(super) fn add_cuts(&self, host: &Host, report: &mut HostReport) {
         for ban in self.unchanged(host) {
             let Some((cut, lost)) = &ban.cut else {
                 continue;
@@ -113,16 +114,16 @@ impl Bans {
     }
 
     /// Returns a ban that still holds.
-    pub(super) fn remaining(&self, host: &HostFacts<'_>) -> Option<Hazard> {
+    pub(super) fn remaining(&self, host: &Host) -> Option<Hazard> {
         let unchanged = self.unchanged(host);
         unchanged.first()?;
         let ban = unchanged.iter().find(|it| it.copy_until.is_none()).or_else(|| {
             // The cluster sees a broker that is still loading as down.
-            let mut inspection = host.inspection.sharing();
-            inspection.presence = Presence::Down;
-            let cluster = inspection.query_cluster(host.context, inspection.disk()).ok().flatten();
+            let mut stopped = host.with_access(HostAccess::PLAN);
+            stopped.presence = Presence::Down;
+            let cluster = stopped.cluster();
             let has_copy = |ban: &Ban| {
-                let proof = cluster.as_ref()?.proof(DirName::parse(&ban.name).partition()?)?;
+                let proof = cluster?.proof(DirName::parse(&ban.name).partition()?)?;
                 Some(proof.covers(ban.copy_until?))
             };
             unchanged.iter().find(|it| has_copy(it) != Some(true))
@@ -133,10 +134,10 @@ impl Bans {
 
 impl Ban {
     /// Sums up the `problems` of one partition.
-    fn of(host: &HostFacts<'_>, problems: &[Problem], report: &HostReport) -> Option<Self> {
+    fn of(host: &Host, problems: &[Problem], report: &HostReport) -> Option<Self> {
         let first = problems.first()?;
         let name = first.partition.clone()?;
-        let mut dirs = host.inspection.log_dirs.iter();
+        let mut dirs = host.log_dirs.iter();
         let dir = first.dir.as_ref().or_else(|| dirs.find(|it| it.join(&name).exists()))?;
         let lost = || report.loss.entries.iter().filter(|it| it.partition == name);
         let may_have_copy = lost().all(|it| it.other_copies != Copies::None)
@@ -162,9 +163,9 @@ impl Ban {
 
     /// Returns a checksum of the sizes and times of the partition's segments. It includes the high watermarks, which a
     /// broker rewrites once it is up.
-    fn read_stamp(&self, host: &HostFacts<'_>) -> Option<u32> {
+    fn read_stamp(&self, host: &Host) -> Option<u32> {
         let partition = self.dir.join(&self.name);
-        let entries = host.inspection.disk().list(&partition).unwrap_or_default();
+        let entries = host.disk().list(&partition).unwrap_or_default();
         let names = entries.iter().map(|it| &it.name);
         let names = names.filter(|it| PartitionFile::parse(it).is_log() || self.file.as_ref() == Some(*it));
         let mut paths: Vec<_> = names.map(|it| partition.join(it)).collect();
@@ -179,14 +180,14 @@ impl Ban {
     }
 }
 
-fn last_job(host: &HostFacts<'_>) -> Option<String> {
-    Some(host.inspection.last_job(host.context)?.id.to_string())
+fn last_job(host: &Host) -> Option<String> {
+    Some(host.last_job(host.context())?.id.to_string())
 }
 
 /// Returns the file of this broker in the state dir.
-fn file(host: &HostFacts<'_>) -> Option<PathBuf> {
-    let state_dir = &host.context.settings.state_dir.as_ref()?.value;
-    let dirs = &host.inspection.log_dirs;
+fn file(host: &Host) -> Option<PathBuf> {
+    let state_dir = &host.context().settings.state_dir.as_ref()?.value;
+    let dirs = &host.log_dirs;
     let id = crc32c(dirs.first()?.as_os_str().as_bytes());
     let is_outside = dirs.iter().all(|it| !state_dir.starts_with(it));
     is_outside.then(|| state_dir.join(format!("do-not-start-{id:08x}.json")))

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::HostFacts;
 use crate::engine::PlanStore;
 use crate::format::file_name::PartitionFile;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::plan::loss::{Cause, Count, Holders, LossAccount, LossEntry, has_lost_tail};
@@ -35,7 +34,7 @@ pub(crate) struct OpenDecisions {
 
 impl OpenDecisions {
     /// Returns `None` if no stored plan covers these log dirs. `now` has the current names and sizes.
-    pub(super) fn of(context: &Context, inspection: &Inspection, now: &RecoveryPlan) -> Option<Self> {
+    pub(super) fn of(context: &Context, host: &Host, now: &RecoveryPlan) -> Option<Self> {
         let dir = context.settings.state_dir.as_ref()?;
         let mut left: BTreeMap<(PathBuf, String), &PartitionPlan> = BTreeMap::new();
         for dir in &now.log_dirs {
@@ -44,9 +43,9 @@ impl OpenDecisions {
             }
         }
         let mut asks: Option<Self> = None;
-        let holders = inspection.holders();
+        let holders = host.holders();
         let store = PlanStore::new(&dir.value);
-        for plan in store.recoveries(&inspection.log_dirs).take(MAX_PLANS) {
+        for plan in store.recoveries(&host.log_dirs).take(MAX_PLANS) {
             let asks = asks.get_or_insert_default();
             for dir in plan.log_dirs {
                 for log in dir.partitions {
@@ -143,23 +142,23 @@ impl OpenDecisions {
 /// Accepts each lost tail of a sole replica that a job has cut on the operator's decision. Startup loses nothing more,
 /// and the operator has confirmed that loss already.
 pub(super) fn accept_confirmed_cuts(
-    facts: &HostFacts<'_>,
+    host: &Host,
     scan: &RecoveryPlan,
     problems: &mut [Problem],
     loss: &mut LossAccount,
 ) -> Option<()> {
     let is_open = |it: &Problem| has_lost_tail(&it.finding) && it.finding.severity == Severity::Loss;
     problems.iter().find(|it| is_open(it))?;
-    let store = PlanStore::new(&facts.context.settings.state_dir.as_ref()?.value);
+    let store = PlanStore::new(&host.context().settings.state_dir.as_ref()?.value);
     // A broker that has run since, and an undo, have changed one of these offsets.
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
     let mut decided = BTreeSet::new();
-    let jobs = facts.inspection.jobs(facts.context).filter(|it| it.spec.undoes.is_none());
+    let jobs = host.jobs(host.context()).filter(|it| it.spec.undoes.is_none());
     for applied in jobs.take(MAX_PLANS).filter_map(|job| store.find(&job.spec.plan).ok()) {
         let planned = applied.plan.partitions();
         decided.extend(planned.filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted)).map(ends));
     }
-    let holders = facts.inspection.holders();
+    let holders = host.holders();
     let cut = scan.partitions().filter(|log| {
         matches!(log.verdict, Verdict::Nothing | Verdict::Recover)
             && decided.contains(&ends(log))

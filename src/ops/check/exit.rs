@@ -1,7 +1,7 @@
 //! The exit code of a check. It depends only on problems that the report shows.
 
 use super::Depth;
-use crate::host::inspection::has_problems;
+use crate::host::has_problems;
 use crate::ops::Exit;
 use crate::plan::preflight::Problem;
 use crate::present::host_report::{BrokerState, HostReport};

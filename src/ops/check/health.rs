@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use super::HostFacts;
 use crate::engine::LiveStore;
+use crate::host::Host;
 use crate::observe::{CatchUp, History, ProcessIdentity};
 use crate::ops::cleanup::OFFLINE_RULE;
 use crate::ops::clock;
-use crate::ops::diagnosis::{current_image, diagnose};
+use crate::ops::diagnosis::diagnose;
 use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
 use crate::ops::startup::probe::StartupProbe;
@@ -22,10 +22,10 @@ use crate::present::text::age;
 use crate::terms::Timestamp;
 
 /// Adds the diagnoses and the verdict to `report`.
-pub(super) fn judge(host: &HostFacts<'_>, report: &mut HostReport, probe: &StartupProbe, check: Option<&StartupCheck>) {
-    let (inspection, presence) = (host.inspection, &host.inspection.presence);
-    let state_dir = host.context.settings.state_dir.iter();
-    let cluster_id = inspection.identity.cluster_id.as_deref();
+pub(super) fn judge(host: &Host, report: &mut HostReport, probe: &StartupProbe, check: Option<&StartupCheck>) {
+    let presence = &host.presence;
+    let state_dir = host.context().settings.state_dir.iter();
+    let cluster_id = host.identity.cluster_id.as_deref();
     let settings = state_dir
         .flat_map(|dir| LiveStore::new(&dir.value).temporary_changes())
         .filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id))
@@ -33,7 +33,7 @@ pub(super) fn judge(host: &HostFacts<'_>, report: &mut HostReport, probe: &Start
     let no_history = History::default();
     let mut facts = HealthFacts {
         check,
-        dirs: host.startup.dirs.iter().map(|it| dir(it, report)).collect(),
+        dirs: host.startup().dirs.iter().map(|it| dir(it, report)).collect(),
         emergency_settings: settings.collect(),
         damage: known_damage(&report.problems),
         ..HealthFacts::default()
@@ -59,15 +59,15 @@ pub(super) fn judge(host: &HostFacts<'_>, report: &mut HostReport, probe: &Start
         facts.catch_up = catch_up(host).filter(|it| it.fenced.is_some());
     }
     if matches!(facts.activity, Activity::Serving) {
-        report.diagnoses = diagnose(host.context, inspection);
+        report.diagnoses = diagnose(host.context(), host);
     }
     facts.diagnoses = &report.diagnoses;
     report.health = Some(Health::of(&facts));
 }
 
-fn catch_up(host: &HostFacts<'_>) -> Option<CatchUp> {
-    let image = current_image(host.context, host.inspection)?;
-    Some(of_image(&image, host.inspection.node_id()?, None))
+fn catch_up(host: &Host) -> Option<CatchUp> {
+    let image = host.current_topics().image.as_ref()?;
+    Some(of_image(image, host.node_id()?, None))
 }
 
 fn dir(dir: &LogDirFacts, report: &HostReport) -> DirHealth {

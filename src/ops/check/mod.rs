@@ -32,7 +32,9 @@ use crate::plan::volumes::Pressure;
 use crate::present::health::Health;
 use crate::present::health::diagnosis::Harm;
 
-use crate::host::{Inspection, Presence, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::{Host, Presence};
+use crate::ops::OpError;
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::leaders::startup::{Leadership, last_copies};
 use crate::ops::next_step::{Advisor, Proposal, Situation, Step};
@@ -40,13 +42,11 @@ use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::offline::repeated_options;
-use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::startup::probe::{StartupProbe, probe_startup, starting_process};
-use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{LossAccount, Outlook};
-use crate::plan::preflight::{Problem, StartupFacts};
+use crate::plan::preflight::Problem;
 use crate::present::host_report::{BrokerState, HostReport, Stage};
 use crate::present::next_step::NextStep;
 use crate::present::offline::options::PartitionRepairs;
@@ -63,27 +63,8 @@ pub(crate) enum Depth {
 
 impl Depth {
     /// Returns what a check of this depth reads of the broker.
-    pub(crate) fn reading(self, inspection: &Inspection) -> Reading {
-        if self == Self::Batches && inspection.presence.is_down() { Reading::AsBoot } else { Reading::Structure }
-    }
-}
-
-/// What a check starts from. All else is read on first use, through the inspection's snapshot.
-pub(crate) struct HostFacts<'a> {
-    pub(crate) context: &'a Context,
-    /// It proves no copy of a record unless it has asked the cluster.
-    pub(crate) inspection: &'a Inspection,
-    pub(crate) startup: StartupFacts,
-}
-
-impl<'a> HostFacts<'a> {
-    pub(crate) fn read(context: &'a Context, inspection: &'a Inspection, ports: Ports) -> Self {
-        let startup = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
-        Self { context, inspection, startup }
-    }
-
-    fn situation<'r>(&'r self, report: &'r HostReport) -> Situation<'r> {
-        Situation { facts: &self.startup, problems: &report.problems, loss: &report.loss }
+    pub(crate) fn reading(self, host: &Host) -> Reading {
+        if self == Self::Batches && host.presence.is_down() { Reading::AsBoot } else { Reading::Structure }
     }
 }
 
@@ -142,19 +123,20 @@ pub(crate) struct Checked {
 }
 
 /// Runs only the preflight rules.
-pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
-    let (mut problems, mut last_stop) = problems_and_last_stop(facts.context, facts.inspection, &facts.startup);
+pub(crate) fn check_rules(host: &Host) -> HostReport {
+    let startup = host.startup();
+    let (mut problems, mut last_stop) = problems_and_last_stop(host.context(), host, &host.startup());
     if let Some(stop) = &mut last_stop {
-        restarts::judge(facts.inspection, stop, &mut problems);
+        restarts::judge(host, stop, &mut problems);
     }
-    if facts.inspection.skips_batches() {
-        defer_epoch_repairs(facts.context, &mut problems);
+    if host.skips_batches() {
+        defer_epoch_repairs(host.context(), &mut problems);
     }
-    let clean = facts.startup.dirs.iter().filter(|it| it.is_clean());
-    let recovered = clean.filter(|it| !it.was_closed_by_kafka(facts.startup.version));
+    let clean = startup.dirs.iter().filter(|it| it.is_clean());
+    let recovered = clean.filter(|it| !it.was_closed_by_kafka(host.startup().version));
     HostReport {
         stage: Stage::Rules,
-        broker: match facts.inspection.presence {
+        broker: match host.presence {
             Presence::Down => BrokerState::Stopped,
             Presence::Running { .. } => BrokerState::Running,
             Presence::Unknown { .. } => BrokerState::Unknown,
@@ -178,16 +160,18 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
 /// # Errors
 ///
 /// The scan failed or was cancelled, or `observer` returned an error.
-pub(crate) fn check(facts: &HostFacts<'_>, depth: Depth, observer: &mut dyn CheckObserver) -> Result<Checked, OpError> {
-    let (context, inspection) = (facts.context, facts.inspection);
-    let reading = depth.reading(inspection);
+pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver) -> Result<Checked, OpError> {
+    let context = host.context();
+    // The facts are read once while they are held here.
+    let _startup = host.startup();
+    let reading = depth.reading(host);
     let is_scan = reading != Reading::Structure;
-    let mut report = check_rules(facts);
-    if !inspection.presence.is_running() {
-        report.diagnoses = diagnose_deleted(context, inspection, facts.startup.image.as_deref());
+    let mut report = check_rules(host);
+    if !host.presence.is_running() {
+        report.diagnoses = diagnose_deleted(context, host, host.startup().image.as_deref());
     }
     if is_scan && observer.wants_step() {
-        report.start_risk = start_risk::start_risk(facts, &report);
+        report.start_risk = start_risk::start_risk(host, &report);
     }
     let mut checked = Checked {
         by_rules: report.problems.clone(),
@@ -204,75 +188,70 @@ pub(crate) fn check(facts: &HostFacts<'_>, depth: Depth, observer: &mut dyn Chec
     };
     observer.on_partial(&checked)?;
     if is_scan && observer.wants_step() {
-        let mut advisor = Advisor::new(context, inspection, None, observer);
-        let stop = stop_first(inspection, &checked.report).map(Proposal::from);
-        if let Some(proposal) = stop.or_else(|| advisor.before_scan(facts.situation(&checked.report))) {
+        let mut advisor = Advisor::new(context, host, None, observer);
+        let stop = stop_first(host, &checked.report).map(Proposal::from);
+        if let Some(proposal) = stop.or_else(|| advisor.before_scan(Situation::of(&host.startup(), &checked.report))) {
             checked.set_step(proposal);
             observer.on_partial(&checked)?;
         }
     }
-    let mut spec = inspection.spec(context);
+    let mut spec = host.spec(context);
     spec.reading = reading;
-    let plan = observer.scan(inspection.start_check(context, spec)?)?.plan;
-    checked.report.skipped_bytes = inspection.stored_scan().skipped_bytes;
-    let starting = starting_process(inspection).ok();
-    let startup = starting.map(|_| startup::check_startup(facts, &checked.by_rules, None));
-    checked.probe = probe_startup(inspection, &plan, startup.iter().any(|it| !it.hazards.is_empty()));
+    let plan = observer.scan(host.start_check(context, spec)?)?.plan;
+    checked.report.skipped_bytes = host.stored_scan().skipped_bytes;
+    let starting = starting_process(host).ok();
+    let startup = starting.map(|_| startup::check_startup(host, &checked.by_rules, None));
+    checked.probe = probe_startup(host, &plan, startup.iter().any(|it| !it.hazards.is_empty()));
     if checked.probe.is_starting() == Some(true) {
         checked.report.broker = BrokerState::Starting;
     } else {
-        checked.report.pressure = pressures(context, inspection);
+        checked.report.pressure = pressures(context, host);
     }
     if !is_scan {
-        checked.decisions = OpenDecisions::of(context, inspection, &plan);
+        checked.decisions = OpenDecisions::of(context, host, &plan);
     }
     let plan = Arc::new(plan);
     checked.plan = Some(Arc::clone(&plan));
-    let books = Books { context, inspection, inventory: Inventory::of(inspection, &facts.startup) };
-    checked.judge(facts, &books, &plan, reading);
+    let books = Books { context, host, inventory: Inventory::of(host, &host.startup()) };
+    checked.judge(host, &books, &plan, reading);
     if startup.iter().any(|it| !it.hazards.is_empty())
-        && let Some(bans) = Bans::load(facts)
+        && let Some(bans) = Bans::load(host)
     {
-        bans.add_cuts(facts, &mut checked.report);
+        bans.add_cuts(host, &mut checked.report);
     }
     checked.add_verified(observer.verified());
-    if inspection.presence.is_running() {
-        health::judge(facts, &mut checked.report, &checked.probe, startup.as_ref());
+    if host.presence.is_running() {
+        health::judge(host, &mut checked.report, &checked.probe, startup.as_ref());
     } else if is_scan {
-        checked.bans = Bans::record(facts, &checked.report);
+        checked.bans = Bans::record(host, &checked.report);
     }
     // A commit beyond a log end is a warning, so it can change no other verdict.
     if checked.report.assessment.verdict == StartVerdict::SafeToStart {
-        checked.add_commits(facts, &plan);
+        checked.add_commits(host, &plan);
     }
     observer.on_partial(&checked)?;
-    if let Some(late) = checked.add_commits(facts, &plan) {
+    if let Some(late) = checked.add_commits(host, &plan) {
         observer.on_late(&late)?;
     }
     if is_scan {
         books.name_groups_if_cheap(&mut checked.report.loss, &plan);
     }
-    checked.choose_step(facts, is_scan.then_some(plan), observer);
+    checked.choose_step(host, is_scan.then_some(plan), observer);
     checked.report.stage = Stage::Complete;
     Ok(checked)
 }
 
 impl Checked {
     /// A startup that must not run is stopped before anything is repaired.
-    fn choose_step(
-        &mut self,
-        facts: &HostFacts<'_>,
-        scan: Option<Arc<RecoveryPlan>>,
-        observer: &mut dyn CheckObserver,
-    ) {
-        let (context, inspection) = (facts.context, facts.inspection);
+    fn choose_step(&mut self, host: &Host, scan: Option<Arc<RecoveryPlan>>, observer: &mut dyn CheckObserver) {
+        let context = host.context();
         let code = self.report.health.as_ref().and_then(|it| it.step.stop_code());
-        if let Some(stop) = stop_first(inspection, &self.report) {
+        if let Some(stop) = stop_first(host, &self.report) {
             self.set_step(stop.into());
         } else if code.is_none() && self.report.broker != BrokerState::Starting && observer.wants_step() {
             let is_scan = scan.is_some();
-            let mut advisor = Advisor::new(context, inspection, scan, observer);
-            let proposal = advisor.for_broker(facts.situation(&self.report));
+            let mut advisor = Advisor::new(context, host, scan, observer);
+            let proposal = advisor.for_broker(Situation::of(&host.startup(), &self.report));
             let way_out = is_scan.then(|| restarts::way_out(&mut advisor, &self.report, &proposal));
             self.repairs = advisor.repairs;
             self.set_step(way_out.flatten().unwrap_or(proposal));
@@ -298,8 +277,8 @@ impl Checked {
     }
 
     /// Asks the cluster for commits beyond the log ends, once. Returns the new problems, if there are any.
-    fn add_commits(&mut self, facts: &HostFacts<'_>, plan: &RecoveryPlan) -> Option<Vec<Problem>> {
-        let find = || MissingRecords::by_commits(facts.context, facts.inspection, &facts.startup, plan);
+    fn add_commits(&mut self, host: &Host, plan: &RecoveryPlan) -> Option<Vec<Problem>> {
+        let find = || MissingRecords::by_commits(host.context(), host, &host.startup(), plan);
         let found = std::mem::take(&mut self.awaits_commits).then(find).filter(|it| !it.problems.is_empty())?;
         let report = &mut self.report;
         let at = report.problems.len().saturating_sub(self.skipped);
@@ -326,41 +305,36 @@ impl Checked {
     }
 
     /// Completes the problems and the loss account with what `plan` has read, and gives the verdict.
-    fn judge(&mut self, facts: &HostFacts<'_>, books: &Books<'_>, plan: &RecoveryPlan, reading: Reading) {
-        let (context, inspection) = (facts.context, facts.inspection);
+    fn judge(&mut self, host: &Host, books: &Books<'_>, plan: &RecoveryPlan, reading: Reading) {
+        let context = host.context();
         let problems = &mut self.report.problems;
-        add_scanned(facts, plan, problems);
+        add_scanned(host, plan, problems);
         let (leadership, effort) = match reading {
             Reading::Structure => (Leadership::default(), Effort::Given),
-            _ => (Leadership::assess(context, (inspection, &facts.startup), Some(plan)), Effort::Full),
+            _ => (Leadership::assess(context, (host, &host.startup()), Some(plan)), Effort::Full),
         };
         let mut loss = books.account(Some(plan), Outlook::StartNow, effort);
-        if let Some(decisions) = self.decisions.as_ref().filter(|_| !inspection.presence.is_running()) {
+        if let Some(decisions) = self.decisions.as_ref().filter(|_| !host.presence.is_running()) {
             decisions.add_to(problems);
             decisions.count_in(&mut loss);
         }
-        accept_confirmed_cuts(facts, plan, problems, &mut loss);
+        accept_confirmed_cuts(host, plan, problems, &mut loss);
         settle_refetched(plan, &loss, problems);
         problems.extend(last_copies(context, Some(plan), &loss));
         leadership.settle(problems);
         problems.extend(leadership.problems);
-        problems.extend(refill_problems(inspection, &facts.startup, &self.report.pressure));
-        let missing = MissingRecords::for_verdict(
-            context,
-            inspection,
-            &facts.startup,
-            Some(plan),
-            self.report.last_stop.as_ref(),
-        );
+        problems.extend(refill_problems(host, &host.startup(), &self.report.pressure));
+        let missing =
+            MissingRecords::for_verdict(context, host, &host.startup(), Some(plan), self.report.last_stop.as_ref());
         self.awaits_commits = missing.awaits_commits;
         missing.replace_in(problems, &mut loss);
-        advise_copy_back(context, inspection, &loss, problems);
-        let skipped = skipped_checks(inspection, reading, &self.by_rules);
+        advise_copy_back(context, host, &loss, problems);
+        let skipped = skipped_checks(host, reading, &self.by_rules);
         self.skipped = skipped.len();
         problems.extend(skipped);
         loss.merge(leadership.losses);
         let was_asked = reading == Reading::Structure
-            && unscanned::ask_about_losses(facts, plan, &loss, &self.by_rules, problems).is_some();
+            && unscanned::ask_about_losses(host, plan, &loss, &self.by_rules, problems).is_some();
         self.report.assessment =
             if was_asked { unscanned::assess(problems, &loss) } else { Assessment::of(problems).with_account(&loss) };
         self.report.loss = loss;
@@ -369,12 +343,7 @@ impl Checked {
     }
 }
 
-/// Inspects the broker of `earlier` again, and checks its names and sizes.
-pub(crate) fn check_structure(context: &Context, earlier: &Inspection) -> Result<HostReport, OpError> {
-    let candidate = earlier.candidate.clone();
-    let mut inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
-    inspection.take_snapshot();
-    inspection.read_zookeeper(context);
-    let facts = HostFacts::read(context, &inspection, Ports::Try);
-    Ok(check(&facts, Depth::Structure, &mut Unobserved)?.report)
+/// Opens the broker of `earlier` again, and checks its names and sizes.
+pub(crate) fn check_structure(earlier: &Host) -> Result<HostReport, OpError> {
+    Ok(check(&earlier.reopen(HostAccess::PREFLIGHT_STRUCTURE)?, Depth::Structure, &mut Unobserved)?.report)
 }

@@ -2,11 +2,10 @@
 
 use std::collections::HashSet;
 
-use super::HostFacts;
 use crate::engine::Reading;
 use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
 use crate::host::encoding::hidden_settings;
-use crate::host::{Inspection, Presence, VersionBasis};
+use crate::host::{Host, Presence, VersionBasis};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::next_step::drop_covered_advice;
@@ -22,7 +21,7 @@ use crate::present::start_verdict::{
 };
 
 /// Adds what a scan found in the partitions. Only the rules judge the host and the log dirs.
-pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: &mut Vec<Problem>) {
+pub(super) fn add_scanned(host: &Host, plan: &RecoveryPlan, problems: &mut Vec<Problem>) {
     let partitions = plan.log_dirs.iter().flat_map(|dir| {
         dir.partitions.iter().map(|log| PartitionFindings {
             log_dir: &dir.path,
@@ -31,25 +30,26 @@ pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: 
         })
     });
     let mut found = partition_problems(partitions, problems);
-    drop_covered_advice(&facts.inspection.presence, found.iter_mut().map(|it| &mut it.finding));
+    drop_covered_advice(&host.presence, found.iter_mut().map(|it| &mut it.finding));
     problems.extend(found);
-    let of_topics = facts.inspection.topics.findings.iter();
+    let of_topics = host.topics().findings.iter();
     // The rules check each key of the configuration, with its line number.
-    let config = facts.inspection.candidate.broker.path.as_deref();
+    let config = host.candidate.broker.path.as_deref();
     let encoding = config.and_then(hidden_settings);
     let of_topics = of_topics.filter(|it| it.severity > Severity::Routine && encoding.as_ref() != Some(*it));
     problems.extend(of_topics.map(|it| host_problem(None, it)));
     // A failing disk can answer the rules and not the scan.
+    let startup = host.startup();
     let mut unscanned: HashSet<_> =
-        facts.startup.dirs.iter().filter_map(|dir| dir.logs().next().and(Some(&dir.path))).collect();
+        startup.dirs.iter().filter_map(|dir| dir.logs().next().and(Some(&dir.path))).collect();
     for dir in plan.log_dirs.iter().filter(|it| !it.partitions.is_empty()) {
         unscanned.remove(&dir.path);
     }
-    let causes = host_problems(facts.inspection, plan).into_iter();
+    let causes = host_problems(host, plan).into_iter();
     let causes = causes.filter(|it| it.finding.code == FindingCode::LogDir);
     problems.extend(causes.filter(|it| it.dir.iter().any(|dir| unscanned.contains(dir))));
-    facts.inspection.mark_unknown(problems);
-    failing_disk::summarize(&facts.startup, problems);
+    host.mark_unknown(problems);
+    failing_disk::summarize(&host.startup(), problems);
 }
 
 /// Names the command that can rebuild each unusable leader epoch checkpoint, for a check that reads no batch.
@@ -81,12 +81,12 @@ pub(super) fn settle_refetched(plan: &RecoveryPlan, loss: &LossAccount, problems
 }
 
 /// Returns one entry for each check that this run skips, unless `reported` has one already.
-pub(super) fn skipped_checks(inspection: &Inspection, reading: Reading, reported: &[Problem]) -> Vec<Problem> {
+pub(super) fn skipped_checks(host: &Host, reading: Reading, reported: &[Problem]) -> Vec<Problem> {
     let mut checks = Vec::new();
     if reading == Reading::Structure {
         let unread = skipped(
             "Batches were not read, so it is unknown whether Kafka would truncate a partition.",
-            match inspection.presence {
+            match host.presence {
                 Presence::Down => "Run krescue preflight without --structure or --fix.",
                 _ => "Run krescue preflight while the broker is stopped.",
             },
@@ -94,23 +94,23 @@ pub(super) fn skipped_checks(inspection: &Inspection, reading: Reading, reported
         checks.push(Problem { rule: BATCHES_UNREAD, ..unread });
     }
     let is_reported = reported.iter().any(|it| it.rule == CONFIG_UNCHECKED);
-    if inspection.candidate.broker.path.is_none() && !is_reported {
+    if host.candidate.broker.path.is_none() && !is_reported {
         checks.push(skipped("The broker's configuration was not checked.", "Name server.properties with --config."));
     }
-    if let Some(service) = &inspection.launch.unclear_service {
+    if let Some(service) = &host.launch.unclear_service {
         checks.push(skipped(
             &format!("It is unknown whether {service} starts the broker with these log dirs."),
             "Read its start script, and name the log dirs with --config and --log-dirs.",
         ));
     }
-    checks.extend(version_check(inspection));
+    checks.extend(version_check(host));
     checks
 }
 
 /// Returns a skipped check if the Kafka version is unknown, or is one that krescue was not tested with.
-pub(crate) fn version_check(inspection: &Inspection) -> Option<Problem> {
-    let version = inspection.version.version;
-    if inspection.version.basis == VersionBasis::Assumed {
+pub(crate) fn version_check(host: &Host) -> Option<Problem> {
+    let version = host.version.version;
+    if host.version.basis == VersionBasis::Assumed {
         return Some(skipped(
             &format!("The Kafka version is unknown. The checks assume {version}."),
             "Name the version with --kafka-version.",

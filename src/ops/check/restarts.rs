@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
 use crate::observe::{Attempt, History};
@@ -24,8 +24,8 @@ use crate::present::text::capitalized;
 const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
 
 /// Adds what the series of failed startups shows to `stop` and to its problem.
-pub(super) fn judge(inspection: &Inspection, stop: &mut LastStop, problems: &mut [Problem]) {
-    let unit = inspection.candidate.unit.as_deref();
+pub(super) fn judge(host: &Host, stop: &mut LastStop, problems: &mut [Problem]) {
+    let unit = host.candidate.unit.as_deref();
     let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);
     stop.series.is_restarting = unit.and_then(is_restart_pending).or_else(by_rhythm) == Some(true);
     let problem = problems.iter_mut().find(|it| it.rule == LAST_STOP);
@@ -77,11 +77,11 @@ fn is_next_due(failed: &[Attempt], quiet_ms: i64) -> Option<bool> {
 }
 
 /// Returns the step that comes before any repair, if a supervisor is about to begin a startup that must not run.
-pub(crate) fn stop_first(inspection: &Inspection, report: &HostReport) -> Option<NextStep> {
+pub(crate) fn stop_first(host: &Host, report: &HostReport) -> Option<NextStep> {
     let series = &report.last_stop.as_ref()?.series;
     let is_futile = series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
     (series.is_restarting && is_futile).then(|| {
-        let stop = stop_now(stop_line(inspection).as_deref(), None);
+        let stop = stop_now(stop_line(host).as_deref(), None);
         NextStep::outside(Some(STOP_BROKER), format!("A restart is coming. {}", capitalized(&stop)))
     })
 }

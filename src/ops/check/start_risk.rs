@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
-use super::HostFacts;
 use crate::engine::read_follower_logs;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::host::Host;
 use crate::ops::cluster::missing::MissingRecords;
-use crate::plan::preflight::{LogDirFacts, Problem, dir_reads};
+use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts, dir_reads};
 use crate::present::host_report::{HostReport, StartRisk};
 use crate::present::start_verdict::{Impact, UNFINISHED_JOB, is_unreadable};
 use crate::terms::{Offset, TopicPartition};
@@ -16,18 +16,19 @@ use crate::terms::{Offset, TopicPartition};
 const LONG_SCAN_BYTES: u64 = 64 << 20;
 
 /// Returns the risk, unless the scan is short or the rules have already found a reason to wait.
-pub(super) fn start_risk(facts: &HostFacts<'_>, report: &HostReport) -> Option<StartRisk> {
-    let reads = dir_reads(&facts.startup, |dir| !dir.is_clean());
+pub(super) fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> {
+    let startup = host.startup();
+    let reads = dir_reads(&startup, |dir| !dir.is_clean());
     let unflushed = reads.iter().flat_map(|it| &it.logs).map(|(_, bytes)| *bytes);
     if unflushed.fold(0, u64::saturating_add) < LONG_SCAN_BYTES || report.verdict().is_some() {
         return None;
     }
-    let inspection = facts.inspection;
-    let proof = |partition: &TopicPartition| inspection.cluster()?.proof(partition);
-    let mut ends = checkpointed_ends(facts);
+
+    let proof = |partition: &TopicPartition| host.cluster()?.proof(partition);
+    let mut ends = checkpointed_ends(&startup);
     // The log ends cost a read in each partition, which only an all-clear is worth.
     if ends.keys().all(|it| proof(it).is_some()) {
-        let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs);
+        let logs = read_follower_logs(host.disk(), &host.log_dirs);
         for (partition, end) in &mut ends {
             *end = logs.get(*partition).map_or(Offset(i64::MAX), |it| it.log.log_end.max(*end));
         }
@@ -38,15 +39,15 @@ pub(super) fn start_risk(facts: &HostFacts<'_>, report: &HostReport) -> Option<S
     }
     // A follower fetches only after its log end offset, so its leader makes up for no other loss.
     let last_stop = report.last_stop.as_ref();
-    let missing = MissingRecords::for_verdict(facts.context, inspection, &facts.startup, None, last_stop);
+    let missing = MissingRecords::for_verdict(host.context(), host, &host.startup(), None, last_stop);
     let is_doubt = |it: &Problem| Impact::of(it) <= Impact::Damage || is_unreadable(it) || it.rule == UNFINISHED_JOB;
     (missing.problems.is_empty() && !report.problems.iter().any(is_doubt)).then_some(StartRisk::Nothing)
 }
 
 /// Returns the offset that each partition has reached according to its checkpoints.
-fn checkpointed_ends<'a>(facts: &'a HostFacts<'_>) -> HashMap<&'a TopicPartition, Offset> {
+fn checkpointed_ends(facts: &StartupFacts) -> HashMap<&TopicPartition, Offset> {
     let mut ends = HashMap::new();
-    for dir in &facts.startup.dirs {
+    for dir in &facts.dirs {
         let marks = high_watermarks(dir);
         for log in dir.logs() {
             if let DirName::Normal(partition) = &log.parsed {

@@ -4,11 +4,11 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
 use super::bans::Bans;
-use super::{HostFacts, check_rules};
-use crate::host::{Candidate, Inspection, ReadWhileRunning};
+use super::check_rules;
+use crate::host::Host;
+use crate::host::{Candidate, HostAccess};
 use crate::log::FindingCode;
 use crate::ops::Context;
-use crate::ops::preflight::Ports;
 use crate::ops::service::stop_line;
 use crate::plan::preflight::{LogDirFacts, Problem};
 use crate::present::health::startup::{Hazard, StartupCheck};
@@ -21,7 +21,7 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_PER_CHECK: u32 = 30;
 
 /// Judges a startup by what the preflight rules find now, and by what only a check of the stopped broker could find.
-pub(super) fn check_startup(host: &HostFacts<'_>, by_rules: &[Problem], bans: Option<&Bans>) -> StartupCheck {
+pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Bans>) -> StartupCheck {
     // Kafka deletes and renames files while they are read.
     let fatal = by_rules.iter().filter(|it| Impact::of(it) == Impact::Fatal && !is_unreadable(it));
     let mut hazards: Vec<_> = fatal.map(|it| hazard(host, it)).collect();
@@ -32,16 +32,17 @@ pub(super) fn check_startup(host: &HostFacts<'_>, by_rules: &[Problem], bans: Op
     }
     StartupCheck {
         hazards,
-        is_clean: host.startup.dirs.iter().filter(|it| it.has_logs).all(LogDirFacts::is_clean),
-        stop_command: stop_line(host.inspection),
-        pid: host.inspection.presence.pid(),
+        is_clean: host.startup().dirs.iter().filter(|it| it.has_logs).all(LogDirFacts::is_clean),
+        stop_command: stop_line(host),
+        pid: host.presence.pid(),
     }
 }
 
-fn hazard(host: &HostFacts<'_>, problem: &Problem) -> Hazard {
+fn hazard(host: &Host, problem: &Problem) -> Hazard {
     let harm = sentence(&Assessment::of(std::slice::from_ref(problem)).reason);
     let cause = finding_sentence(first_sentence(&problem.finding.text));
-    let dir = host.startup.dirs.iter().find(|it| problem.dir.as_ref() == Some(&it.path));
+    let startup = host.startup();
+    let dir = startup.dirs.iter().find(|it| problem.dir.as_ref() == Some(&it.path));
     let volume = dir.filter(|it| !it.is_clean()).and_then(|it| it.volume.as_ref());
     Hazard {
         reason: format!("{harm} {cause}"),
@@ -60,13 +61,13 @@ impl StartupChecker {
     /// `bans` are those of a check in this process, which may not have been stored.
     pub(crate) fn start(
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         bans: Option<Bans>,
         emit: impl Fn(StartupCheck) + Send + 'static,
     ) -> Self {
-        let (context, mut candidate) = (context.clone(), inspection.candidate.clone());
+        let (context, mut candidate) = (context.clone(), host.candidate.clone());
         // The limits that count are those of the new process.
-        candidate.pid = inspection.presence.pid().or(candidate.pid);
+        candidate.pid = host.presence.pid().or(candidate.pid);
         let (alive, dropped) = mpsc::channel();
         std::thread::spawn(move || {
             loop {
@@ -85,10 +86,8 @@ impl StartupChecker {
 }
 
 fn check_once(context: &Context, candidate: Candidate, bans: Option<&Bans>) -> Option<StartupCheck> {
-    let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly);
-    let mut inspection = inspection.ok().filter(|it| it.presence.is_running())?;
-    inspection.take_snapshot();
-    inspection.skip_batches();
-    let host = HostFacts::read(context, &inspection, Ports::Look);
+    let host =
+        Host::open_in_any_state(context, candidate, HostAccess::STATUS).ok().filter(|it| it.presence.is_running())?;
+    let _startup = host.startup();
     Some(check_startup(&host, &check_rules(&host).problems, bans))
 }

@@ -2,7 +2,10 @@
 
 use std::collections::HashSet;
 
-use super::{HostFacts, check_rules};
+use super::check_rules;
+use crate::host::Host;
+use crate::host::HostAccess;
+use crate::host::Network;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::offline::account::has_copy;
 use crate::plan::RecoveryPlan;
@@ -12,30 +15,26 @@ use crate::present::start_verdict::{Assessment, Impact};
 
 /// Turns the losses that the leaders make up for into warnings. It connects only if nothing but a loss forbids the start.
 pub(super) fn ask_about_losses(
-    facts: &HostFacts<'_>,
+    host: &Host,
     listing: &RecoveryPlan,
     loss: &LossAccount,
     by_rules: &[Problem],
     problems: &mut [Problem],
 ) -> Option<()> {
-    let inspection = facts.inspection;
     let worst = problems.iter().map(Impact::of).min()?;
-    if worst != Impact::DataLoss || !inspection.presence.is_down() {
+    if worst != Impact::DataLoss || !host.presence.is_down() {
         return None;
     }
-    let cluster = inspection.query_cluster(facts.context, inspection.disk()).ok()??;
-    let mut startup = facts.startup.clone();
-    if let Some(image) = &mut startup.image {
-        cluster.update_leaders(image, inspection.node_id()?);
-    }
-    let current = check_rules(&HostFacts { startup, ..*facts }).problems;
+    let asked = host.with_access(HostAccess { network: Network::Peers, ..host.access() });
+    let cluster = asked.cluster()?;
+    let current = check_rules(&asked).problems;
     let is_loss = |it: &Problem| Impact::of(it) == Impact::DataLoss;
     let key = |it: &Problem| (it.rule, it.partition.clone());
     let mut outdated: HashSet<_> = by_rules.iter().filter(|it| is_loss(it)).map(key).collect();
     for problem in current.iter().filter(|it| is_loss(it)) {
         outdated.remove(&key(problem));
     }
-    let followed = listing.partitions().filter(|log| has_copy(log, loss, &cluster) == Some(true));
+    let followed = listing.partitions().filter(|log| has_copy(log, loss, cluster) == Some(true));
     let followed: HashSet<_> = followed.map(|log| &log.dir_name).collect();
     for problem in problems.iter_mut().filter(|it| is_loss(it)) {
         let is_followed = problem.partition.iter().any(|it| followed.contains(it));

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::disk::DeletedSegment;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::volumes::growable::growable;
@@ -18,8 +18,8 @@ const MIN_HELD_BYTES: u64 = 1 << 20;
 
 /// Returns the ways to gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the
 /// operator to run.
-pub(super) fn without_data_loss(context: &Context, inspection: &Inspection, dir: &Path) -> Vec<Finding> {
-    let report = VolumeReport::of(usage::with_failures(inspection, &[]), &[], context.now, 100);
+pub(super) fn without_data_loss(context: &Context, host: &Host, dir: &Path) -> Vec<Finding> {
+    let report = VolumeReport::of(usage::with_failures(host, &[]), &[], context.now, 100);
     let is_dir = |row: &&VolumeRow| dir.canonicalize().ok() == row.facts.dir.canonicalize().ok();
     let rows = report.rows.iter().filter(is_dir);
     rows.flat_map(file_system_advice).collect()

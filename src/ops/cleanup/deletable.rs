@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::mirrors::with_mirrors;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::FindingCode;
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::{Context, OpError};
@@ -36,7 +36,7 @@ pub(super) struct Deletable {
 /// Returns the logs whose oldest segments may be deleted. `may_read` allows reading batches, to check on mirrors.
 pub(super) fn deletable_logs(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     ask: &CleanupAsk,
     on: &[PathBuf],
     read: &HostLogs,
@@ -51,7 +51,7 @@ pub(super) fn deletable_logs(
     };
     let (mut logs, mut uploaded) = (Vec::new(), Vec::new());
     let mut has_unknown_retention = false;
-    for log in named_logs(inspection, &read.host.logs, names)? {
+    for log in named_logs(host, &read.host.logs, names)? {
         if !on.contains(&log.facts.log_dir) || log.facts.role != LogRole::Current {
             continue;
         }
@@ -73,7 +73,7 @@ pub(super) fn deletable_logs(
     if by_retention && logs.is_empty() && uploaded.is_empty() && all_unusable {
         return Err(OpError::refused(selection.left_out_text()).hint(remedy));
     }
-    let (logs, of_mirrors) = with_mirrors(context, inspection, logs, may_read);
+    let (logs, of_mirrors) = with_mirrors(context, host, logs, may_read);
     let mut notes = selection.notes(remedy, by_retention);
     notes.extend(of_mirrors);
     Ok(Deletable {
@@ -87,11 +87,7 @@ pub(super) fn deletable_logs(
 }
 
 /// Returns the logs of the named topics and partitions, or all logs if `names` is empty.
-fn named_logs<'a>(
-    inspection: &Inspection,
-    logs: &'a [RetainedLog],
-    names: &[String],
-) -> Result<Vec<&'a RetainedLog>, OpError> {
+fn named_logs<'a>(host: &Host, logs: &'a [RetainedLog], names: &[String]) -> Result<Vec<&'a RetainedLog>, OpError> {
     let partitions = || logs.iter().map(|log| &log.facts.topic_partition);
     let topics: BTreeSet<&str> = partitions().map(|of| of.topic.as_str()).collect();
     // A topic's name may look like a partition's, and counts first. `TOPIC:` and `TOPIC:N` are unambiguous.
@@ -106,7 +102,7 @@ fn named_logs<'a>(
     };
     let is_missing = |name: &&String| !partitions().any(|partition| matches(name, partition));
     if let Some(missing) = names.iter().find(is_missing) {
-        return Err(inspection.not_found(&format!("the topic or partition {missing}")));
+        return Err(host.not_found(&format!("the topic or partition {missing}")));
     }
     let is_named = |log: &&RetainedLog| {
         let partition = &log.facts.topic_partition;

@@ -12,11 +12,10 @@ use super::stale_files::StaleDirCheck;
 use super::ways::{WayFinder, add_deleted_by_leader};
 use crate::disk::{ReadRateLimiter, Snapshot};
 use crate::engine::{CleanupFiles, CleanupSpec, CommitReach, moves_a_log_start};
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::log::{Finding, UsageKind};
 use crate::ops::offline::account::{DiskReading, commits_within};
 use crate::ops::offline::inventory::Inventory;
-use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::Unsure;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::{
@@ -28,14 +27,14 @@ use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeC
 use crate::terms::TopicPartition;
 
 /// Returns the log dirs that are on the same volume as the log dir `on`, or all log dirs if `on` is `None`.
-pub(crate) fn dirs_of_volume(inspection: &Inspection, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
+pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
     let Some(on) = on else {
-        return Ok(inspection.log_dirs.clone());
+        return Ok(host.log_dirs.clone());
     };
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let named = inspection.log_dirs.iter().find(|dir| real(dir) == real(on));
+    let named = host.log_dirs.iter().find(|dir| real(dir) == real(on));
     let Some(named) = named else {
-        let dirs = inspection.log_dirs.iter().map(|dir| dir.display().to_string());
+        let dirs = host.log_dirs.iter().map(|dir| dir.display().to_string());
         let dirs = dirs.collect::<Vec<_>>().join(", ");
         let message = format!("{} is not a log dir of this broker", on.display());
         return Err(OpError::usage(message)
@@ -44,7 +43,7 @@ pub(crate) fn dirs_of_volume(inspection: &Inspection, on: Option<&Path>) -> Resu
     };
     let device = device_of(named);
     let same = |dir: &&PathBuf| device.is_some() && device_of(dir) == device;
-    Ok(inspection.log_dirs.iter().filter(same).cloned().collect())
+    Ok(host.log_dirs.iter().filter(same).cloned().collect())
 }
 
 pub(super) fn device_of(path: &Path) -> Option<u64> {
@@ -89,29 +88,29 @@ impl CleanupInspection {
     /// With `beside_broker`, the plan covers only the requested volume, which a running broker must have taken offline.
     pub(crate) fn read(
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         asked: (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<Self, OpError> {
-        Ok(Self::read_with_facts(context, inspection, asked, beside_broker)?.0)
+        Ok(Self::read_with_facts(context, host, asked, beside_broker)?.0)
     }
 
     /// Works like [`Self::read`], and also returns what the loss account would otherwise read again.
     pub(crate) fn read_with_facts(
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<(Self, DiskReading), OpError> {
         let (mut from_files, mut unlisted) = (None, Vec::new());
-        let mut spec = cleanup_spec(context, inspection, request, beside_broker)?;
-        let may_read = (inspection.presence.is_down() || beside_broker) && !inspection.skips_batches();
+        let mut spec = cleanup_spec(context, host, request, beside_broker)?;
+        let may_read = (host.presence.is_down() || beside_broker) && !host.skips_batches();
         let (mut deletable, mut findings, mut logs) = (Deletable::default(), Vec::new(), Vec::new());
-        let is_served = beside_broker && super::spares_broker(inspection, request, &choices.rows);
+        let is_served = beside_broker && super::spares_broker(host, request, &choices.rows);
         if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
             let query = SegmentQuery { ask: &request.ask, topic: choices.topic.as_deref(), on: &spec.on, may_read };
             let read;
-            (read, deletable) = query.answer(context, inspection)?;
+            (read, deletable) = query.answer(context, host)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
             findings = read.findings;
             let all = read.host.logs.into_iter();
@@ -120,26 +119,25 @@ impl CleanupInspection {
                     && device_of(&facts.log_dir.join(&facts.dir_name)) == device_of(&facts.log_dir)
             });
         }
-        let facts = startup_facts(context, inspection, Ports::Leave);
-        let (followers, needs) = (followers(inspection, &facts), space_needs(inspection, &facts));
+        let facts = host.startup();
+        let (followers, needs) = (followers(host, &facts), space_needs(host, &facts));
         let mut own_needs = needs.clone();
         own_needs.retain(|it| !is_served && it.dirs.iter().any(|dir| spec.on.contains(dir)));
-        (deletable.notes).extend(unknown_catch_up(inspection, &facts, &own_needs));
-        let inventory = Inventory::replacing(inspection, facts);
+        (deletable.notes).extend(unknown_catch_up(host, &facts, &own_needs));
+        let inventory = Inventory::replacing(host, facts);
         spec.logs = deletable.logs;
         let is_listed = matches!(spec.wish, CleanupGoal::Free(_));
         let deleted_by_leader =
             if is_listed { add_deleted_by_leader(&mut spec, &logs, &followers) } else { BTreeSet::new() };
-        let mut files = CleanupFiles::read(inspection.disk(), &spec)?;
+        let mut files = CleanupFiles::read(host.disk(), &spec)?;
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
         let mut others = OtherWays::default();
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
-            others.ways = super::live::outside_ways(context, inspection, dir, &mut deletable.notes);
+            others.ways = super::live::outside_ways(context, host, dir, &mut deletable.notes);
         } else if is_listed {
-            let finder =
-                WayFinder { context, inspection, spec: &spec, files: &files, followers: &followers, needs: &needs };
+            let finder = WayFinder { context, host, spec: &spec, files: &files, followers: &followers, needs: &needs };
             others = finder.find(deleted_by_leader, &mut deletable.notes);
         }
         let pace = || ReadRateLimiter::limited(Some(context.settings.live_read_rate.value));
@@ -157,11 +155,11 @@ impl CleanupInspection {
             findings,
             logs,
             unlisted,
-            disk: inspection.disk().clone(),
+            disk: host.disk().clone(),
             is_served,
-            live_pace: (!inspection.presence.is_down()).then(pace),
+            live_pace: (!host.presence.is_down()).then(pace),
         };
-        read.choose(context, inspection, request, choices)?;
+        read.choose(context, host, request, choices)?;
         let logs = from_files;
         Ok((read, DiskReading { inventory, logs }))
     }
@@ -170,24 +168,24 @@ impl CleanupInspection {
     fn choose(
         &mut self,
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         request: &CleanupRequest,
         choices: &Choices,
     ) -> Result<(), OpError> {
         self.selection = self.select(request, choices)?;
-        if inspection.skips_batches() {
+        if host.skips_batches() {
             return Ok(());
         }
         if self.selection.deletes_records() {
-            self.read_groups(context, inspection, CommitReach::All);
+            self.read_groups(context, host, CommitReach::All);
             let lossless = Choices { is_lossless: true, ..choices.clone() };
             self.read_ages_beyond(&self.select(request, &lossless)?);
             self.selection = self.select(request, choices)?;
         } else if moves_a_log_start(&self.selection.plan)
             && (matches!(request.ask, CleanupAsk::Shorten(ref it) if !it.limits.is_empty())
-                || CommitReach::is_cheap(inspection.disk(), &inspection.log_dirs))
+                || CommitReach::is_cheap(host.disk(), &host.log_dirs))
         {
-            self.read_groups(context, inspection, CommitReach::Recent);
+            self.read_groups(context, host, CommitReach::Recent);
         }
         let counts = self.selection.plan.segments();
         self.read_ages(|log| counts.get(&log).map_or(0, |(count, _)| *count));
@@ -196,24 +194,24 @@ impl CleanupInspection {
 
     /// Reads what the dashboard needs to select any amount: all timestamps, and the commits if its proposal loses records.
     #[cfg(feature = "tui")]
-    pub(crate) fn read_groups_for_proposal(&mut self, context: &Context, inspection: &Inspection) {
+    pub(crate) fn read_groups_for_proposal(&mut self, context: &Context, host: &Host) {
         let missing = self.needs.iter().map(SpaceNeed::missing).sum();
         let proposal = self.list().propose(missing, 0, &Choices::all(true));
         if !self.selection.deletes_records() && !proposal.choices.is_lossless {
-            self.read_groups(context, inspection, CommitReach::All);
+            self.read_groups(context, host, CommitReach::All);
         }
         self.read_ages(|_| usize::MAX);
     }
 
     /// Reads the commits of the consumer groups, which decide the order of the valid records.
-    fn read_groups(&mut self, context: &Context, inspection: &Inspection, reach: CommitReach) {
+    fn read_groups(&mut self, context: &Context, host: &Host, reach: CommitReach) {
         let logs = self.files.logs.iter();
         let partitions: Vec<_> = logs.map(|it| it.topic_partition.clone()).collect();
-        self.groups = if inspection.has_cluster_answer() {
-            commits_within(context, inspection, &partitions, reach).0
+        self.groups = if host.has_cluster_answer() {
+            commits_within(context, host, &partitions, reach).0
         } else {
-            let may_read = inspection.presence.is_down() || self.spec.beside_broker;
-            inspection.commit_reader(context, may_read.then_some(reach))()
+            let may_read = host.presence.is_down() || self.spec.beside_broker;
+            host.commit_reader(context, may_read.then_some(reach))()
         };
     }
 
@@ -275,32 +273,32 @@ impl CleanupInspection {
 /// Returns the planner's input for `request`, without any segments.
 pub(super) fn cleanup_spec(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     request: &CleanupRequest,
     beside_broker: bool,
 ) -> Result<CleanupSpec, OpError> {
     let (foreign, on): (Vec<_>, Vec<_>) =
-        dirs_of_volume(inspection, request.on.as_deref())?.into_iter().partition(|dir| inspection.is_foreign_dir(dir));
+        dirs_of_volume(host, request.on.as_deref())?.into_iter().partition(|dir| host.is_foreign_dir(dir));
     if let (Some(dir), []) = (foreign.first(), on.as_slice()) {
-        inspection.check_log_dir(dir)?;
+        host.check_log_dir(dir)?;
     }
-    let may_read = inspection.presence == Presence::Down || beside_broker;
-    let judge = StaleDirCheck::of(inspection);
-    let quarantine = context.quarantine(&inspection.log_dirs)?;
+    let may_read = host.presence == Presence::Down || beside_broker;
+    let judge = StaleDirCheck::of(host);
+    let quarantine = context.quarantine(&host.log_dirs)?;
     Ok(CleanupSpec {
-        log_dirs: if beside_broker { on.clone() } else { inspection.log_dirs.clone() },
+        log_dirs: if beside_broker { on.clone() } else { host.log_dirs.clone() },
         on,
         wish: request.ask.goal(),
         only: None,
         logs: Vec::new(),
-        kafka_version: inspection.version.version,
-        version_source: inspection.version.source.clone(),
+        kafka_version: host.version.version,
+        version_source: host.version.source.clone(),
         now: context.now,
         quarantine: quarantine.filter(|_| request.copies == Copies::Kept),
         beside_broker,
-        replicas: inspection.replicas(),
+        replicas: host.replicas(),
         proof: Arc::new(move |dir, name, topic_id| judge.proof(dir, name, topic_id)),
-        groups: inspection.commit_reader(context, may_read.then_some(CommitReach::All)),
+        groups: host.commit_reader(context, may_read.then_some(CommitReach::All)),
     })
 }
 

@@ -8,7 +8,7 @@ use super::other_files::{backups, files};
 use crate::disk::Storage as _;
 use crate::engine::HeldSpace;
 use crate::format::file_name::DirName;
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::log::UsageKind;
 use crate::ops::offline::global_arguments;
 use crate::ops::offline::request::Request;
@@ -25,22 +25,22 @@ use crate::present::text::capitalized;
 use crate::terms::{Timestamp, TopicPartition};
 
 /// Checks whether a running broker serves a log dir on the volume of the log dir `dir`.
-pub(crate) fn is_served(inspection: &Inspection, dir: &Path) -> bool {
-    let Presence::Running { locked, .. } = &inspection.presence else {
+pub(crate) fn is_served(host: &Host, dir: &Path) -> bool {
+    let Presence::Running { locked, .. } = &host.presence else {
         return false;
     };
-    dirs_of_volume(inspection, Some(dir)).is_ok_and(|dirs| dirs.iter().any(|it| locked.contains(it)))
-        && locking_krescue(&inspection.presence).is_none()
+    dirs_of_volume(host, Some(dir)).is_ok_and(|dirs| dirs.iter().any(|it| locked.contains(it)))
+        && locking_krescue(&host.presence).is_none()
 }
 
 /// Checks whether a cleanup is on a served volume and selects no file of Kafka, so that the broker can keep running.
-pub(crate) fn spares_broker(inspection: &Inspection, request: &CleanupRequest, rows: &[RowName]) -> bool {
+pub(crate) fn spares_broker(host: &Host, request: &CleanupRequest, rows: &[RowName]) -> bool {
     let is_outside = |it: &RowName| matches!(it, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
     let marks_nothing = matches!(&request.ask, CleanupAsk::Marked(marked) if marked.is_empty());
     (marks_nothing || matches!(request.ask, CleanupAsk::Free(_)))
         && !rows.is_empty()
         && rows.iter().all(is_outside)
-        && request.on.as_ref().is_some_and(|dir| is_served(inspection, dir))
+        && request.on.as_ref().is_some_and(|dir| is_served(host, dir))
 }
 
 /// Returns the cleanup that deletes `files` from the volume of `dir` while the broker runs.
@@ -63,7 +63,7 @@ pub(crate) fn way_arguments(context: &Context, dir: &Path, way: &LiveWay) -> Vec
 }
 
 /// Returns the ways for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.
-pub(crate) fn ways_for(context: &Context, inspection: &Inspection, request: &Request) -> Option<LiveWays> {
+pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Option<LiveWays> {
     let Request::Cleanup {
         request: asked @ CleanupRequest { ask: CleanupAsk::Free(target @ 1..), on, .. },
         choices,
@@ -72,40 +72,35 @@ pub(crate) fn ways_for(context: &Context, inspection: &Inspection, request: &Req
     else {
         return None;
     };
-    if *beside_broker && spares_broker(inspection, asked, &choices.rows) {
+    if *beside_broker && spares_broker(host, asked, &choices.rows) {
         return None;
     }
-    let dir = on.as_ref().filter(|dir| is_served(inspection, dir))?;
-    let mut ways = read_ways(context, inspection, dir, Some(*target), choices).ok()?;
-    let by_hand = super::alternatives::without_data_loss(context, inspection, dir);
+    let dir = on.as_ref().filter(|dir| is_served(host, dir))?;
+    let mut ways = read_ways(context, host, dir, Some(*target), choices).ok()?;
+    let by_hand = super::alternatives::without_data_loss(context, host, dir);
     ways.warnings.extend(by_hand.iter().map(|it| format!("{}: {}", capitalized(&it.text), it.next)));
     Some(ways)
 }
 
 /// Returns the ways to free `target` bytes on the volume of the log dir `dir`. Without a target, it proposes one.
-pub(crate) fn live_ways(
-    context: &Context,
-    inspection: &Inspection,
-    dir: &Path,
-    target: Option<u64>,
-) -> Result<LiveWays, OpError> {
-    read_ways(context, inspection, dir, target, &Choices::default())
+pub(crate) fn live_ways(context: &Context, host: &Host, dir: &Path, target: Option<u64>) -> Result<LiveWays, OpError> {
+    read_ways(context, host, dir, target, &Choices::default())
 }
 
 fn read_ways(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     dir: &Path,
     target: Option<u64>,
     choices: &Choices,
 ) -> Result<LiveWays, OpError> {
-    let on = dirs_of_volume(inspection, Some(dir))?;
-    let volumes = pressures(context, inspection);
+    let on = dirs_of_volume(host, Some(dir))?;
+    let volumes = pressures(context, host);
     let pressure = volumes.iter().find(|it| on.iter().any(|dir| it.holds(dir)));
     let pressure =
         pressure.ok_or_else(|| OpError::failed(format!("cannot read the free space of {}", dir.display())))?;
-    let mut read = ask_and_read(context, inspection, None, Extent::Cleanup(&[], WhatIf::default()))?;
-    let image = inspection.cluster_topics(context)?.image;
+    let mut read = ask_and_read(context, host, None, Extent::Cleanup(&[], WhatIf::default()))?;
+    let image = &host.all_topics().image;
     let holders = |topic: &str, only: Option<&TopicPartition>| {
         let Some(image) = image.as_deref() else {
             return Vec::new();
@@ -116,22 +111,21 @@ fn read_ways(
         let ids: BTreeSet<i32> = known.flat_map(|it| it.replicas.to_vec()).collect();
         ids.into_iter().collect()
     };
-    let closed = cordoned(inspection, image.as_deref());
-    let is_open = |dir: &&PathBuf| {
-        !inspection.presence.is_offline(dir) && closed.iter().all(|it| it != "*" && Path::new(it) != *dir)
-    };
-    let held = HeldSpace::of_served(inspection.disk(), &on, &mut read.host.logs);
+    let closed = cordoned(host, image.as_deref());
+    let is_open =
+        |dir: &&PathBuf| !host.presence.is_offline(dir) && closed.iter().all(|it| it != "*" && Path::new(it) != *dir);
+    let held = HeldSpace::of_served(host.disk(), &on, &mut read.host.logs);
     let mut warnings: Vec<String> = held.warnings().collect();
     let volume = ServedVolume {
         held: &|log, count| held.of_oldest(&log.facts, count),
         pressure,
         volumes: &volumes,
-        open_dirs: inspection.log_dirs.iter().filter(is_open).cloned().collect(),
+        open_dirs: host.log_dirs.iter().filter(is_open).cloned().collect(),
         host: &read.host,
-        broker: inspection.node_id(),
+        broker: host.node_id(),
         holders: &holders,
-        files: outside_ways(context, inspection, dir, &mut warnings),
-        deleted_dirs: on.iter().flat_map(|it| deleted_dirs(inspection, it)).collect(),
+        files: outside_ways(context, host, dir, &mut warnings),
+        deleted_dirs: on.iter().flat_map(|it| deleted_dirs(host, it)).collect(),
     };
     let mut ways = volume.ways(dir, target, choices);
     ways.warnings = warnings;
@@ -139,8 +133,8 @@ fn read_ways(
 }
 
 /// Returns the size of each `-delete` dir, and when it was renamed. Kafka may remove one at any moment.
-fn deleted_dirs(inspection: &Inspection, log_dir: &Path) -> Vec<(u64, Timestamp)> {
-    let list = |dir: &Path| inspection.disk().list(dir).unwrap_or_default();
+fn deleted_dirs(host: &Host, log_dir: &Path) -> Vec<(u64, Timestamp)> {
+    let list = |dir: &Path| host.disk().list(dir).unwrap_or_default();
     let dirs = list(log_dir).into_iter();
     let dirs = dirs.filter(|it| UsageKind::of_dir(&DirName::parse(&it.name)) == UsageKind::DeleteDirs);
     dirs.map(|dir| {
@@ -151,11 +145,6 @@ fn deleted_dirs(inspection: &Inspection, log_dir: &Path) -> Vec<(u64, Timestamp)
 }
 
 /// Returns the rows that touch no file of Kafka.
-pub(super) fn outside_ways(
-    context: &Context,
-    inspection: &Inspection,
-    dir: &Path,
-    warnings: &mut Vec<String>,
-) -> Vec<Way> {
-    [files(context, inspection, dir, warnings), backups(context, dir)].concat()
+pub(super) fn outside_ways(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Way> {
+    [files(context, host, dir, warnings), backups(context, dir)].concat()
 }

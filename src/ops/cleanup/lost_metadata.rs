@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::deletable::{Deletable, deletable_logs};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::ask_and_read;
@@ -29,20 +29,20 @@ pub(super) struct SegmentQuery<'a> {
 
 impl SegmentQuery<'_> {
     /// Reads the partitions with the best settings that can be found, and selects their deletable segments.
-    pub(super) fn answer(&self, context: &Context, own: &Inspection) -> Result<(HostLogs, Deletable), OpError> {
-        let substitute = own.with_substitute_settings(context);
-        let inspection = substitute.as_ref().unwrap_or(own);
+    pub(super) fn answer(&self, context: &Context, own: &Host) -> Result<(HostLogs, Deletable), OpError> {
+        let substitute = own.with_substitute_settings();
+        let host = substitute.as_ref().unwrap_or(own);
         let (shortened, limits) = match self.ask {
             CleanupAsk::Shorten(it) => (it.names.as_slice(), it.limits),
             _ => (&[][..], WhatIf::default()),
         };
-        let mut read = ask_and_read(context, inspection, None, Extent::Cleanup(shortened, limits))?;
+        let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits))?;
         let is_here = |topic: &str| read.host.logs.iter().any(|it| it.facts.topic_partition.topic == topic);
         if let Some(topic) = self.topic.filter(|it| !is_here(it)) {
             return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
                 .hint("krescue segments lists its topics."));
         }
-        let mut unnamed = self.unknown_topics(context, inspection, &read.host.logs);
+        let mut unnamed = self.unknown_topics(context, host, &read.host.logs);
         let shortened = shortened.iter().filter(|_| !limits.is_empty());
         let requested = shortened.map(|it| it.trim_end_matches(':')).chain(self.topic);
         let named: BTreeSet<&str> = requested.filter(|it| unnamed.remove(*it).is_some()).collect();
@@ -56,8 +56,8 @@ impl SegmentQuery<'_> {
                 ));
             }
         }
-        let mut deletable = deletable_logs(context, inspection, self.ask, self.on, &read, self.may_read)?;
-        let image = substitute.as_ref().and_then(|it| it.topics.image.as_deref());
+        let mut deletable = deletable_logs(context, host, self.ask, self.on, &read, self.may_read)?;
+        let image = substitute.as_ref().and_then(|it| it.topics().image.as_deref());
         let image = image.filter(|_| !matches!(self.ask, CleanupAsk::PastRetention(_)));
         for log in &mut deletable.logs {
             let topic = log.topic_partition.topic.as_str();
@@ -67,7 +67,7 @@ impl SegmentQuery<'_> {
             }
         }
         notes.extend(substitute.iter().map(|it| {
-            format!("This host's metadata log is incomplete, so the topic settings are from {}.", it.topics.source)
+            format!("This host's metadata log is incomplete, so the topic settings are from {}.", it.topics().source)
         }));
         if !unnamed.is_empty() && named.is_empty() && matches!(self.ask, CleanupAsk::Free(_)) {
             notes.insert(
@@ -80,13 +80,8 @@ impl SegmentQuery<'_> {
     }
 
     /// Returns the topics that only the operator can choose, with the bytes that each would free.
-    fn unknown_topics(
-        &self,
-        context: &Context,
-        inspection: &Inspection,
-        logs: &[RetainedLog],
-    ) -> BTreeMap<String, u64> {
-        let (topics, replicas) = (&inspection.topics, inspection.replicas());
+    fn unknown_topics(&self, context: &Context, host: &Host, logs: &[RetainedLog]) -> BTreeMap<String, u64> {
+        let (topics, replicas) = (host.topics(), host.replicas());
         let (mut found, mut protected) = (BTreeMap::<String, u64>::new(), BTreeSet::new());
         for RetainedLog { facts, limits, .. } in logs {
             let topic = &facts.topic_partition.topic;

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use crate::disk::Storage as _;
 use crate::engine::{FactsRequest, read_copied_facts};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::mirror::{
     ClusterFacts, CopiedTo, HiddenMirror, Thinning, copied_to, hidden_mirrors, may_be_mirrored, shows_a_mirror,
     unread_syncs,
@@ -23,7 +23,7 @@ const SYNCS_PREFIX: &str = "mm2-offset-syncs.";
 /// log dirs nor the metadata have such a topic, there is no warning.
 pub(super) fn with_mirrors(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     logs: Vec<FreeableLog>,
     may_read: bool,
 ) -> (Vec<FreeableLog>, Vec<String>) {
@@ -31,7 +31,7 @@ pub(super) fn with_mirrors(
         return (logs, Vec::new());
     }
     if !may_read {
-        let first = first_mirror_dir(inspection);
+        let first = first_mirror_dir(host);
         let why = first.map(|first| {
             format!(
                 "the topic {first} is on this broker, but batches are not read while the broker is running \
@@ -42,13 +42,13 @@ pub(super) fn with_mirrors(
     }
     let counter = AtomicU64::new(0);
     let request = FactsRequest {
-        log_dirs: &inspection.log_dirs,
+        log_dirs: &host.log_dirs,
         host: &context.host,
         now: context.now,
         thinning: Thinning::default(),
         counter: &counter,
     };
-    match read_copied_facts(inspection.disk(), request, inspection.topics.image.as_deref()) {
+    match read_copied_facts(host.disk(), request, host.topics().image.as_deref()) {
         Ok(facts) => {
             let (logs, mut warnings) =
                 assign_mirrors(logs, &copied_to(&facts), &hidden_mirrors(&facts), &unread(&facts));
@@ -111,9 +111,9 @@ fn unread(facts: &ClusterFacts) -> Vec<String> {
 }
 
 /// Returns a partition dir that indicates a mirror, preferably one with offset syncs.
-fn first_mirror_dir(inspection: &Inspection) -> Option<String> {
-    let dirs = inspection.log_dirs.iter();
-    let listed = dirs.filter_map(|dir| inspection.disk().list(dir).ok()).flatten();
+fn first_mirror_dir(host: &Host) -> Option<String> {
+    let dirs = host.log_dirs.iter();
+    let listed = dirs.filter_map(|dir| host.disk().list(dir).ok()).flatten();
     let here = listed.map(|entry| entry.name).filter(|name| {
         let topic = name.rsplit_once('-').map(|(topic, _)| topic);
         topic.is_some_and(shows_a_mirror)

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::CleanupInspection;
 use super::alternatives::without_data_loss;
 use crate::engine::{CleanupDraft, volume_facts};
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::log::UsageKind;
 use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
@@ -27,13 +27,7 @@ const STARTUP_READ_RATE: u64 = 100 << 20;
 
 impl CleanupInspection {
     /// Returns what can be deleted from the volume of `dir`, what `made` selects, and what the next startup needs.
-    pub(crate) fn offer(
-        &self,
-        context: &Context,
-        inspection: &Inspection,
-        made: &CleanupDraft,
-        dir: &Path,
-    ) -> FreeOffer {
+    pub(crate) fn offer(&self, context: &Context, host: &Host, made: &CleanupDraft, dir: &Path) -> FreeOffer {
         let spec = &self.spec;
         let target = match spec.wish {
             CleanupGoal::Free(target) => Some(target),
@@ -41,12 +35,12 @@ impl CleanupInspection {
         };
         let mut notes = self.warnings.clone();
         if !made.leftovers.is_empty() {
-            notes.extend(deleted_topics(context, inspection, inspection.topics.image.as_deref()).map(|it| it.text()));
+            notes.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|it| it.text()));
         }
         notes.extend(made.groups.gaps());
         let (inflow, gain) = (&self.others.inflow, self.selection.gain);
         notes.extend(lasts_sentence(inflow, gain).filter(|_| inflow.wanted() > 0));
-        if inspection.presence != Presence::Down && !spec.beside_broker {
+        if host.presence != Presence::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
         }
         let space = volume_facts(&[dir.to_owned()]);
@@ -69,9 +63,9 @@ impl CleanupInspection {
     }
 
     /// Adds the ways to free the requested amount that are not in the list. This can be slow: it inspects all processes.
-    pub(crate) fn add_alternatives(&self, context: &Context, inspection: &Inspection, offer: &mut FreeOffer) {
+    pub(crate) fn add_alternatives(&self, context: &Context, host: &Host, offer: &mut FreeOffer) {
         if let CleanupGoal::Free(1..) = self.spec.wish {
-            offer.costless = without_data_loss(context, inspection, &offer.dir);
+            offer.costless = without_data_loss(context, host, &offer.dir);
         }
     }
 
@@ -106,8 +100,8 @@ impl CleanupInspection {
 
     /// Returns everything that can be deleted, so that the dashboard can select another amount without reading again.
     #[cfg(feature = "tui")]
-    pub(crate) fn candidates(&self, inspection: &Inspection, made: &CleanupDraft, dir: &Path) -> CleanupCandidates {
-        let holders = inspection.holders();
+    pub(crate) fn candidates(&self, host: &Host, made: &CleanupDraft, dir: &Path) -> CleanupCandidates {
+        let holders = host.holders();
         let elsewhere = made.logs.iter().map(|log| {
             let text = cleanup_copies_text(holders(&log.topic_partition).is_sole_replica());
             (log.topic_partition.clone(), text.to_owned())

@@ -8,7 +8,7 @@ use super::inspection::device_of;
 use crate::disk::{HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, other_files, users_in};
 use crate::engine::{JobOutcome, list_backups};
 use crate::format::other_file::OtherFileKind;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::Context;
 use crate::plan::cleanup::{Way, WayAction};
 use crate::present::text::bytes;
@@ -43,14 +43,14 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
 /// Returns the files on the volume of `dir` that are not Kafka's and that no process has open, largest first.
 ///
 /// `warnings` gets a sentence for the largest files whose deletion would free nothing.
-pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path, warnings: &mut Vec<String>) -> Vec<Way> {
+pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Way> {
     let Ok(Volume { mount_point, .. }) = Volume::of(dir) else {
         return Vec::new();
     };
     let real = |path: &PathBuf| path.canonicalize().ok();
-    let log_dirs: Vec<_> = inspection.guarded.iter().filter_map(real).collect();
+    let log_dirs: Vec<_> = host.guarded.iter().filter_map(real).collect();
     let state_dir = context.settings.state_dir.as_ref().map(|it| it.value.clone());
-    let quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
+    let quarantine = context.quarantine(&host.log_dirs).ok().flatten();
     let own: Vec<_> = state_dir.iter().chain(&quarantine).filter_map(real).collect();
     let is_shared = SHARED_MOUNTS.iter().any(|it| mount_point == Path::new(it));
     let (logs, mut single): (Vec<_>, Vec<_>) =

@@ -8,7 +8,7 @@ use super::inspection::{CleanupInspection, device_of};
 use super::ways::plan_moves;
 use crate::disk::VolumeSpace;
 use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::{Context, DataOrigin, OpError};
 use crate::plan::cleanup::{Also, BackupPlace, CleanupGoal};
 use crate::plan::{Class, Verdict};
@@ -78,10 +78,10 @@ impl CleanupInspection {
     ///
     /// A backup on the volume to be freed is refused, with one exception. What loses nothing is deleted without a backup if
     /// the operator did not choose the quarantine. A plan with a move never has a backup.
-    pub(crate) fn plan(&mut self, context: &Context, inspection: &Inspection) -> Result<CleanupDraft, CleanupError> {
+    pub(crate) fn plan(&mut self, context: &Context, host: &Host) -> Result<CleanupDraft, CleanupError> {
         let mut made = self.preview()?;
         let keeps_data = made.made.plan.deletes_kept_data();
-        let moves = plan_moves(context, inspection, self.selection.marked())?;
+        let moves = plan_moves(context, host, self.selection.marked())?;
         match (self.quarantine_on_same_volume(&made), &moves) {
             (None, None) => return Ok(made),
             (Some(dir), None) if context.settings.quarantine.is_some() || self.needs_backup(&made) => {
@@ -143,9 +143,9 @@ fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupPlace {
 
 /// Returns where the backup of a cleanup goes.
 #[cfg(feature = "tui")]
-pub(crate) fn backup_place(context: &Context, inspection: &Inspection) -> BackupPlace {
-    let quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
-    quarantine.map(|dir| place_of(&dir, &inspection.log_dirs)).unwrap_or_default()
+pub(crate) fn backup_place(context: &Context, host: &Host) -> BackupPlace {
+    let quarantine = context.quarantine(&host.log_dirs).ok().flatten();
+    quarantine.map(|dir| place_of(&dir, &host.log_dirs)).unwrap_or_default()
 }
 
 /// Refuses to apply a cleanup with `--now`.
@@ -166,14 +166,10 @@ pub(crate) fn depends_on_given_time(context: &Context, made: &CleanupDraft) -> b
 
 /// Returns for each log dir the bytes that `cleanup --leftovers` would free. A dir that cannot be checked is left out.
 #[cfg(feature = "tui")]
-pub(crate) fn reclaimable(
-    context: &Context,
-    inspection: &Inspection,
-    walked: &[VolumeFacts],
-) -> BTreeMap<PathBuf, u64> {
+pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]) -> BTreeMap<PathBuf, u64> {
     let prove = |facts: &VolumeFacts| {
         let is_missing = |problem: &DirProblem| matches!(problem, DirProblem::Missing { .. });
-        if facts.problems.iter().any(is_missing) || inspection.is_foreign_dir(&facts.dir) {
+        if facts.problems.iter().any(is_missing) || host.is_foreign_dir(&facts.dir) {
             return None;
         }
         let is_stale = |kind: UsageKind| kind.is_leftover() || kind == UsageKind::IndexCache;
@@ -181,10 +177,10 @@ pub(crate) fn reclaimable(
             return Some(0);
         }
         let request = CleanupRequest { ask: CleanupAsk::Leftovers, on: None, copies: Copies::Kept };
-        let mut spec = cleanup_spec(context, inspection, &request, false).ok()?;
+        let mut spec = cleanup_spec(context, host, &request, false).ok()?;
         spec.on = vec![facts.dir.clone()];
         spec.log_dirs = vec![facts.dir.clone()];
-        let made = make_cleanup(inspection.disk(), &spec).ok()?;
+        let made = make_cleanup(host.disk(), &spec).ok()?;
         let elsewhere = facts.usage.logs.iter().filter(|log| log.elsewhere);
         let elsewhere: BTreeSet<&String> = elsewhere.map(|log| &log.name).collect();
         let chosen = made.chosen.choices.iter().filter_map(|choice| match choice {

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::space::space_needs;
 use crate::engine::{PlanStore, read_standing_records};
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::volumes::pressure::{pressure_on, pressures};
@@ -25,9 +25,9 @@ const ALMOST_FULL: u64 = 99;
 const RECENT_MS: i64 = 86_400_000;
 
 /// Returns what will be written to the volume of `dir` after a start.
-pub(crate) fn inflow_on(context: &Context, inspection: &Inspection, needs: &[SpaceNeed], dir: &Path) -> Inflow {
-    pressure_on(context, inspection, dir)
-        .map_or_else(Inflow::default, |it| after_start(&it, needs).among(&pressures(context, inspection)))
+pub(crate) fn inflow_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir: &Path) -> Inflow {
+    pressure_on(context, host, dir)
+        .map_or_else(Inflow::default, |it| after_start(&it, needs).among(&pressures(context, host)))
 }
 
 fn after_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Inflow {
@@ -40,13 +40,12 @@ fn after_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Inflow {
 }
 
 /// Returns a warning for each such volume of a stopped broker.
-pub(crate) fn refill_problems(inspection: &Inspection, facts: &StartupFacts, volumes: &[Pressure]) -> Vec<Problem> {
+pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pressure]) -> Vec<Problem> {
     let is_almost_full = |it: &Pressure| it.space.used_percent() >= ALMOST_FULL;
     // Retention keeps up with the writes to the other volumes.
-    let filling =
-        volumes.iter().filter(|it| inspection.presence.is_down() && (it.fastest().is_some() || is_almost_full(it)));
+    let filling = volumes.iter().filter(|it| host.presence.is_down() && (it.fastest().is_some() || is_almost_full(it)));
     let problem = |pressure: &Pressure| {
-        let needs = space_needs(inspection, facts);
+        let needs = space_needs(host, facts);
         // A volume that is too full for the start has a problem of its own.
         let mut full = needs.iter().filter_map(|it| it.problem(facts)?.dir);
         if full.any(|dir| pressure.holds(&dir)) {
@@ -76,7 +75,7 @@ pub(crate) fn refill_problems(inspection: &Inspection, facts: &StartupFacts, vol
 }
 
 /// Checks whether the audit log shows a recent cleanup that took unexpired records of `topic`.
-pub(crate) fn was_cleaned_up(context: &Context, inspection: &Inspection, topic: &str) -> bool {
+pub(crate) fn was_cleaned_up(context: &Context, host: &Host, topic: &str) -> bool {
     let Some(state_dir) = context.settings.state_dir.as_ref().map(|it| &it.value) else {
         return false;
     };
@@ -84,11 +83,11 @@ pub(crate) fn was_cleaned_up(context: &Context, inspection: &Inspection, topic: 
     let is_cleanup = |hash: &str| {
         PlanStore::new(state_dir).find(hash).is_ok_and(|it| {
             let mut dirs = it.plan.log_dirs.iter();
-            it.plan.act == PlanKind::CleanUp && dirs.any(|dir| inspection.log_dirs.contains(&dir.path))
+            it.plan.act == PlanKind::CleanUp && dirs.any(|dir| host.log_dirs.contains(&dir.path))
         })
     };
     let is_of_topic = |name: &str| DirName::parse(name).partition().is_some_and(|it| it.topic == topic);
-    let cluster = inspection.identity.cluster_id.as_deref();
+    let cluster = host.identity.cluster_id.as_deref();
     let records = read_standing_records(state_dir, cluster).unwrap_or_default();
     let mut recent = records.iter().filter(|it| it.entry.at >= since);
     recent.any(|record| {

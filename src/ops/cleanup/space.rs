@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::disk::VolumeSpace;
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::LeaderCopy;
 use crate::plan::preflight::{BLOCKS, LogDirFacts, Problem, SpaceNeed, StartupEffect, StartupFacts};
@@ -31,8 +31,8 @@ pub(super) struct Follower {
 pub(super) type Followers = BTreeMap<TopicPartition, Follower>;
 
 /// Returns the replicas on disk that have the topic id of their leader.
-pub(super) fn followers(inspection: &Inspection, facts: &StartupFacts) -> Followers {
-    let Some(cluster) = inspection.cluster() else {
+pub(super) fn followers(host: &Host, facts: &StartupFacts) -> Followers {
+    let Some(cluster) = host.cluster() else {
         return Followers::new();
     };
     let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
@@ -55,8 +55,8 @@ pub(super) fn followers(inspection: &Inspection, facts: &StartupFacts) -> Follow
 }
 
 /// Returns the space that each volume has, and needs for the startup and for catching up with the leaders that answered.
-pub(crate) fn space_needs(inspection: &Inspection, facts: &StartupFacts) -> Vec<SpaceNeed> {
-    let followers = followers(inspection, facts);
+pub(crate) fn space_needs(host: &Host, facts: &StartupFacts) -> Vec<SpaceNeed> {
+    let followers = followers(host, facts);
     let mut needs = SpaceNeed::of(facts, &|dir| {
         let here = dir.logs().filter_map(|log| match &log.parsed {
             DirName::Normal(partition) => followers.get(partition),
@@ -65,7 +65,7 @@ pub(crate) fn space_needs(inspection: &Inspection, facts: &StartupFacts) -> Vec<
         here.map(|it| it.catch_up).sum()
     });
     // With several volumes, it is unknown where Kafka creates a replica that is not on disk.
-    if let ([only], Some(cluster)) = (needs.as_mut_slice(), inspection.cluster()) {
+    if let ([only], Some(cluster)) = (needs.as_mut_slice(), host.cluster()) {
         let absent = (cluster.leaders.iter()).filter(|(it, _)| !followers.contains_key(it));
         only.catch_up += absent.map(|(_, it)| it.bytes).sum::<u64>();
     }
@@ -73,11 +73,11 @@ pub(crate) fn space_needs(inspection: &Inspection, facts: &StartupFacts) -> Vec<
 }
 
 /// Makes the problems about free blocks include what the followers will fetch.
-pub(crate) fn add_catch_up(inspection: &Inspection, facts: &StartupFacts, problems: &mut Vec<Problem>) {
-    if !inspection.has_cluster_answer() {
+pub(crate) fn add_catch_up(host: &Host, facts: &StartupFacts, problems: &mut Vec<Problem>) {
+    if !host.has_cluster_answer() {
         return;
     }
-    for need in space_needs(inspection, facts) {
+    for need in space_needs(host, facts) {
         let Some(problem) = need.problem(facts) else {
             continue;
         };
@@ -92,12 +92,12 @@ pub(crate) fn add_catch_up(inspection: &Inspection, facts: &StartupFacts, proble
 }
 
 /// Returns a warning if a volume lacks space and its need leaves out what some followers will fetch.
-pub(super) fn unknown_catch_up(inspection: &Inspection, facts: &StartupFacts, needs: &[SpaceNeed]) -> Option<String> {
+pub(super) fn unknown_catch_up(host: &Host, facts: &StartupFacts, needs: &[SpaceNeed]) -> Option<String> {
     let is_short = |dir: &&LogDirFacts| {
         let mut short = needs.iter().filter(|it| it.missing() > 0);
         short.any(|it| it.dirs.contains(&dir.path))
     };
-    let (holders, known) = (inspection.holders(), followers(inspection, facts));
+    let (holders, known) = (host.holders(), followers(host, facts));
     let logs = facts.dirs.iter().filter(is_short).flat_map(LogDirFacts::logs);
     let unknown = logs.filter(|log| match &log.parsed {
         DirName::Normal(it) => !known.contains_key(it) && !holders(it).is_sole_replica(),
@@ -127,7 +127,7 @@ pub(crate) fn still_missing(lead: &str, (need, missing): (&SpaceNeed, u64), opti
 }
 
 /// Returns a problem for each log dir with partitions that the running broker does not serve.
-pub(crate) fn offline_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Problem> {
+pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     let problem = |dir: &LogDirFacts| {
         let count = Some(dir.logs().count() as u64).filter(|it| *it > 0)?;
         let text = format!(
@@ -140,7 +140,7 @@ pub(crate) fn offline_problems(inspection: &Inspection, facts: &StartupFacts) ->
             .next("Remove the cause, then restart the broker.");
         Some(Problem { rule: OFFLINE_RULE, ..problem })
     };
-    let is_offline = |dir: &&LogDirFacts| inspection.offline_dirs().any(|it| *it == dir.path);
+    let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|it| *it == dir.path);
     let dirs = facts.dirs.iter().filter(is_offline);
     dirs.filter_map(problem).collect()
 }

@@ -9,7 +9,7 @@ use crate::disk::{LogDirListing, RealStorage, Storage as _};
 use crate::engine::{obsolete_strays, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::plan::cleanup::StaleProof;
 use crate::terms::{TopicPartition, Uuid, limits};
 
@@ -32,25 +32,25 @@ pub(crate) struct StaleDirCheck {
 }
 
 impl StaleDirCheck {
-    pub(crate) fn of(inspection: &Inspection) -> Self {
-        let image = inspection.topics.image.clone();
-        let configured = inspection.candidate.broker.node_id.as_ref().map(|id| id.value);
+    pub(crate) fn of(host: &Host) -> Self {
+        let image = host.topics().image.clone();
+        let configured = host.candidate.broker.node_id.as_ref().map(|id| id.value);
         let knows =
             |partition: &TopicPartition| image.as_ref().is_some_and(|image| image.partition(partition).is_some());
-        let listings = inspection.log_dirs.iter();
-        let knows_any = listings.filter_map(|dir| LogDirListing::read(inspection.disk(), dir).ok()).any(|listing| {
+        let listings = host.log_dirs.iter();
+        let knows_any = listings.filter_map(|dir| LogDirListing::read(host.disk(), dir).ok()).any(|listing| {
             listing.sub_dirs().any(|sub_dir| match &sub_dir.parsed {
                 DirName::Normal(partition) => knows(partition),
                 _ => false,
             })
         });
         Self {
-            broker: configured.or(inspection.identity.node_id),
-            ids: inspection.log_dirs.iter().filter_map(|dir| Some((dir.clone(), directory_id(dir)?))).collect(),
-            log_dirs: inspection.log_dirs.clone(),
+            broker: configured.or(host.identity.node_id),
+            ids: host.log_dirs.iter().filter_map(|dir| Some((dir.clone(), directory_id(dir)?))).collect(),
+            log_dirs: host.log_dirs.clone(),
             knows_any,
-            is_zookeeper: inspection.topics.is_zookeeper,
-            metadata_log: inspection.topics.inspected.as_ref().map(|it| it.path.clone()),
+            is_zookeeper: host.topics().is_zookeeper,
+            metadata_log: host.topics().inspected.as_ref().map(|it| it.path.clone()),
             deleted_topics: OnceLock::new(),
             image,
         }

@@ -12,7 +12,7 @@ use crate::engine::{
     CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations, read_follower_logs,
 };
 use crate::format::file_name::META_PROPERTIES;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::offline::relocation::relocation_spec;
 use crate::plan::cleanup::{MoveDestination, OtherWays, Way, WayAction};
@@ -55,7 +55,7 @@ pub(super) fn add_deleted_by_leader(
 /// Plans the moves among `ways`. Returns `None` if there is none.
 pub(super) fn plan_moves<'a>(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     ways: impl Iterator<Item = &'a Way>,
 ) -> Result<Option<RecoveryPlan>, EngineError> {
     let mut specs: Vec<RelocationSpec> = Vec::new();
@@ -65,19 +65,19 @@ pub(super) fn plan_moves<'a>(
         };
         specs.push(match specs.first() {
             Some(first) => RelocationSpec { partition: partition.clone(), to: to.clone(), ..first.clone() },
-            None => relocation_spec(context, inspection, partition, to.clone()),
+            None => relocation_spec(context, host, partition, to.clone()),
         });
     }
     let Some((first, others)) = specs.split_first() else {
         return Ok(None);
     };
-    Ok(Some(make_relocations(inspection.disk(), first, others)?.plan))
+    Ok(Some(make_relocations(host.disk(), first, others)?.plan))
 }
 
 /// The facts from which the ways of one volume are found.
 pub(super) struct WayFinder<'a> {
     pub(super) context: &'a Context,
-    pub(super) inspection: &'a Inspection,
+    pub(super) host: &'a Host,
     pub(super) spec: &'a CleanupSpec,
     pub(super) files: &'a CleanupFiles,
     pub(super) followers: &'a Followers,
@@ -87,15 +87,15 @@ pub(super) struct WayFinder<'a> {
 
 impl WayFinder<'_> {
     pub(super) fn find(&self, deleted_by_leader: BTreeSet<TopicPartition>, warnings: &mut Vec<String>) -> OtherWays {
-        let inflow = |dir: &std::path::PathBuf| super::inflow_on(self.context, self.inspection, self.needs, dir);
+        let inflow = |dir: &std::path::PathBuf| super::inflow_on(self.context, self.host, self.needs, dir);
         let (context, spec) = (self.context, self.spec);
         let rooms = self.rooms();
         let mut ways = Vec::new();
         if let Some(dir) = spec.on.first() {
             ways.extend(backups(context, dir));
-            ways.extend(files(context, self.inspection, dir, warnings));
+            ways.extend(files(context, self.host, dir, warnings));
         }
-        let on_disk = LazyCell::new(|| read_follower_logs(self.inspection.disk(), &spec.on));
+        let on_disk = LazyCell::new(|| read_follower_logs(self.host.disk(), &spec.on));
         let log_end = |it: &TopicPartition| Some(on_disk.get(it)?.log.log_end);
         let replicas = self.partitions().filter_map(|it| self.replica(it, log_end));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {
@@ -124,7 +124,7 @@ impl WayFinder<'_> {
             let dir = dirs.find(|it| it.join(META_PROPERTIES).exists())?;
             let reserve = VolumeSpace::of(dir).ok()?.total / RESERVE_DIVISOR;
             let is_other = need.dirs.iter().all(|it| !self.spec.on.contains(it));
-            let is_offline = self.inspection.offline_dirs().any(|it| it == dir);
+            let is_offline = self.host.offline_dirs().any(|it| it == dir);
             (is_other && !is_offline)
                 .then(|| MoveDestination { dir: dir.clone(), bytes: need.free.saturating_sub(need.needed() + reserve) })
         };
@@ -147,7 +147,7 @@ impl WayFinder<'_> {
         };
         let fits = |it: &Way| (1..=room.bytes).contains(&it.gain());
         let mut ways: Vec<Way> = self.partitions().map(way).filter(fits).collect();
-        let plan = plan_moves(self.context, self.inspection, ways.iter());
+        let plan = plan_moves(self.context, self.host, ways.iter());
         let plan = plan.ok().flatten();
         let logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let movable = logs.filter(|log| matches!(log.verdict, Verdict::Move(_)));
@@ -161,7 +161,7 @@ impl WayFinder<'_> {
     /// Kafka fetches the replica into the same log dir again, so a copy of the same size would gain nothing.
     fn replica(&self, it: PartitionOnDisk<'_>, log_end: impl Fn(&TopicPartition) -> Option<Offset>) -> Option<Way> {
         let follower = self.followers.get(it.partition)?;
-        let proof = self.inspection.cluster()?.proof(it.partition)?;
+        let proof = self.host.cluster()?.proof(it.partition)?;
         let freed = it.removable?;
         // The indexes and the partly used blocks come back in the same proportion.
         let more = follower.leader.bytes.saturating_sub(follower.catch_up);

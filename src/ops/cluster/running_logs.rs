@@ -7,7 +7,7 @@ use super::{HostBroker, LiveClient, live_client};
 use crate::client::{Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient};
 use crate::cluster::{ConfigKey, ConfigSource, ReportedConfig};
 use crate::host::topic_file::topics_on_disk;
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::ops::retention::ReportedSettings;
 use crate::ops::retention::hanging::ReportedTransactions;
 use crate::ops::retention::tiering::CONFLUENT_TIER_ENABLE;
@@ -42,11 +42,11 @@ pub struct ReportedLogs {
 
 impl ReportedLogs {
     /// Queries the brokers that `--bootstrap` names, or returns `None` without that option.
-    pub(crate) fn ask(context: &Context, inspection: &Inspection) -> Option<Result<Self, OpError>> {
+    pub(crate) fn ask(context: &Context, host: &Host) -> Option<Result<Self, OpError>> {
         context.bootstrap.as_ref()?;
         let ask = || {
-            let live = live_client(context, Ok(inspection.candidate.clone()))?;
-            runtime()?.block_on(Self::query_with(&live, inspection))
+            let live = live_client(context, Ok(host.candidate.clone()))?;
+            runtime()?.block_on(Self::query(&live, host))
         };
         Some(ask())
     }
@@ -56,8 +56,8 @@ impl ReportedLogs {
     /// # Errors
     ///
     /// No broker answers, or the brokers belong to another cluster.
-    pub async fn query_with(live: &LiveClient, inspection: &Inspection) -> Result<Self, OpError> {
-        ask(&live.client, live.host.as_ref(), inspection).await
+    pub(crate) async fn query(live: &LiveClient, host: &Host) -> Result<Self, OpError> {
+        ask(&live.client, live.host.as_ref(), host).await
     }
 
     /// Replaces the checkpointed offsets in `facts` with the reported ones. Only a current log is changed, not the copy
@@ -105,20 +105,16 @@ impl ReportedLogs {
 ///
 /// # Errors
 ///
-/// As for [`ReportedLogs::query_with`].
-pub(crate) async fn ask(
-    client: &Client,
-    host: Option<&HostBroker>,
-    inspection: &Inspection,
-) -> Result<ReportedLogs, OpError> {
-    let Some(host) = host else {
+/// As for [`ReportedLogs::query`].
+pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Host) -> Result<ReportedLogs, OpError> {
+    let Some(own) = broker else {
         return Err(OpError::failed("the id of this host's broker is unknown")
             .code(ErrorCode::BrokerNotFound)
             .hint("Pass its server.properties with --config FILE."));
     };
     let at = clock::now();
     let metadata = client.metadata(None).await?;
-    if let (Some(ours), Some(theirs)) = (&host.cluster_id, &metadata.cluster_id)
+    if let (Some(ours), Some(theirs)) = (&own.cluster_id, &metadata.cluster_id)
         && ours != theirs
     {
         let text = format!("the brokers belong to cluster {theirs}, but these log dirs belong to {ours}");
@@ -129,7 +125,7 @@ pub(crate) async fn ask(
             OpError::failed(format!("the cluster cannot be confirmed: {reason}")).code(ErrorCode::ClusterMismatch)
         );
     }
-    let id = host.node_id;
+    let id = own.node_id;
     let mut logs = ReportedLogs {
         at,
         high_watermarks: BTreeMap::new(),
@@ -141,21 +137,21 @@ pub(crate) async fn ask(
         transactions: ReportedTransactions::default(),
     };
     let brokers = || metadata.brokers.iter().map(|broker| broker.id);
-    if inspection.presence == Presence::Down || !brokers().any(|broker| broker == id) {
-        if host.cluster_id.is_none() || metadata.cluster_id.is_none() {
+    if host.presence == Presence::Down || !brokers().any(|broker| broker == id) {
+        if own.cluster_id.is_none() || metadata.cluster_id.is_none() {
             return Err(OpError::failed(
                 "the cluster id of these log dirs or of the cluster is unknown, so the cluster may be a different one",
             )
             .code(ErrorCode::ClusterMismatch));
         }
-        let topics: Vec<String> = topics_on_disk(&inspection.log_dirs).into_iter().collect();
+        let topics: Vec<String> = topics_on_disk(&host.log_dirs).into_iter().collect();
         let others = brokers().filter(|broker| *broker != id);
         let (other, answer) = settings_from_any(client, others, &topics).await?;
         (logs.settings, logs.refused) = answer;
         // The metadata log and deleted topics have directories but no settings.
         logs.refused.retain(|_, code| *code != KafkaError::UNKNOWN_TOPIC_OR_PARTITION);
         logs.answered_by = Some(other);
-        ask_uploads(client, inspection, &mut logs).await;
+        ask_uploads(client, host, &mut logs).await;
         return Ok(logs);
     }
     let held = metadata.partitions.iter();
@@ -179,7 +175,7 @@ pub(crate) async fn ask(
     let mut topics: Vec<_> = own.into_iter().map(|of| of.topic).collect();
     topics.dedup();
     (logs.settings, logs.refused) = settings(client, id, &topics).await?;
-    ask_uploads(client, inspection, &mut logs).await;
+    ask_uploads(client, host, &mut logs).await;
     Ok(logs)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::engine::Save;
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::plan::loss::{LossAccount, RecordState};
@@ -16,27 +16,22 @@ use crate::terms::{Offset, shell};
 pub(crate) const COPY_BACK: &str = "copy_back";
 
 /// Names the newest save of each missing range, unless another replica is in sync.
-pub(crate) fn advise_copy_back(
-    context: &Context,
-    inspection: &Inspection,
-    loss: &LossAccount,
-    problems: &mut Vec<Problem>,
-) {
+pub(crate) fn advise_copy_back(context: &Context, host: &Host, loss: &LossAccount, problems: &mut Vec<Problem>) {
     let mut missing = loss.entries.iter().filter(|it| it.state == RecordState::Missing && !it.accepted).peekable();
-    if !inspection.presence.is_down() || missing.peek().is_none() {
+    if !host.presence.is_down() || missing.peek().is_none() {
         return;
     }
     let state_dir = context.settings.state_dir.iter();
     let saves: Vec<_> = state_dir.flat_map(|it| Save::list(&it.value)).collect();
     let is_replicated = |name: &str| {
-        let state = inspection.topics.image.as_ref()?.partition(DirName::parse(name).partition()?)?;
-        Some(state.isr.iter().any(|id| Some(*id) != inspection.node_id()))
+        let state = host.topics().image.as_ref()?.partition(DirName::parse(name).partition()?)?;
+        Some(state.isr.iter().any(|id| Some(*id) != host.node_id()))
     };
     let mut commands = BTreeMap::new();
     for entry in missing.filter(|it| is_replicated(&it.partition) != Some(true)) {
         let is_missed =
             |base: Offset| entry.first_offset <= Some(base) && entry.last_offset.is_none_or(|last| base <= last);
-        for dir in inspection.log_dirs.iter().map(|it| it.join(&entry.partition)) {
+        for dir in host.log_dirs.iter().map(|it| it.join(&entry.partition)) {
             if let Some((_, copy)) = saves.iter().filter_map(|it| it.copy_for(&dir, is_missed)).max() {
                 let (from, to) = (shell::quote_path(copy), shell::quote_path(dir));
                 commands.insert(entry.partition.as_str(), format!("cp -rnT --preserve=timestamps {from} {to}"));

@@ -7,7 +7,7 @@ use crate::cluster::MetadataImage;
 use crate::disk::DeletedSegment;
 use crate::disk::Storage as _;
 use crate::engine::LiveStore;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::clock;
 use crate::ops::retention::EffectiveConfig;
@@ -18,14 +18,8 @@ use crate::present::health::diagnosis::Diagnosis;
 const RECENT_MS: i64 = 3_600_000;
 
 /// It takes a lower limit in the metadata log, and an unsaved `.deleted` segment that was written before it.
-pub(super) fn diagnose(context: &Context, inspection: &Inspection, image: &MetadataImage) -> Option<Diagnosis> {
-    let read;
-    let topics = if inspection.topics.inspected.is_some() || inspection.topics.is_zookeeper {
-        &inspection.topics
-    } else {
-        read = inspection.cluster_topics(context).ok()?;
-        &read
-    };
+pub(super) fn diagnose(context: &Context, host: &Host, image: &MetadataImage) -> Option<Diagnosis> {
+    let topics = host.current_topics();
     let now = if context.now_given { context.now } else { clock::now() };
     let logs = topics.inspected.iter().flat_map(|it| &it.result);
     let limits = logs.flat_map(|it| &it.replayed.new_limits);
@@ -33,9 +27,8 @@ pub(super) fn diagnose(context: &Context, inspection: &Inspection, image: &Metad
     for (at, limit) in limits.filter(|(at, _)| now.0.saturating_sub(at.0) < RECENT_MS) {
         let is_time = limit.key == "retention.ms";
         let before = limit.before.unwrap_or_else(|| {
-            let config =
-                EffectiveConfig::new(&inspection.candidate, topics, inspection.node_id(), inspection.version.version);
-            let defaults = config.without(inspection.config_edits(context)).of("").0;
+            let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), host.version.version);
+            let defaults = config.without(host.config_edits()).of("").0;
             if is_time { defaults.retention_ms.value } else { defaults.retention_bytes.value }
         });
         let before = u64::try_from(before).unwrap_or(u64::MAX);
@@ -45,8 +38,8 @@ pub(super) fn diagnose(context: &Context, inspection: &Inspection, image: &Metad
         let mut segments = Vec::new();
         let numbers = image.topic(&limit.topic).into_iter().flat_map(|it| it.partitions.numbered());
         let names = numbers.map(|(number, _)| format!("{}-{number}", limit.topic));
-        for dir in names.flat_map(|name| inspection.log_dirs.iter().map(move |it| it.join(&name))) {
-            let entries = inspection.disk().list(&dir).unwrap_or_default();
+        for dir in names.flat_map(|name| host.log_dirs.iter().map(move |it| it.join(&name))) {
+            let entries = host.disk().list(&dir).unwrap_or_default();
             let size: u64 = entries.iter().filter(|it| it.name.contains(".log")).map(|it| it.stat.len).sum();
             segments.extend(DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|it| {
                 let written = it.stat.mtime_ns / 1_000_000;

@@ -14,7 +14,7 @@ use crate::disk::{DeletedSegment, LogDirListing, Storage};
 use crate::engine::Save;
 use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadata;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
@@ -43,41 +43,33 @@ fn copies(context: &Context, segments: &[DeletedSegment]) -> Copies {
 }
 
 /// Reports the removed segments and the deleted topics of a running or stopped broker.
-pub(crate) fn diagnose_deleted(
-    context: &Context,
-    inspection: &Inspection,
-    image: Option<&MetadataImage>,
-) -> Vec<Diagnosis> {
-    let removed = removed_segments(context, inspection, image).map(|it| it.diagnosis());
+pub(crate) fn diagnose_deleted(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Vec<Diagnosis> {
+    let removed = removed_segments(context, host, image).map(|it| it.diagnosis());
     removed
         .into_iter()
-        .chain(deleted_topics(context, inspection, image).map(|it| it.diagnosis()))
-        .chain(image.and_then(|it| lowered::diagnose(context, inspection, it)))
+        .chain(deleted_topics(context, host, image).map(|it| it.diagnosis()))
+        .chain(image.and_then(|it| lowered::diagnose(context, host, it)))
         .collect()
 }
 
 /// Returns the problem of a stop that would destroy removed segments.
-pub(crate) fn removed_before_stop(context: &Context, inspection: &Inspection) -> Option<Problem> {
-    let found = removed_segments(context, inspection, inspection.topics.image.as_deref())?.diagnosis();
+pub(crate) fn removed_before_stop(context: &Context, host: &Host) -> Option<Problem> {
+    let found = removed_segments(context, host, host.topics().image.as_deref())?.diagnosis();
     let problem =
         Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, &found.reason).next(found.step_text());
     (found.harm == Harm::Loss).then(|| Problem { rule: "stop", ..problem.severity(Severity::Loss) })
 }
 
 /// Finds the segments that the running broker serves although they have no name.
-fn removed_segments(
-    context: &Context,
-    inspection: &Inspection,
-    image: Option<&MetadataImage>,
-) -> Option<RemovedSegments> {
-    let mut dirs = inspection.log_dirs.clone();
-    dirs.extend(dropped_log_dirs(&inspection.candidate, &inspection.presence));
-    let mut segments = DeletedSegment::open_in(inspection.presence.pid()?, &dirs);
+fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Option<RemovedSegments> {
+    let mut dirs = host.log_dirs.clone();
+    dirs.extend(dropped_log_dirs(&host.candidate, &host.presence));
+    let mut segments = DeletedSegment::open_in(host.presence.pid()?, &dirs);
     segments.retain(DeletedSegment::is_served);
     segments.first()?;
     let partitions: BTreeSet<_> = segments.iter().filter_map(|it| it.dir_name().partition().cloned()).collect();
     Some(RemovedSegments {
-        is_replicated: image.zip(inspection.node_id()).is_some_and(|(image, node)| {
+        is_replicated: image.zip(host.node_id()).is_some_and(|(image, node)| {
             partitions.iter().all(|it| image.partition(it).is_some_and(|it| it.isr.iter().any(|id| *id != node)))
         }),
         partitions: partitions.iter().map(ToString::to_string).collect(),
@@ -89,18 +81,13 @@ fn removed_segments(
 }
 
 /// Finds the deleted topics with records that are not saved. A replica that has moved leaves a `-delete` dir too.
-pub(crate) fn deleted_topics(
-    context: &Context,
-    inspection: &Inspection,
-    image: Option<&MetadataImage>,
-) -> Option<DeletedTopics> {
-    let disk = inspection.disk();
+pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Option<DeletedTopics> {
+    let disk = host.disk();
     let (mut deleted, mut current, mut strays) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
-    let replayed =
-        inspection.topics.inspected.iter().flat_map(|it| &it.result).flat_map(|it| &it.replayed.deleted_topics);
+    let replayed = host.topics().inspected.iter().flat_map(|it| &it.result).flat_map(|it| &it.replayed.deleted_topics);
     let (ids, gone): (BTreeSet<&Uuid>, BTreeSet<&String>) = replayed.unzip();
     let is_gone = |dir: &Path| topic_id(disk, dir).is_some_and(|id| ids.contains(&id)) && has_records(disk, dir);
-    for listing in inspection.log_dirs.iter().filter_map(|it| LogDirListing::read(disk, it).ok()) {
+    for listing in host.log_dirs.iter().filter_map(|it| LogDirListing::read(disk, it).ok()) {
         for dir in listing.sub_dirs() {
             match dir.parsed {
                 DirName::Delete(it) => deleted.push((it.topic, listing.path.join(dir.name))),
@@ -132,7 +119,7 @@ pub(crate) fn deleted_topics(
         .retain(|_, all| all.iter().any(|it| it.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_)));
     // A stray dir stays, so it must not hide a topic that has only seconds left.
     strays.retain(|it| by_topic.keys().all(|urgent| urgent == it));
-    let has_stray = !strays.is_empty() && (by_topic.is_empty() || inspection.presence.is_down());
+    let has_stray = !strays.is_empty() && (by_topic.is_empty() || host.presence.is_down());
     let names: BTreeSet<_> = by_topic.into_keys().chain(strays).collect();
     let first = shell::quote(shell::name_argument(names.first()?));
     let command = if has_stray {

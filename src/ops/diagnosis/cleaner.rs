@@ -23,7 +23,7 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         .map(|it| CleanerLog::read_last(it, began, RECENT_BYTES, &|partition, at| exists_since(facts, partition, at)));
     let CleanerLog { given_up, died } = log.unwrap_or_default();
     if died.is_some() || lacks_thread(facts) == Some(true) {
-        return Some(dead(facts, died.or_else(|| cleaner_log(facts.inspection).died).as_deref()));
+        return Some(dead(facts, died.or_else(|| cleaner_log(facts.host).died).as_deref()));
     }
 
     let first = given_up.first()?;
@@ -61,13 +61,13 @@ fn cause_text(cause: Option<&str>) -> String {
 
 /// Counts the threads, because the line about a death is soon rotated away. The broker confirms how many it should have.
 fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
-    let (pid, id) = (facts.pid?, facts.inspection.node_id()?);
+    let (pid, id) = (facts.pid?, facts.host.node_id()?);
     let has_fewer = |setting: &dyn Fn(&str) -> Option<String>| {
         let is_off = setting("log.cleaner.enable").is_some_and(|it| it.eq_ignore_ascii_case("false"));
         let wanted = setting("log.cleaner.threads").map_or(Some(1), |it| it.parse::<u64>().ok())?;
         Some(!is_off && cleaner_threads(pid)? < wanted)
     };
-    if !has_fewer(&|key| facts.inspection.candidate.broker.properties.get(key).cloned())? {
+    if !has_fewer(&|key| facts.host.candidate.broker.properties.get(key).cloned())? {
         return Some(false);
     }
     let settings = facts.ask(async |live| broker_settings(&live.client, id).await)?;
@@ -78,7 +78,7 @@ fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
 fn exists_since(facts: &RunningFacts<'_>, partition: &TopicPartition, ms: i64) -> bool {
     let created =
         |dir: std::fs::Metadata| i64::try_from(dir.created().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs()).ok();
-    let dirs = facts.inspection.log_dirs.iter();
+    let dirs = facts.host.log_dirs.iter();
     let mut found = dirs.filter_map(|it| it.join(partition.to_string()).metadata().ok());
     found.any(|it| created(it).is_none_or(|seconds| seconds <= ms / 1000))
 }

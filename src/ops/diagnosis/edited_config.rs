@@ -10,13 +10,13 @@ use crate::present::text::topic_list;
 const EDITED: &str = "The configuration was edited after the broker started";
 
 pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let path = facts.inspection.candidate.broker.path.as_ref()?.display();
-    if let Some(dir) = dropped_log_dirs(&facts.inspection.candidate, &facts.inspection.presence).first() {
+    let path = facts.host.candidate.broker.path.as_ref()?.display();
+    if let Some(dir) = dropped_log_dirs(&facts.host.candidate, &facts.host.presence).first() {
         let reason = format!("{EDITED}: log.dirs no longer names {}.", dir.display());
         let step = format!("Unless you are moving that data, revert the edit in {path}");
         return Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step));
     }
-    let edits = match facts.inspection.config_edits(facts.context) {
+    let edits = match facts.host.config_edits() {
         ConfigEdits::Unchanged => return None,
         ConfigEdits::Compared { edits, .. } => edits,
         ConfigEdits::Unknown => {

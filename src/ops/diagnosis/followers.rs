@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{FollowerCause, RunningFacts};
-use crate::host::{Inspection, ReadWhileRunning, find_candidates, only_candidate};
+use crate::host::HostAccess;
+use crate::host::{Host, find_candidates, only_candidate};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{FailedFetches, Symptoms};
 use crate::ops::Context;
@@ -29,7 +30,7 @@ pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
             && it.times.is_ongoing(facts.now, FailedFetches::MAX_SILENCE_MS)
             && leads(**leader)
     });
-    let follower = facts.inspection.node_id();
+    let follower = facts.host.node_id();
     failing
         .map(|(leader, it)| FollowerCause { follower, diagnosis: replication::cannot_connect(*leader, it) })
         .collect()
@@ -63,10 +64,10 @@ pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
 pub(crate) fn flapping_in_sample(context: &Context, report: &ReplicaReport) -> Option<Diagnosis> {
     report.node_id?;
     let candidate = find_candidates(context).and_then(only_candidate).ok()?;
-    let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)
+    let host = Host::open_in_any_state(context, candidate, HostAccess::FILES)
         .ok()
         .filter(|it| it.presence.is_running() && it.identity.cluster_id == report.sample.metadata.cluster_id)?;
-    let found = flapping(&RunningFacts::read(context, &inspection));
+    let found = flapping(&RunningFacts::read(context, &host));
     let is_shown =
         |it: &FollowerCause| report.rows.iter().any(|row| Some(row.broker) == it.follower && row.replicas.len() > 1);
     found.into_iter().find(is_shown).map(|it| it.diagnosis)
@@ -74,7 +75,7 @@ pub(crate) fn flapping_in_sample(context: &Context, report: &ReplicaReport) -> O
 
 /// Returns the running followers that this leader has removed from an ISR, and that have not restarted since.
 pub(super) fn behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
-    let node = facts.inspection.node_id();
+    let node = facts.host.node_id();
     let out = facts.image.iter().flat_map(|it| it.isr_exits.still_out());
     let found = out.filter_map(|(id, at)| {
         let seconds = u64::try_from(facts.now.0.saturating_sub(at.0) / 1000).ok()?;
@@ -104,13 +105,9 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
 
 /// Returns a problem if partitions would depend on a flapping follower once this broker is stopped. `min_isr` is the
 /// broker's static setting.
-pub(crate) fn flapping_before_stop(
-    context: &Context,
-    inspection: &Inspection,
-    min_isr: Option<i32>,
-) -> Option<Problem> {
-    let facts = inspection.presence.is_running().then(|| RunningFacts::read(context, inspection))?;
-    let (node, image) = (inspection.node_id()?, facts.image.as_ref()?);
+pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Option<i32>) -> Option<Problem> {
+    let facts = host.presence.is_running().then(|| RunningFacts::read(context, host))?;
+    let (node, image) = (host.node_id()?, facts.image.as_ref()?);
     let flappers = flappers(&facts);
     flappers.iter().filter(|(id, _)| **id != node).find_map(|(id, stalls)| {
         let exposed = facts.own_partitions().filter(|(topic, _, it)| {

@@ -19,7 +19,7 @@ use std::time::Duration;
 pub(crate) use self::followers::{flapping_before_stop, flapping_in_sample};
 pub(crate) use self::outage::FROZEN;
 use crate::cluster::{MetadataImage, PartitionImage};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::observe::server_log::Symptoms;
 use crate::observe::{ProcessIdentity, server_log_of};
 use crate::ops::cluster::connection::{BlockingClient, live_client_with};
@@ -47,7 +47,7 @@ const RULES: &[Rule] = &[
 /// What the rules know about a running broker.
 pub(crate) struct RunningFacts<'a> {
     context: &'a Context,
-    inspection: &'a Inspection,
+    host: &'a Host,
     pid: Option<u32>,
     started_at: Option<Timestamp>,
     now: Timestamp,
@@ -58,26 +58,26 @@ pub(crate) struct RunningFacts<'a> {
 }
 
 impl<'a> RunningFacts<'a> {
-    fn read(context: &'a Context, inspection: &'a Inspection) -> Self {
-        let (proc, pid) = (Path::new("/proc"), inspection.presence.pid());
+    fn read(context: &'a Context, host: &'a Host) -> Self {
+        let (proc, pid) = (Path::new("/proc"), host.presence.pid());
         let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
-        let log_file = log_file.or_else(|| inspection.launch.server_logs.iter().find(|it| it.is_file()).cloned());
+        let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|it| it.is_file()).cloned());
         let log = log_file.as_ref().and_then(|it| Symptoms::read(it).ok());
-        let log = log.or_else(|| Symptoms::of_journal(inspection.candidate.unit.as_ref()?));
+        let log = log.or_else(|| Symptoms::of_journal(host.candidate.unit.as_ref()?));
         Self {
             context,
-            inspection,
+            host,
             pid,
             started_at: pid.and_then(|pid| ProcessIdentity::of(proc, pid)?.began_ms(proc)).map(Timestamp),
             now: clock::now(),
             log: log.unwrap_or_default(),
             log_file,
-            image: current_image(context, inspection),
+            image: host.current_topics().image.clone(),
         }
     }
 
     fn client(&self) -> Option<BlockingClient> {
-        let live = live_client_with(self.context, Ok(self.inspection.candidate.clone()), self.image.clone());
+        let live = live_client_with(self.context, Ok(self.host.candidate.clone()), self.image.clone());
         BlockingClient::of_live(live.ok()?).ok()
     }
 
@@ -89,7 +89,7 @@ impl<'a> RunningFacts<'a> {
 
     /// Returns the topic, the number and the state of each partition with a replica on this broker.
     fn own_partitions(&self) -> impl Iterator<Item = (&str, i32, &PartitionImage)> {
-        let node = self.inspection.node_id();
+        let node = self.host.node_id();
         let topics = self.image.iter().flat_map(|it| it.topics());
         let all = topics
             .flat_map(|(name, topic)| topic.partitions.numbered().iter().map(move |(number, it)| (name, *number, it)));
@@ -102,18 +102,10 @@ impl<'a> RunningFacts<'a> {
     }
 }
 
-/// Returns the cluster metadata of a running broker. It does not connect to ZooKeeper.
-pub(crate) fn current_image(context: &Context, inspection: &Inspection) -> Option<Arc<MetadataImage>> {
-    match &inspection.topics.image {
-        None if !inspection.topics.is_zookeeper => inspection.cluster_topics(context).ok()?.image,
-        known => known.clone(),
-    }
-}
-
 /// Returns what is wrong with a broker that serves clients, worst first.
-pub(crate) fn diagnose(context: &Context, inspection: &Inspection) -> Vec<Diagnosis> {
-    let facts = RunningFacts::read(context, inspection);
-    let mut found = diagnose_deleted(context, inspection, facts.image.as_deref());
+pub(crate) fn diagnose(context: &Context, host: &Host) -> Vec<Diagnosis> {
+    let facts = RunningFacts::read(context, host);
+    let mut found = diagnose_deleted(context, host, facts.image.as_deref());
     match outage::frozen(&facts) {
         // Its logs are outdated, and it answers no request.
         Some(frozen) => found.push(frozen),

@@ -20,7 +20,7 @@ const MAX_AGE_MS: i64 = 30_000;
 pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let pid = facts.pid.filter(|pid| ProcessIdentity::is_frozen(Path::new("/proc"), *pid))?;
     // A startup may have been frozen to keep it from truncating, and has its own verdict.
-    let has_started = matches!(starting_process(facts.inspection), Err(StartupProbe::NotStarting));
+    let has_started = matches!(starting_process(facts.host), Err(StartupProbe::NotStarting));
     let reason = "A signal has frozen the broker, so it serves no clients. The cluster counts it as down once its session expires.";
     let step = format!("Resume it, unless it was frozen on purpose: kill -CONT {pid}");
     let words = format!("resume the broker: kill -CONT {pid}");

@@ -20,7 +20,7 @@ use crate::present::replicas::report::ReplicaReport;
 const MIN_SECONDS: u64 = 120;
 
 pub(super) fn holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
-    let (image, node) = (facts.image.as_ref()?, facts.inspection.node_id()?);
+    let (image, node) = (facts.image.as_ref()?, facts.host.node_id()?);
     let mut topics = Vec::new();
     for (topic, number, state) in facts.own_partitions().filter(|it| it.2.isr.len() < it.2.replicas.len()) {
         let Some(leader) = state.leader else { continue };

@@ -18,14 +18,14 @@ const BUSY_MS: u64 = 10_000;
 
 /// The files do not show a transaction that began after the last roll, so the broker is asked if the cluster has any.
 pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    if !facts.inspection.topics.is_zookeeper {
+    if !facts.host.topics().is_zookeeper {
         facts.image.as_ref()?.topic(STATE_TOPIC)?;
     }
     // Such a broker accepts no connection, and its own diagnosis cannot wait for a timeout.
     if facts.pid.and_then(OpenFiles::of).is_some_and(|it| it.open >= Some(it.soft_limit)) {
         return None;
     }
-    let id = facts.inspection.node_id()?;
+    let id = facts.host.node_id()?;
     facts.ask(async |live| describe(facts.context, &live.client, &hanging(&live.client, id).await?).await)
 }
 

@@ -36,11 +36,11 @@ fn still_refuses(facts: &RunningFacts<'_>, partition: &TopicPartition, refused: 
     let Some(image) = &facts.image else {
         return is_ongoing;
     };
-    let configured = facts.inspection.candidate.broker.properties.get("min.insync.replicas");
+    let configured = facts.host.candidate.broker.properties.get("min.insync.replicas");
     let min_isr = min_isr_of(image, &partition.topic, configured.and_then(|it| it.trim().parse().ok()));
     // Only the broker's static value can differ from what the broker runs with.
     let is_ongoing = is_ongoing && image.topic_config(&partition.topic, "min.insync.replicas").is_none();
-    let led = image.partition(partition).filter(|it| it.leader == facts.inspection.node_id());
+    let led = image.partition(partition).filter(|it| it.leader == facts.host.node_id());
     led.is_some_and(|it| {
         it.isr.len() < refused.min_isr && (is_ongoing || it.isr.len() < usize::try_from(min_isr).unwrap_or(1))
     })

@@ -7,7 +7,7 @@ use super::logs::{offsets_on, with_epochs};
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::engine::CommitReach;
 use crate::engine::read_follower_logs;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::admin::groups_below::all_commits;
 use crate::ops::offline::account::{CommitSource, consumer_commits, unknown_share_groups};
 use crate::ops::{Context, OpError};
@@ -138,11 +138,11 @@ fn judge(row: &mut GroupRow, (log, is_sole): (&FollowerLog, bool), epoch_end: Op
 }
 
 /// Returns the commits in a stopped broker's `__consumer_offsets`, against that broker's own logs.
-pub(crate) fn on_disk(context: &Context, inspection: &Inspection, named: &[String]) -> Result<GroupReport, OpError> {
-    let (commits, source) = consumer_commits(context, inspection, &[], CommitReach::All);
-    let saved = SavedCuts::read(context, inspection.identity.cluster_id.as_deref())?;
-    let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs);
-    let holders = inspection.holders();
+pub(crate) fn on_disk(context: &Context, host: &Host, named: &[String]) -> Result<GroupReport, OpError> {
+    let (commits, source) = consumer_commits(context, host, &[], CommitReach::All);
+    let saved = SavedCuts::read(context, host.identity.cluster_id.as_deref())?;
+    let logs = read_follower_logs(host.disk(), &host.log_dirs);
+    let holders = host.holders();
     let mut rows = Vec::new();
     for (partition, groups) in &commits.committed {
         let is_sole = holders(partition).is_sole_replica();
@@ -166,7 +166,7 @@ pub(crate) fn on_disk(context: &Context, inspection: &Inspection, named: &[Strin
     Ok(GroupReport {
         rows,
         unknown,
-        share_groups: unknown_share_groups(inspection).into_iter().collect(),
+        share_groups: unknown_share_groups(host).into_iter().collect(),
         is_from_disk: true,
     })
 }

@@ -13,7 +13,7 @@ use crate::disk::Storage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, META_PROPERTIES};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::cluster::ClusterEvidence;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
@@ -98,7 +98,7 @@ pub(crate) struct Leadership {
 struct Broker<'a> {
     id: i32,
     context: &'a Context,
-    inspection: &'a Inspection,
+    host: &'a Host,
     facts: &'a StartupFacts,
     /// Whether the log dir of each partition was shut down cleanly.
     on_disk: BTreeMap<&'a str, bool>,
@@ -108,24 +108,24 @@ impl Leadership {
     /// `plan` predicts the broker's startup.
     pub(crate) fn assess(
         context: &Context,
-        (inspection, facts): (&Inspection, &StartupFacts),
+        (host, facts): (&Host, &StartupFacts),
         plan: Option<&RecoveryPlan>,
     ) -> Self {
         let mut this = Self::default();
-        let Some(id) = inspection.node_id() else {
+        let Some(id) = host.node_id() else {
             return this;
         };
         let logs = (facts.dirs.iter())
             .flat_map(|dir| dir.logs().map(|log| (log.dir_name.as_str(), dir.was_closed_by_kafka(facts.version))));
-        let broker = Broker { id, context, inspection, facts, on_disk: logs.collect() };
-        let (leaderless, answers) = match inspection.cluster() {
+        let broker = Broker { id, context, host, facts, on_disk: logs.collect() };
+        let (leaderless, answers) = match host.cluster() {
             Some(cluster) => broker.ask_brokers(cluster),
             None => (broker.without_brokers(), BTreeMap::new()),
         };
         let (followed, mut open): (Vec<_>, Vec<_>) = (leaderless.into_iter()).partition(|it| it.role == Role::Follower);
         this.followed = followed.iter().map(|it| it.partition.to_string()).collect();
-        if let Some(cluster) = inspection.cluster().filter(|_| !answers.is_empty()) {
-            let stopped = StoppedReplicas::read(inspection.disk(), id, &inspection.candidate.broker.log_dirs.value);
+        if let Some(cluster) = host.cluster().filter(|_| !answers.is_empty()) {
+            let stopped = StoppedReplicas::read(host.disk(), id, &host.candidate.broker.log_dirs.value);
             let ends = recovered_ends(plan);
             open.retain_mut(|it| {
                 let local = stopped.log_of(&cluster.metadata, &it.partition);
@@ -140,7 +140,7 @@ impl Leadership {
                 !this.compare(&it.partition, &(id, local), live) && !it.others.is_empty()
             });
         }
-        this.problems.extend(gaps_at_end(inspection, plan));
+        this.problems.extend(gaps_at_end(host, plan));
         this.problems.extend(broker.uncompared(&open));
         this
     }
@@ -200,8 +200,8 @@ pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: 
 
 /// Reports the replicas that lost their last records but kept the name of the next segment, as a power cut during a roll
 /// can leave them. Such a log looks complete by its offsets and epochs, so it is elected and never refilled.
-fn gaps_at_end(inspection: &Inspection, plan: Option<&RecoveryPlan>) -> Vec<Problem> {
-    let holders = inspection.holders();
+fn gaps_at_end(host: &Host, plan: Option<&RecoveryPlan>) -> Vec<Problem> {
+    let holders = host.holders();
     let gap_of = |log: &PartitionPlan| {
         let filled = log.segments.iter().rfind(|it| it.bytes > 0);
         let gaps = (log.findings.iter()).filter(|it| it.code == FindingCode::SegmentMissing);
@@ -268,7 +268,7 @@ impl Broker<'_> {
             let of_topic = image.topic_config(&partition.topic, KEY);
             of_topic.or(image.broker_config(None, KEY))
         });
-        let own = self.inspection.candidate.broker.properties.get(KEY);
+        let own = self.host.candidate.broker.properties.get(KEY);
         let value = dynamic.or(own.map(String::as_str));
         value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
     }
@@ -352,7 +352,7 @@ impl Broker<'_> {
             stored.as_ref().map_or(self.on_disk.is_empty(), |all| all.iter().any(|it| self.may_lack_records(it)));
         let mut controllers = self.facts.config.controllers.iter();
         let can_ask = is_at_risk && controllers.any(|it| !it.is_self && it.refused.is_none());
-        let current = can_ask.then(|| committed_image(self.context, self.inspection));
+        let current = can_ask.then(|| committed_image(self.context, self.host));
         let current = current.flatten().map(|it| shared(&it, true));
         current.or(stored).unwrap_or_default()
     }
@@ -402,11 +402,11 @@ pub(crate) fn election_for(problems: &[Problem]) -> Option<ClusterRequest> {
 /// Returns the step of that election, if it passes the gate.
 pub(crate) fn propose_election(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     (problems, code): (&[Problem], &str),
 ) -> Option<NextStep> {
     let request = election_for(problems)?;
-    inspection.cluster()?.ask_again(context, |client| async move {
+    host.cluster()?.ask_again(context, |client| async move {
         let route = Route { context, client: &client, host: None };
         route.propose(&request, code).await
     })?

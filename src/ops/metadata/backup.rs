@@ -11,10 +11,9 @@ use crate::cluster::inspection::LogEnd;
 use crate::disk::{RealStorage, files};
 use crate::engine::{read_current_files, remember_backup_dir};
 use crate::format::quantity::duration_text;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::ops::offline::writable_state_dir;
-use crate::ops::preflight::Ports;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Backup, BackupOrigin, BackupSource, GUARD_FILE, LocalNode};
 use crate::plan::preflight::{METADATA_LOG_DIR, Role};
@@ -39,10 +38,10 @@ pub(crate) struct Saved {
 /// Saves the metadata in `dir`, and deletes all but the newest `keep` backups of this cluster there. The last
 /// one from before each rebuild stays too.
 pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> Result<Saved, OpError> {
-    let inspection = inspect(context)?;
-    let node = read_node(context, &inspection, Ports::Leave)?;
+    let host = inspect(context)?;
+    let node = read_node(&host)?;
     check_outside_log_dirs(dir, &node)?;
-    let (backup, quorum_errors) = take(context, &inspection, &node)?;
+    let (backup, quorum_errors) = take(context, &host, &node)?;
     let unwritable = |error: io::Error| {
         OpError::failed(format!("cannot write a backup into {}", dir.display()))
             .code(ErrorCode::FileUnwritable)
@@ -119,8 +118,8 @@ fn expired(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsiz
 }
 
 /// Reads the metadata from the quorum if the node is running, and else from the node's files.
-fn take(context: &Context, inspection: &Inspection, node: &LocalNode) -> Result<(Backup, Vec<String>), OpError> {
-    let is_stopped = inspection.presence.is_down();
+fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec<String>), OpError> {
+    let is_stopped = host.presence.is_down();
     let damaged = || {
         OpError::refused("the metadata log is missing, damaged or being repaired, so no backup was written")
             .code(ErrorCode::MetadataIncomplete)
@@ -158,7 +157,7 @@ fn take(context: &Context, inspection: &Inspection, node: &LocalNode) -> Result<
     let mut backup = Backup::new(origin(source), files).ok_or_else(damaged)?;
     // The only voter commits whatever it writes.
     if !is_stopped && node.diagnosis.role != Role::OnlyVoter {
-        match high_watermark(context, inspection) {
+        match high_watermark(context, host) {
             Ok(end) => backup = backup.committed(end).ok_or_else(damaged)?,
             Err(error) => errors.push(format!(
                 "the high watermark is unknown, so the last records may be uncommitted: {}",

@@ -4,14 +4,13 @@ use super::leader::fetch_committed;
 use super::node::read_node;
 use crate::cluster::inspection::read_from;
 use crate::cluster::{MetadataImage, fold_dir};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::Context;
-use crate::ops::preflight::Ports;
 
 /// Returns the metadata of the quorum's leader, or `None` if no controller supplies all of it.
-pub(crate) fn committed_image(context: &Context, inspection: &Inspection) -> Option<MetadataImage> {
+pub(crate) fn committed_image(context: &Context, host: &Host) -> Option<MetadataImage> {
     let fetch = || {
-        let node = read_node(context, inspection, Ports::Leave).ok()?;
+        let node = read_node(host).ok()?;
         fetch_committed(context, &node).ok()?.ok()
     };
     // The caller may be a task of another runtime, whose thread must not block on this one.
@@ -23,14 +22,14 @@ pub(crate) fn committed_image(context: &Context, inspection: &Inspection) -> Opt
 }
 
 /// Returns the controllers' metadata for a stopped node whose own copy is missing or damaged.
-pub(crate) fn image_if_lost(context: &Context, inspection: &Inspection) -> Option<MetadataImage> {
-    let topics = &inspection.topics;
-    let is_lost = inspection.presence.is_down() && (topics.image.is_none() || topics.damage.is_some());
-    (is_lost && has_other_controllers(inspection)).then(|| committed_image(context, inspection))?
+pub(crate) fn image_if_lost(context: &Context, host: &Host) -> Option<MetadataImage> {
+    let topics = host.topics();
+    let is_lost = host.presence.is_down() && (topics.image.is_none() || topics.damage.is_some());
+    (is_lost && has_other_controllers(host)).then(|| committed_image(context, host))?
 }
 
-pub(super) fn has_other_controllers(inspection: &Inspection) -> bool {
-    let properties = &inspection.candidate.broker.properties;
+pub(super) fn has_other_controllers(host: &Host) -> bool {
+    let properties = &host.candidate.broker.properties;
     let is_list = |key: &str| properties.get(key).is_some_and(|it| it.contains(','));
     properties.get("process.roles").is_some_and(|roles| {
         !roles.contains("controller")

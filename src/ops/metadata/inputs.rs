@@ -10,7 +10,7 @@ use crate::cluster::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
 use crate::disk::{LockState, RealStorage, lock_state};
 use crate::engine::{inspect_metadata_dir, read_current_files, read_valid_records};
 use crate::format::text::host_output;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::identity::read_meta;
 use crate::log::{Finding, FindingCode, Severity};
@@ -148,8 +148,8 @@ pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpErro
 }
 
 /// Refuses `--topic-config` if Kafka would not accept it. No controller validates the settings in a snapshot.
-pub(super) fn check_topic_configs(inspection: &Inspection) -> Result<(), OpError> {
-    let Some(file) = &inspection.topics.file else {
+pub(super) fn check_topic_configs(host: &Host) -> Result<(), OpError> {
+    let Some(file) = &host.topics().file else {
         return Ok(());
     };
     let invalid = |line: usize, cause: String| {
@@ -167,7 +167,7 @@ pub(super) fn check_topic_configs(inspection: &Inspection) -> Result<(), OpError
             told: None,
             image: None,
             broker_id: None,
-            named: inspection.topics.named.get(topic),
+            named: host.topics().named.get(topic),
             server_properties: &BTreeMap::new(),
             moment: ConfigPhase::Running,
         };

@@ -8,7 +8,7 @@ use super::silence::{other_controllers, own_addresses};
 use crate::client::{Address, Client, Quorum};
 use crate::cluster::inspection::{LogEnd, read_from};
 use crate::cluster::{FoldFinding, fold_dir};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::cluster::connection::{client_of, live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};
@@ -35,15 +35,11 @@ impl Leader {
 }
 
 /// Returns what the leader knows, if this node can safely drop its copy of the log and its vote.
-pub(super) fn require_leader(
-    context: &Context,
-    inspection: &Inspection,
-    node: &LocalNode,
-) -> Result<LeaderMetadata, OpError> {
+pub(super) fn require_leader(context: &Context, host: &Host, node: &LocalNode) -> Result<LeaderMetadata, OpError> {
     // The dashboard calls this from within its own runtime.
     let asked = std::thread::scope(|scope| {
         let asking =
-            scope.spawn(|| -> Result<_, OpError> { Ok(runtime()?.block_on(find_leader(context, inspection, node))) });
+            scope.spawn(|| -> Result<_, OpError> { Ok(runtime()?.block_on(find_leader(context, host, node))) });
         asking.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
     let leader = asked?.map_err(|errors| with_backup_hint(no_leader(node, &errors), context, node))?;
@@ -82,9 +78,9 @@ pub(super) fn fetch_committed(context: &Context, node: &LocalNode) -> Result<Res
 }
 
 /// Asks a broker for the quorum's high watermark.
-pub(super) fn high_watermark(context: &Context, inspection: &Inspection) -> Result<Offset, OpError> {
+pub(super) fn high_watermark(context: &Context, host: &Host) -> Result<Offset, OpError> {
     runtime()?.block_on(async {
-        let client = live_client(context, Ok(inspection.candidate.clone()))?.client;
+        let client = live_client(context, Ok(host.candidate.clone()))?.client;
         let offset = Some(client.quorum().await?.high_watermark).filter(|it| it.0 > 0);
         offset.ok_or_else(|| OpError::failed("the quorum's leader has committed no record yet"))
     })
@@ -116,7 +112,7 @@ fn parsed(addresses: Vec<String>) -> impl Iterator<Item = Address> {
 }
 
 /// Asks the controllers, and else a broker, which cannot supply the log. The error has one text for each try.
-async fn find_leader(context: &Context, inspection: &Inspection, node: &LocalNode) -> Result<Leader, Vec<String>> {
+async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result<Leader, Vec<String>> {
     let mut errors = Vec::new();
     for address in parsed(other_controllers(node)) {
         match ask_controller(context, node, &address).await {
@@ -125,7 +121,7 @@ async fn find_leader(context: &Context, inspection: &Inspection, node: &LocalNod
         }
     }
     if context.bootstrap.is_some() || !node.other_brokers().is_empty() {
-        match ask_broker(context, inspection, node).await {
+        match ask_broker(context, host, node).await {
             Ok(leader) => return Ok(leader),
             Err(error) => errors.push(format!("brokers: {}", error.in_one_line())),
         }
@@ -162,8 +158,8 @@ fn has_plaintext_controllers(node: &LocalNode) -> bool {
     protocol.is_none_or(|(_, protocol)| protocol.trim().eq_ignore_ascii_case("PLAINTEXT"))
 }
 
-async fn ask_broker(context: &Context, inspection: &Inspection, node: &LocalNode) -> Result<Leader, OpError> {
-    let client = live_client(context, Ok(inspection.candidate.clone()))?.client;
+async fn ask_broker(context: &Context, host: &Host, node: &LocalNode) -> Result<Leader, OpError> {
+    let client = live_client(context, Ok(host.candidate.clone()))?.client;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let metadata = client.metadata(None).await?;
     // A broker keeps answering from its old metadata when the leader has lost the log.

@@ -1,14 +1,16 @@
 //! Reads this host's node.
 
+use std::sync::Arc;
+
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{DiskError, RealStorage};
 use crate::engine::obsolete_strays;
 use crate::engine::{read_replica_ends, read_valid_records};
-use crate::host::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
+use crate::host::startup::metadata_log_facts;
+use crate::host::{Host, SearchResult, only_candidate};
+use crate::host::{HostAccess, WhileRunning};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::{find_plan, resume_command, undo_command};
-use crate::ops::preflight::facts::{WhileRunning, metadata_log_facts};
-use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{GUARD_FILE, LocalNode, NodeFacts};
 use crate::plan::preflight::{LockFacts, LogContents, METADATA_LOG_DIR};
@@ -16,52 +18,52 @@ use crate::settings::input::read_input;
 use crate::terms::rights;
 
 /// Finds the node. Its log dirs may be unusable, as on a controller that has only a metadata log dir.
-pub(crate) fn inspect(context: &Context) -> Result<Inspection, OpError> {
+pub(crate) fn inspect(context: &Context) -> Result<Host, OpError> {
     let candidate = only_candidate(SearchResult::to_check(context)?)?;
-    Inspection::of_any_state(context, candidate, ReadWhileRunning::ReadBatches)
+    Host::open_in_any_state(context, candidate, HostAccess::ALL_FILES)
 }
 
 /// Inspects the node for a repair. The plan itself reports unused `--topic-config` lines, because it knows the topics
 /// of the other nodes too.
-pub(crate) fn inspect_for_plan(context: &Context) -> Result<Inspection, OpError> {
-    let mut inspection = inspect(context)?;
-    let topics = &mut inspection.topics;
+pub(crate) fn inspect_for_plan(context: &Context) -> Result<Host, OpError> {
+    let host = inspect(context)?;
+    let mut topics = host.topics().clone();
     topics.findings.retain(|it| !topics.absent_topics.contains(it));
-    Ok(inspection)
+    Ok(host.with_topics(topics))
 }
 
 /// Reads the node's metadata log, and the names and small files of its partitions.
-pub(crate) fn read_node(context: &Context, inspection: &Inspection, ports: Ports) -> Result<LocalNode, OpError> {
-    let startup = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
+pub(crate) fn read_node(host: &Host) -> Result<LocalNode, OpError> {
+    let startup = Arc::unwrap_or_clone(host.startup());
     if !startup.config.is_kraft() {
         return Err(OpError::refused("this broker is in ZooKeeper mode, so it has no metadata log"));
     }
-    let log = metadata_log_facts(inspection, &startup, WhileRunning::Read);
+    let log = metadata_log_facts(host, &startup, WhileRunning::Read);
     let records = match (&startup.config.metadata_dir, &log.contents) {
         (Some(home), LogContents::Inspected(_)) => {
             read_valid_records(&RealStorage, &home.join(METADATA_LOG_DIR)).map_err(|error| unreadable(&error))?
         }
         _ => ReadableRecords::default(),
     };
-    let properties = inspection.candidate.broker.properties.clone();
+    let properties = host.candidate.broker.properties.clone();
     let mut node = LocalNode::new(startup, log, properties, records);
     if node.stray_count() > 0 {
-        node.obsolete_strays = obsolete_strays(&RealStorage, &node.records, &inspection.log_dirs, node.id());
+        node.obsolete_strays = obsolete_strays(&RealStorage, &node.records, &host.log_dirs, node.id());
     }
     Ok(node)
 }
 
 /// Reads a node for a plan, and refuses one that is running or that no repair can start from.
-pub(super) fn read_stopped_node(context: &Context, inspection: &Inspection) -> Result<LocalNode, OpError> {
-    check_stopped(inspection)?;
-    let node = read_node(context, inspection, Ports::Leave)?;
+pub(super) fn read_stopped_node(host: &Host) -> Result<LocalNode, OpError> {
+    check_stopped(host)?;
+    let node = read_node(host)?;
     // A separate metadata log dir has a lock of its own.
     if let Some(home) = node.home().filter(|home| matches!(home.lock, LockFacts::Held(_))) {
         return Err(OpError::refused(format!("the node is running: {} is locked", home.path.display()))
             .code(ErrorCode::BrokerRunning)
             .hint("Stop the node first, and anything that would restart it."));
     }
-    if let Some(steps) = interrupted_repair(context, &node) {
+    if let Some(steps) = interrupted_repair(host.context(), &node) {
         let error = OpError::refused("an earlier repair of the metadata log has not finished");
         return Err(steps.into_iter().fold(error, |error, (text, command)| error.hint(format!("{text} {command}"))));
     }
@@ -88,26 +90,22 @@ pub(crate) fn interrupted_repair(context: &Context, node: &LocalNode) -> Option<
 }
 
 /// Reads the ends of the node's replicas, and returns its facts.
-pub(super) fn read_facts(
-    context: &Context,
-    inspection: &Inspection,
-    node: &mut LocalNode,
-) -> Result<NodeFacts, OpError> {
+pub(super) fn read_facts(context: &Context, host: &Host, node: &mut LocalNode) -> Result<NodeFacts, OpError> {
     node.check_partitions_known()?;
-    let stored = inspection.scan_store(context, &inspection.spec(context));
+    let stored = host.scan_store(context, &host.spec(context));
     read_replica_ends(&RealStorage, stored.as_ref(), node).map_err(|error| unreadable(&error))?;
     Ok(node.facts(&context.host))
 }
 
 /// Returns the facts of the stopped node, for a repair on another host.
 pub(crate) fn export(context: &Context) -> Result<NodeFacts, OpError> {
-    let inspection = inspect(context)?;
-    let mut node = read_stopped_node(context, &inspection)?;
+    let host = inspect(context)?;
+    let mut node = read_stopped_node(&host)?;
     // With a record that krescue cannot read, the facts could lack topics.
     if node.records.unknown_record.is_some() {
         node.check_understood()?;
     }
-    read_facts(context, &inspection, &mut node)
+    read_facts(context, &host, &mut node)
 }
 
 pub(super) fn unreadable(error: &DiskError) -> OpError {

@@ -11,11 +11,10 @@ use super::restore::{better_backup, restore_command, with_backup_hint};
 use super::silence::Controllers;
 use crate::engine::DraftPlan;
 use crate::format::file_name::QUORUM_STATE;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{MetadataAction, Request};
-use crate::ops::preflight::Ports;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{
     Advice, Draft, LocalNode, LogCopy, MergeInputs, MetadataMethod, NodeFacts, advise, check_knows_others,
@@ -45,7 +44,7 @@ pub(crate) struct Sources {
 /// A node that is read for one plan.
 pub(crate) struct MetadataRequest<'a> {
     context: &'a Context,
-    inspection: &'a Inspection,
+    host: &'a Host,
     sources: &'a Sources,
     node: LocalNode,
     quarantine: PathBuf,
@@ -57,18 +56,14 @@ pub(crate) struct MetadataRequest<'a> {
 
 impl<'a> MetadataRequest<'a> {
     /// Reads the node, and refuses if no repair is possible.
-    pub(crate) fn open(
-        context: &'a Context,
-        inspection: &'a Inspection,
-        sources: &'a Sources,
-    ) -> Result<Self, OpError> {
-        let node = read_stopped_node(context, inspection)?;
+    pub(crate) fn open(context: &'a Context, host: &'a Host, sources: &'a Sources) -> Result<Self, OpError> {
+        let node = read_stopped_node(host)?;
         let dirs: Vec<PathBuf> = node.startup.dirs.iter().map(|dir| dir.path.clone()).collect();
         let quarantine = context.quarantine(&dirs)?.ok_or_else(|| {
             OpError::refused("a repair of the metadata log always keeps the old directory, but there is no quarantine")
                 .hint("Name a directory outside the log dirs with --quarantine DIR.")
         })?;
-        Ok(Self { context, inspection, sources, node, quarantine, notes: Vec::new(), silent: Vec::new() })
+        Ok(Self { context, host, sources, node, quarantine, notes: Vec::new(), silent: Vec::new() })
     }
 
     /// Plans the repair that fits the node's role. `refetch` empties the log even if it is undamaged.
@@ -86,7 +81,7 @@ impl<'a> MetadataRequest<'a> {
                     .hint(self.command("See what it needs:", "check")));
                 }
                 advice if refetch || advice == Advice::Refetch => {
-                    let leader = require_leader(self.context, self.inspection, &self.node)?;
+                    let leader = require_leader(self.context, self.host, &self.node)?;
                     return self.finish(plan_refetch(&self.node, leader, refetch)?);
                 }
                 Advice::None | Advice::RemoveFiles | Advice::RestoreStrays | Advice::Refetch => {
@@ -165,18 +160,18 @@ impl<'a> MetadataRequest<'a> {
         &mut self,
         plan: impl for<'n> FnOnce(&'n LocalNode, &MergeInputs<'n>) -> Result<Draft, OpError>,
     ) -> Result<Draft, OpError> {
-        check_topic_configs(self.inspection)?;
+        check_topic_configs(self.host)?;
         let copy = match (&self.sources.backup, &self.sources.from) {
             (Some(path), _) => Some(LogCopy::of_backup(path.clone(), read_backup(path)?)),
             (None, Some(path)) => Some(read_copy(path, &self.node)?),
             (None, None) => None,
         };
-        let own = read_facts(self.context, self.inspection, &mut self.node)?;
+        let own = read_facts(self.context, self.host, &mut self.node)?;
         let inputs = MergeInputs {
             others: &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
             own: &own,
             copy: copy.as_ref(),
-            topic_configs: &self.inspection.topics.named,
+            topic_configs: &self.host.topics().named,
             allow_missing: self.sources.allow_missing,
             trust_settings: self.sources.trust_settings,
             features: &self.sources.features,
@@ -186,7 +181,7 @@ impl<'a> MetadataRequest<'a> {
 
     fn check_quorum(&mut self, method: MetadataMethod, forgets_vote: bool) -> Result<(), OpError> {
         let (change, assume_stopped) = ((method, forgets_vote), self.sources.assume_stopped);
-        self.silent = check_quorum(self.context, self.inspection, &self.node, change, assume_stopped)?;
+        self.silent = check_quorum(self.context, self.host, &self.node, change, assume_stopped)?;
         Ok(())
     }
 
@@ -197,17 +192,15 @@ impl<'a> MetadataRequest<'a> {
     fn finish(&self, mut draft: Draft) -> Result<DraftPlan, OpError> {
         draft.note(self.notes.iter().cloned());
         draft.assume_stopped(&self.silent);
-        let inputs = FixInputs {
-            version_source: self.inspection.version.source.clone(),
-            quarantine: Some(self.quarantine.clone()),
-        };
+        let inputs =
+            FixInputs { version_source: self.host.version.source.clone(), quarantine: Some(self.quarantine.clone()) };
         Ok(DraftPlan::of(draft.into_plan(&self.node, inputs)?))
     }
 }
 
 /// Returns what `metadata check` recommends, as far as it needs nothing from other nodes.
-pub(crate) fn recommended_request(context: &Context, inspection: &Inspection) -> Result<Request, OpError> {
-    let node = read_stopped_node(context, inspection)?;
+pub(crate) fn recommended_request(context: &Context, host: &Host) -> Result<Request, OpError> {
+    let node = read_stopped_node(host)?;
     let advice = advise(&node);
     let backup = better_backup(context, &node, advice)?;
     let action = if advice == Advice::Rebuild || backup.is_some() {
@@ -219,11 +212,11 @@ pub(crate) fn recommended_request(context: &Context, inspection: &Inspection) ->
 }
 
 /// Asks the quorum again just before `plan` is applied, because a voter may have stopped since it was made.
-pub(crate) fn check_still_safe(context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> Result<(), OpError> {
+pub(crate) fn check_still_safe(context: &Context, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
     let (PlanKind::Metadata(method), None) = (plan.act, &plan.undoes) else {
         return Ok(());
     };
-    let node = read_node(context, inspection, Ports::Leave)?;
+    let node = read_node(host)?;
     if node.log.quorum.is_none() {
         return Err(OpError::refused("the node's role is unknown, so the quorum cannot be checked")
             .hint("Name the node's server.properties with --config."));
@@ -232,18 +225,18 @@ pub(crate) fn check_still_safe(context: &Context, inspection: &Inspection, plan:
     let forgets_vote = method == MetadataMethod::Copy || steps.any(|step| step.file == QUORUM_STATE);
     let mut findings = plan.partitions().flat_map(|log| &log.findings);
     let assume_stopped = findings.any(|it| it.code == FindingCode::ControllerAway);
-    check_quorum(context, inspection, &node, (method, forgets_vote), assume_stopped).map(drop)
+    check_quorum(context, host, &node, (method, forgets_vote), assume_stopped).map(drop)
 }
 
 /// Refuses a change that the state of the other controllers makes unsafe. Returns those that are assumed to be stopped.
 fn check_quorum(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     node: &LocalNode,
     (method, forgets_vote): (MetadataMethod, bool),
     assume_stopped: bool,
 ) -> Result<Vec<String>, OpError> {
-    let with_leader = || require_leader(context, inspection, node).map(|_| Vec::new());
+    let with_leader = || require_leader(context, host, node).map(|_| Vec::new());
     // Without its log, a node of a dynamic quorum only guesses that it is the only voter.
     let is_guess = node.voters().is_empty();
     match (method, node.diagnosis.role) {

@@ -7,10 +7,9 @@ use super::backup::{backups_in, read_backup};
 use super::read_node;
 use crate::engine::backup_dirs;
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::offline::repeated_options;
-use crate::ops::preflight::Ports;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Advice, Backup, LocalNode, advise};
 use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
@@ -38,13 +37,13 @@ pub(crate) fn better_backup(context: &Context, node: &LocalNode, advice: Advice)
 /// Reports an only voter that has already started without its metadata log, so that its partitions are stray.
 ///
 /// A healthy node can have strays of deleted topics, so only a backup that the log has forgotten proves the loss.
-pub(crate) fn forgotten_topics(context: &Context, inspection: &Inspection, facts: &StartupFacts) -> Option<Problem> {
-    let roles = inspection.candidate.broker.properties.get("process.roles")?;
+pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Problem> {
+    let roles = host.candidate.broker.properties.get("process.roles")?;
     let mut logs = facts.dirs.iter().flat_map(|it| &it.partitions);
     if !roles.contains("controller") || !logs.any(|it| matches!(it.parsed, DirName::Stray(_))) {
         return None;
     }
-    let node = read_node(context, inspection, Ports::Leave).ok().filter(|it| advise(it) == Advice::Rebuild)?;
+    let node = read_node(host).ok().filter(|it| advise(it) == Advice::Rebuild)?;
     let backup = newest_backup(context, &node).ok().flatten();
     let (severity, text) = match backup.filter(|(_, it)| it.is_forgotten_by(&node.records)) {
         Some((path, _)) => (

@@ -10,18 +10,17 @@ use crate::disk::LogDirListing;
 use crate::engine::topic_id;
 use crate::format::file_name::DirName;
 use crate::host::topics::MetadataDamage;
-use crate::host::{Inspection, TopicSettings};
+use crate::host::{Host, TopicSettings};
 use crate::ops::Context;
-use crate::ops::preflight::Ports;
 
 /// Returns the settings of the controllers, or else those of the newest backup. Returns `None` if the node's own are
 /// complete, or if neither source has better ones.
-pub(crate) fn substitute_settings(context: &Context, inspection: &Inspection) -> Option<TopicSettings> {
-    let own = &inspection.topics;
-    if own.is_zookeeper || !inspection.presence.is_down() {
+pub(crate) fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> {
+    let own = host.topics();
+    if own.is_zookeeper || !host.presence.is_down() {
         return None;
     }
-    let on_disk = partition_dirs(inspection);
+    let on_disk = partition_dirs(host);
     let knows_all = |image: &MetadataImage| on_disk.iter().all(|(topic, _)| image.topic(topic).is_some());
     let log = own.inspected.as_ref().and_then(|it| it.result.as_ref().ok());
     let is_intact = own.damage.is_none() && log.is_some_and(|it| it.is_complete());
@@ -30,16 +29,15 @@ pub(crate) fn substitute_settings(context: &Context, inspection: &Inspection) ->
     }
     // Controllers that have lost their log too start an empty cluster, in which producers may create the same names again.
     let is_better = |image: &MetadataImage| {
-        let same_ids = on_disk
-            .iter()
-            .filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == topic_id(inspection.disk(), dir)?));
+        let same_ids =
+            on_disk.iter().filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == topic_id(host.disk(), dir)?));
         same_ids.min() == Some(true) && own.image.as_ref().is_none_or(|it| it.next_offset <= image.next_offset)
     };
-    let current = has_other_controllers(inspection).then(|| committed_image(context, inspection));
+    let current = has_other_controllers(host).then(|| committed_image(context, host));
     if let Some(image) = current.flatten().filter(is_better) {
         return Some(own.replaced_by(image, "the controllers".to_owned(), None));
     }
-    let node = read_node(context, inspection, Ports::Leave).ok()?;
+    let node = read_node(host).ok()?;
     let (path, backup) = newest_backup(context, &node).ok()??;
     let image = Some(backup.records.image).filter(is_better)?;
     // A retention may have been raised after the backup, so it cannot prove that a segment has expired.
@@ -48,10 +46,10 @@ pub(crate) fn substitute_settings(context: &Context, inspection: &Inspection) ->
 }
 
 /// Returns the topic and the path of each partition.
-fn partition_dirs(inspection: &Inspection) -> Vec<(String, PathBuf)> {
+fn partition_dirs(host: &Host) -> Vec<(String, PathBuf)> {
     let mut found = Vec::new();
-    for log_dir in &inspection.log_dirs {
-        let Ok(listing) = LogDirListing::read(inspection.disk(), log_dir) else {
+    for log_dir in &host.log_dirs {
+        let Ok(listing) = LogDirListing::read(host.disk(), log_dir) else {
             continue;
         };
         for dir in listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata()) {

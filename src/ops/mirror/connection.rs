@@ -159,8 +159,8 @@ pub(crate) fn two_clusters(alias: &str, first: &str, second: &str) -> OpError {
 }
 
 /// Reads the details that depend on the flows. A failure becomes a finding.
-pub(crate) fn read_again(live: &BlockingClient, inspection: &DetailRequest, facts: &mut ClusterFacts) {
-    if let Err(error) = live.run(read_details(&live.client, inspection, facts)) {
+pub(crate) fn read_again(live: &BlockingClient, host: &DetailRequest, facts: &mut ClusterFacts) {
+    if let Err(error) = live.run(read_details(&live.client, host, facts)) {
         facts.findings.push(FactFinding { place: "brokers".to_owned(), text: error.in_one_line() });
     }
 }

@@ -138,13 +138,13 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
     }
     check_aliases(&facts)?;
     let flows = known_flows(&facts, version);
-    for (alias, inspection) in detail_requests(&facts, &flows) {
+    for (alias, host) in detail_requests(&facts, &flows) {
         let Some(cluster) = facts.clusters.get_mut(&alias) else {
             continue;
         };
         match clients.get(&alias) {
-            Some(client) => connection::read_again(client, &inspection, cluster),
-            None => read_uncopied(&RealStorage, &inspection, &context.host, cluster),
+            Some(client) => connection::read_again(client, &host, cluster),
+            None => read_uncopied(&RealStorage, &host, &context.host, cluster),
         }
     }
     Ok(MirrorInspection { facts, flows, version, settings, clients })

@@ -35,7 +35,7 @@ impl Advisor<'_> {
                 !matches!(it.finding.code, FailedDisk | NotMounted | ReadOnlyVolume)
             })
         };
-        let dirs = self.inspection.log_dirs.iter().map(PathBuf::as_path);
+        let dirs = self.host.log_dirs.iter().map(PathBuf::as_path);
         let targets: Vec<_> = dirs.filter(|it| is_healthy(it)).collect();
         targets.first()?;
         self.evacuate(problem, &targets, "copy the partitions off the read-only disk of", true)

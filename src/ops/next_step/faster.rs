@@ -16,7 +16,7 @@ impl Advisor<'_> {
     /// Proposes the recovery if it saves time. It is optional, so no step is spent on removing an obstacle to it.
     pub(super) fn faster_than_start(&mut self, found: Situation<'_>) -> Option<Proposal> {
         // What is not stored, the recovery would have to read in Kafka's place.
-        let stored = self.inspection.stored_scan();
+        let stored = self.host.stored_scan();
         let recovered = self.scan.as_ref()?.partitions().filter(|it| it.verdict.is_applied());
         let saved = stored.bytes.min(recovered.map(unflushed_bytes).sum());
         if saved < MIN_SAVED_BYTES {

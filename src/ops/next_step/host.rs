@@ -9,7 +9,7 @@ use super::{Advisor, Proposal, Step};
 use crate::disk::Volume;
 use crate::engine::WrongIndex;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cleanup::space_needs;
 use crate::ops::deleted::copy_back::COPY_BACK;
@@ -25,6 +25,7 @@ use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
 use crate::plan::{OnLoss, TruncationTarget};
 use crate::present::account::outlook;
 use crate::present::findings::code_name;
+use crate::present::host_report::HostReport;
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::options::PartitionRepairs;
 use crate::present::service::ServiceAction;
@@ -40,6 +41,12 @@ pub(crate) struct Situation<'a> {
     pub(crate) problems: &'a [Problem],
     /// The account of a start now.
     pub(crate) loss: &'a LossAccount,
+}
+
+impl<'a> Situation<'a> {
+    pub(crate) fn of(facts: &'a StartupFacts, report: &'a HostReport) -> Self {
+        Self { facts, problems: &report.problems, loss: &report.loss }
+    }
 }
 
 /// A step that may settle some problems.
@@ -103,7 +110,7 @@ impl Advisor<'_> {
         let code = code_name(FindingCode::OtherReplicas);
         // Waiting for a better replica to lead would never end, because Kafka waits for this broker.
         let waits = proposal.step.is_none() && proposal.shown.code.as_ref() == Some(&code);
-        let election = waits.then(|| propose_election(&self.context, self.inspection, (found.problems, &code)));
+        let election = waits.then(|| propose_election(&self.context, self.host, (found.problems, &code)));
         election.flatten().map_or(proposal, Proposal::from)
     }
 
@@ -116,10 +123,10 @@ impl Advisor<'_> {
     }
 
     fn for_files(&mut self, found: Situation<'_>) -> Proposal {
-        if let Presence::Running { .. } = self.inspection.presence {
+        if let Presence::Running { .. } = self.host.presence {
             return self.while_running(found);
         }
-        if let Err(error) = check_stopped(self.inspection) {
+        if let Err(error) = check_stopped(self.host) {
             return Proposal::outside(&error);
         }
         if let Some(proposal) = self.evacuation(found) {
@@ -149,7 +156,7 @@ impl Advisor<'_> {
             let candidates: Vec<_> = sources.iter().filter_map(|it| it(self, found)).collect();
             let dir = full.dir.as_deref().unwrap_or(Path::new(""));
             let repairs = self.shortage_of(candidates, dir);
-            let needed = shortage(self.inspection, found.facts, dir, repairs);
+            let needed = shortage(self.host, found.facts, dir, repairs);
             return self.free_space(dir, needed).unwrap_or_else(|| outside(full));
         }
         let inodes = found.blocking().find(|it| it.finding.code == FindingCode::NoInodes);
@@ -202,7 +209,7 @@ impl Advisor<'_> {
             let wrong = blocking.find(|it| it.finding.code == FindingCode::MetadataIncompatible)?;
             return Some(Candidate::Decided(outside(wrong).into()));
         };
-        Some(match recommended_request(&self.context, self.inspection) {
+        Some(match recommended_request(&self.context, self.host) {
             Ok(request) => {
                 let step = self.step(request);
                 let action = "repair the metadata log".to_owned();
@@ -347,7 +354,7 @@ impl Advisor<'_> {
     }
 
     fn start_command(&self) -> Option<String> {
-        service::command_line(self.inspection, ServiceAction::Start)
+        service::command_line(self.host, ServiceAction::Start)
     }
 
     fn find_repair(&self, code: FindingCode) -> Proposal {
@@ -368,8 +375,8 @@ fn is_txn_index(file: &str) -> bool {
 }
 
 /// Returns the bytes that the volume of `dir` lacks. `repairs` is what the repairs before the start lack there.
-pub(super) fn shortage(inspection: &Inspection, facts: &StartupFacts, dir: &Path, repairs: u64) -> u64 {
-    let needs = space_needs(inspection, facts);
+pub(super) fn shortage(host: &Host, facts: &StartupFacts, dir: &Path, repairs: u64) -> u64 {
+    let needs = space_needs(host, facts);
     let need = needs.iter().find(|it| it.dirs.iter().any(|it| it == dir));
     // A repair frees what it has replaced, so the two needs do not add up.
     need.map_or(0, SpaceNeed::missing).max(repairs)

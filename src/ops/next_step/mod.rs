@@ -24,7 +24,7 @@ use super::offline::request::Request;
 use super::{Context, OpError};
 use crate::disk::release_free_memory;
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::plan::{AdminRequest, RecoveryPlan};
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::has_work;
@@ -100,7 +100,7 @@ impl Step {
 /// Tries requests on one broker.
 pub(crate) struct Advisor<'a> {
     context: Context,
-    inspection: &'a Inspection,
+    host: &'a Host,
     /// The newest scan of the broker. Trial plans read again only what it does not cover.
     scan: Option<Arc<RecoveryPlan>>,
     observer: ScansOnly<'a>,
@@ -122,19 +122,19 @@ impl Observer for ScansOnly<'_> {
 impl<'a> Advisor<'a> {
     pub(crate) fn new(
         context: &Context,
-        inspection: &'a Inspection,
+        host: &'a Host,
         scan: Option<Arc<RecoveryPlan>>,
         observer: &'a mut dyn Observer,
     ) -> Self {
         let mut state_dir = context.settings.state_dir.iter();
         let saves_lists = context.forbidden().is_none()
-            && state_dir.all(|dir| !inspection.log_dirs.iter().any(|it| dir.value.starts_with(it)));
+            && state_dir.all(|dir| !host.log_dirs.iter().any(|it| dir.value.starts_with(it)));
         let mut context = context.clone();
         // The step is another command, which does not inherit `--read-only`.
         if gate::is_read_only_by_flag(&context) {
             context.settings.policy.read_only = None;
         }
-        Self { context, inspection, scan, observer: ScansOnly(observer), saves_lists, repairs: Vec::new() }
+        Self { context, host, scan, observer: ScansOnly(observer), saves_lists, repairs: Vec::new() }
     }
 
     fn step(&self, request: Request) -> Step {
@@ -153,7 +153,7 @@ impl<'a> Advisor<'a> {
             .map(|plan| EarlierScan { plan, is_for_gate: matches!(step.request, Request::Recover(_)) });
         let mut planner = Planner {
             context: &step.context,
-            inspection: self.inspection,
+            host: self.host,
             purpose: Purpose::Trial,
             earlier,
             observer: &mut self.observer,
@@ -161,7 +161,7 @@ impl<'a> Advisor<'a> {
         let Some(draft) = planner.plan(&step.request)?.filter(|it| has_work(&it.made.plan)) else {
             return Ok(None);
         };
-        gate::check_plan(&step.context, self.inspection, &draft.made.plan, false)?;
+        gate::check_plan(&step.context, self.host, &draft.made.plan, false)?;
         Ok(Some(draft.made.plan))
     }
 

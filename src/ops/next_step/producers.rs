@@ -12,14 +12,14 @@ use crate::present::start_verdict::{BATCHES_UNREAD, REFILLS};
 impl Advisor<'_> {
     /// Returns the step that sets a quota through the other brokers.
     pub(super) fn quota_step(&self, inflow: &Inflow) -> Option<Proposal> {
-        let (context, cluster) = (&self.context, self.inspection.cluster()?);
+        let (context, cluster) = (&self.context, self.host.cluster()?);
         let found = cluster.ask_again(context, |client| async move { slow_producers(context, &client, inflow).await });
         found?.map(Proposal::from)
     }
 
     /// Returns the step that limits the flooding topic on the other brokers, so that this one has less to fetch.
     pub(super) fn limit_step(&self, inflow: &Inflow) -> Option<Proposal> {
-        let (context, cluster) = (&self.context, self.inspection.cluster()?);
+        let (context, cluster) = (&self.context, self.host.cluster()?);
         let found = cluster.ask_again(context, |client| async move { limit_topic(context, &client, inflow).await });
         found?.map(Proposal::from)
     }
@@ -30,15 +30,15 @@ impl Advisor<'_> {
         let Some(dir) = dir.filter(|_| found.with_rule(BATCHES_UNREAD).is_none()) else {
             return start;
         };
-        let needs = space_needs(self.inspection, found.facts);
-        let inflow = &inflow_on(&self.context, self.inspection, &needs, dir);
+        let needs = space_needs(self.host, found.facts);
+        let inflow = &inflow_on(&self.context, self.host, &needs, dir);
         if !inflow.is_short(0) {
             return start;
         }
         if let Some(quota) = self.quota_step(inflow) {
             return quota;
         }
-        let has_quota = self.inspection.cluster().and_then(|cluster| {
+        let has_quota = self.host.cluster().and_then(|cluster| {
             cluster.ask_again(&self.context, |client| async move { is_slowed(&client, inflow).await })
         });
         let stop = format!("Stop {} first.", producers(inflow));

@@ -16,7 +16,7 @@ use crate::present::leaders::{REMOVED_HEAD, names};
 impl Advisor<'_> {
     /// Sets aside the replicas whose segments were removed.
     pub(super) fn refetch(&mut self, found: Situation<'_>) -> Option<Candidate> {
-        let cluster = self.inspection.cluster()?;
+        let cluster = self.host.cluster()?;
         let blocking = (found.problems.iter()).filter(|it| it.finding.severity >= Severity::Loss);
         let (removed, others): (Vec<_>, Vec<_>) =
             blocking.partition(|it| [REMOVED_HEAD, REMOVED_MIDDLE].contains(&it.rule));

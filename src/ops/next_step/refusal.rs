@@ -31,7 +31,7 @@ impl Advisor<'_> {
                 self.repair(recovery).filter(|it| it.step.as_ref().is_some_and(decides))
             }
             Request::Metadata(_, sources) if *sources == Sources::default() => {
-                let better = recommended_request(&self.context, self.inspection).ok();
+                let better = recommended_request(&self.context, self.host).ok();
                 let request = better.filter(|it| it != request);
                 let found = request.and_then(|it| self.propose(it, "repair the metadata log", None));
                 found.filter(|it| it.step.is_some())
@@ -45,7 +45,7 @@ impl Advisor<'_> {
 
     /// Returns the step that frees the amount of a refused cleanup while the broker runs, or with less loss.
     fn instead_of_cleanup(&mut self, refused: &Request) -> Option<Proposal> {
-        if let Some(ways) = ways_for(&self.context, self.inspection, refused) {
+        if let Some(ways) = ways_for(&self.context, self.host, refused) {
             return Some(self.after_list(&ways));
         }
         let Request::Cleanup {
@@ -56,7 +56,7 @@ impl Advisor<'_> {
         else {
             return None;
         };
-        let read = CleanupInspection::read(&self.context, self.inspection, (request, choices), *beside_broker).ok()?;
+        let read = CleanupInspection::read(&self.context, self.host, (request, choices), *beside_broker).ok()?;
         self.with_less_loss((request, choices), &read)
     }
 
@@ -91,7 +91,7 @@ impl Advisor<'_> {
         let code = Some(refusal.error.code.name().to_owned());
         let mut ways = Vec::new();
         if let Request::Cleanup { request, choices, .. } = &step.request {
-            let offline = request.on.is_some() && self.inspection.presence.is_running();
+            let offline = request.on.is_some() && self.host.presence.is_running();
             // Beside a running broker the same request would delete records in place of the moves.
             let is_move = |row: &RowName| matches!(row, RowName::Move(_));
             if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {

@@ -59,13 +59,13 @@ impl Advisor<'_> {
         }
         let is_open = |log: &PartitionPlan| base.leaves_open(log);
         let mut step = self.step(Request::Fix);
-        let sources = (&step.context, self.inspection);
+        let sources = (&step.context, self.host);
         let mut repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
         if repairs.iter().any(|it| lost_by(it).next().is_some())
             && let Some(donors) = self.donors()
         {
             step.context.bootstrap = Some(donors);
-            let sources = (&step.context, self.inspection);
+            let sources = (&step.context, self.host);
             repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
         }
         self.repairs.clone_from(&repairs);
@@ -113,7 +113,7 @@ impl Advisor<'_> {
 
     /// Returns the advice to save the intact records of a diverged follower, which no repair can keep in the log.
     fn export_first(&self, repairs: &[PartitionRepairs]) -> Option<String> {
-        let holders = self.inspection.holders();
+        let holders = self.host.holders();
         let (name, first) = repairs.iter().find_map(|it| {
             lost_by(it).find(|it| it.state != RecordState::Missing && it.other_copies == Copies::None)?;
             Some((&it.dir_name, holders(&it.partition).proof?.same_until()))
@@ -131,10 +131,10 @@ impl Advisor<'_> {
         if let Some(scan) = &self.scan {
             return Ok(Arc::clone(scan));
         }
-        crate::ops::offline::gate::check_stopped(self.inspection)?;
+        crate::ops::offline::gate::check_stopped(self.host)?;
         let mut planner = Planner {
             context: &self.context,
-            inspection: self.inspection,
+            host: self.host,
             purpose: Purpose::Trial,
             earlier: None,
             observer: &mut self.observer,
@@ -158,11 +158,11 @@ impl Advisor<'_> {
 
     /// Returns the other brokers as a value of `--bootstrap`, if they have answered although none was named.
     pub(super) fn donors(&self) -> Option<String> {
-        let inspection = self.inspection;
-        if self.context.bootstrap.is_some() || !inspection.has_cluster_answer() {
+        let host = self.host;
+        if self.context.bootstrap.is_some() || !host.has_cluster_answer() {
             return None;
         }
-        let peers = peers(&self.context, inspection.topics.image.as_ref()?, inspection.node_id()?);
+        let peers = peers(&self.context, host.topics().image.as_ref()?, host.node_id()?);
         let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
         Some(peers.join(",")).filter(|it| !it.is_empty())
     }
@@ -175,7 +175,7 @@ impl Advisor<'_> {
         entries: impl Iterator<Item = &'e LossEntry>,
         command: &str,
     ) -> Option<Proposal> {
-        let holders = self.inspection.holders();
+        let holders = self.host.holders();
         let (mut silent, mut ahead, mut names) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         for entry in entries.filter(|it| it.other_copies == Copies::Unknown) {
             let name = DirName::parse(&entry.partition);

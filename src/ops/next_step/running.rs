@@ -6,7 +6,8 @@ use super::host::{outside, remedy, shortage};
 use super::remedy::Remedy;
 use super::{Advisor, Proposal, Situation};
 use crate::client::Client;
-use crate::host::{Inspection, Presence, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::Presence;
 use crate::log::FindingCode;
 use crate::ops::admin::flood::{limit_topic, slow_producers};
 use crate::ops::admin::next_step::{step, trial};
@@ -40,40 +41,35 @@ impl Advisor<'_> {
                 lock.map(outside).or_else(|| self.for_tight_volume()).or_else(|| super::refetch::before_start(found));
             return step.unwrap_or_else(|| NextStep::NOTHING.into());
         };
-        if matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir)) {
+        if matches!(&self.host.presence, Presence::Running { locked, .. } if locked.contains(&dir)) {
             return self.relieve(&dir);
         }
-        if let Err(error) = check_dirs_offline(self.inspection, std::slice::from_ref(&dir)) {
-            if self.inspection.offline_dirs().any(|it| *it == dir) {
+        if let Err(error) = check_dirs_offline(self.host, std::slice::from_ref(&dir)) {
+            if self.host.offline_dirs().any(|it| *it == dir) {
                 return self.restart(&dir, " The broker still has files of it open.");
             }
             return Proposal::outside(&error);
         }
         // A check leaves the metadata log of a running broker unread, but a cleanup needs the topic settings.
-        let candidate = self.inspection.candidate.clone();
-        let read = Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly)
-            .and_then(|mut it| it.read_metadata(&self.context).map(|()| it));
-        let mut inspection = match read {
-            Ok(inspection) => inspection,
+        let host = match self
+            .host
+            .reopen(HostAccess { batches: self.host.access().batches, ..HostAccess::PLAN_WITH_METADATA })
+        {
+            Ok(host) => host,
             Err(error) => return Proposal::outside(&error),
         };
-        inspection.take_snapshot();
-        if self.inspection.skips_batches() {
-            inspection.skip_batches();
-        }
-        inspection.ask_cluster(&self.context);
-        Advisor::new(&self.context, &inspection, None, &mut self.observer)
-            .free_space(&dir, shortage(&inspection, found.facts, &dir, 0))
+        Advisor::new(&self.context, &host, None, &mut self.observer)
+            .free_space(&dir, shortage(&host, found.facts, &dir, 0))
             .unwrap_or_else(|| NextStep::NOTHING.into())
     }
 
     /// Returns the step for the served volumes that are nearly full or filling. A command goes before waiting.
     pub(crate) fn for_tight_volume(&mut self) -> Option<Proposal> {
-        let inspection = self.inspection;
-        let volumes = pressures(&self.context, inspection);
+        let host = self.host;
+        let volumes = pressures(&self.context, host);
         let tight = volumes.iter().filter(|it| it.is_tight()).filter_map(|it| it.dirs.first());
         let mut first = None;
-        for dir in tight.filter(|dir| is_served(inspection, dir)) {
+        for dir in tight.filter(|dir| is_served(host, dir)) {
             let proposal = self.relieve(dir);
             if proposal.shown.arguments().is_some() {
                 return Some(proposal);
@@ -85,14 +81,14 @@ impl Advisor<'_> {
 
     /// Returns the step for the served volume of `dir`: a quota if time is short, then the best row, then a size limit.
     fn relieve(&mut self, dir: &Path) -> Proposal {
-        let (context, inspection) = (&self.context, self.inspection);
-        let ways = match live_ways(context, inspection, dir, None) {
+        let (context, host) = (&self.context, self.host);
+        let ways = match live_ways(context, host, dir, None) {
             Ok(ways) => ways,
             Err(error) => return Proposal::outside(&error),
         };
-        let filling = pressure_on(context, inspection, dir).filter(is_filled_by_producers);
+        let filling = pressure_on(context, host, dir).filter(is_filled_by_producers);
         let on_cluster = filling.and_then(|pressure| {
-            let inflow = &Inflow::of(&pressure).among(&pressures(context, inspection));
+            let inflow = &Inflow::of(&pressure).among(&pressures(context, host));
             let quota = needs_quota(&pressure, &ways)
                 .then(|| self.ask(async |client| slow_producers(context, client, inflow).await));
             // While there is time, a limit is proposed only if it deletes nothing yet on any broker. The time that a
@@ -101,7 +97,7 @@ impl Advisor<'_> {
                 let found = limit_topic(context, client, inflow).await?;
                 let is_due = pressure.is_soon_full()
                     || matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_held_back_by(quota))
-                    || was_cleaned_up(context, inspection, inflow.topic()?);
+                    || was_cleaned_up(context, host, inflow.topic()?);
                 (is_due || trial(context, client, &found.1).await?.plan.loss.records == Some(0)).then_some(found)
             };
             let is_calm = ways.best.is_none() && ways.pending == 0;
@@ -136,7 +132,7 @@ impl Advisor<'_> {
             let text = format!("Wait. {pending} Then check again: krescue{options} status");
             return Some(NextStep::outside(Some(NextStep::FREEING_SPACE), text).into());
         };
-        let filling = pressure_on(&self.context, self.inspection, &ways.dir).filter(|it| it.fastest().is_some());
+        let filling = pressure_on(&self.context, self.host, &ways.dir).filter(|it| it.fastest().is_some());
         // A size limit also ends the growth.
         let is_limit = matches!(way.action, LiveStep::Retention { .. } | LiveStep::LocalRetention { .. });
         let lasts = filling.filter(|_| !is_limit).and_then(|it| lasts_text(&Inflow::of(&it), ways.pending + way.freed));
@@ -173,7 +169,7 @@ impl Advisor<'_> {
 
     /// Asks the running broker. Returns `None` if there is no way to reach it.
     fn ask<T>(&self, question: impl AsyncFnOnce(&Client) -> Option<T>) -> Option<T> {
-        let live = live_client(&self.context, Ok(self.inspection.candidate.clone())).ok()?;
+        let live = live_client(&self.context, Ok(self.host.candidate.clone())).ok()?;
         runtime().ok()?.block_on(question(&live.client))
     }
 }

@@ -68,7 +68,7 @@ impl Advisor<'_> {
             let mut questions = Questions { progress: &mut self.observer, transactions: BTreeSet::new(), ambiguous: 0 };
             let mut planner = Planner {
                 context: &step.context,
-                inspection: self.inspection,
+                host: self.host,
                 purpose: Purpose::Trial,
                 earlier: None,
                 observer: &mut questions,

@@ -31,7 +31,7 @@ impl Advisor<'_> {
     pub(super) fn free_space(&mut self, path: &Path, needed: u64) -> Option<Proposal> {
         let volume = Volume::of(path).ok()?;
         let is_on_it = |dir: &&PathBuf| Volume::of(dir).is_ok_and(|it| it.pool() == volume.pool());
-        let dir = self.inspection.log_dirs.iter().find(is_on_it)?.clone();
+        let dir = self.host.log_dirs.iter().find(is_on_it)?.clone();
         Some(self.least_loss(&dir, needed, headroom(&dir)))
     }
 
@@ -46,9 +46,9 @@ impl Advisor<'_> {
             );
             return NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into();
         }
-        let is_running = self.inspection.presence.is_running();
+        let is_running = self.host.presence.is_running();
         let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
-        let read = match CleanupInspection::read(&self.context, self.inspection, listed, is_running) {
+        let read = match CleanupInspection::read(&self.context, self.host, listed, is_running) {
             Ok(read) => read,
             Err(error) => return Proposal::outside(&error),
         };
@@ -100,7 +100,7 @@ impl Advisor<'_> {
     /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
     pub(super) fn free_inodes(&mut self, facts: &StartupFacts, dir: &Path) -> Option<Proposal> {
         let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
-        let read = CleanupInspection::read(&self.context, self.inspection, listed, false).ok()?;
+        let read = CleanupInspection::read(&self.context, self.host, listed, false).ok()?;
         let list = read.list();
         let mut moves: Vec<&Way> = list.others.ways.iter().filter(|it| it.is_move()).collect();
         moves.order_by_key(|it| it.gain());
@@ -124,7 +124,7 @@ impl Advisor<'_> {
 
     /// Returns the step for a log dir that the running broker has taken offline. `why` is empty or begins with a space.
     pub(super) fn restart(&self, dir: &Path, why: &str) -> Proposal {
-        let stop = hold_line(self.inspection).map(|it| format!(" ({it})"));
+        let stop = hold_line(self.host).map(|it| format!(" ({it})"));
         let text = format!(
             "Stop the broker{}: only a restart brings {} back online.{why} Then run krescue{} preflight",
             stop.unwrap_or_default(),
@@ -135,7 +135,7 @@ impl Advisor<'_> {
     }
 
     fn cleanup_request(&self, dir: &Path, ask: CleanupAsk, choices: Choices) -> Request {
-        Request::Cleanup { request: request(dir, ask), choices, beside_broker: self.inspection.presence.is_running() }
+        Request::Cleanup { request: request(dir, ask), choices, beside_broker: self.host.presence.is_running() }
     }
 
     /// Returns the cleanup that frees `target` bytes, with a backup if that is possible.

@@ -36,8 +36,8 @@ impl Advisor<'_> {
         };
         let named = Choices { topic: Some(topic.clone()), ..Choices::all(true) };
         let asked = (&request(dir, CleanupAsk::Free(0)), &named);
-        let is_running = self.inspection.presence.is_running();
-        let read = CleanupInspection::read(&self.context, self.inspection, asked, is_running).ok()?;
+        let is_running = self.host.presence.is_running();
+        let read = CleanupInspection::read(&self.context, self.host, asked, is_running).ok()?;
         let list = read.list();
         let proposed = list.propose(needed, more, &named);
         let choices = Choices { topic: named.topic, ..proposed.choices };

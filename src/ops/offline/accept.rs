@@ -10,12 +10,11 @@ use crate::engine::{DraftPlan, read_accepted_losses};
 use crate::format::file_name::{
     FileKind, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PartitionFile, segment_file_name,
 };
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::config::lost_partitions;
-use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{
@@ -124,12 +123,12 @@ fn lost_tails(scan: &RecoveryPlan, dir: &LogDirFacts, missing: &MissingRecords) 
 /// Plans the acceptance of every loss that has happened, and returns the plan with its account.
 pub(super) fn plan_acceptance(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     scan: &RecoveryPlan,
 ) -> Result<(DraftPlan, LossAccount), OpError> {
-    let facts = startup_facts(context, inspection, Ports::Leave);
-    let last_stop = problems_and_last_stop(context, inspection, &facts).1;
-    let missing = MissingRecords::find(context, inspection, &facts, Some(scan), last_stop.as_ref());
+    let facts = host.startup();
+    let last_stop = problems_and_last_stop(context, host, &facts).1;
+    let missing = MissingRecords::find(context, host, &facts, Some(scan), last_stop.as_ref());
     let writes = facts.dirs.iter().filter_map(|dir| {
         let current = lost_tails(scan, dir, &missing).into_iter().chain(lost_files(&facts, dir));
         let current = AcceptedLosses(current.collect());
@@ -143,14 +142,14 @@ pub(super) fn plan_acceptance(
         (!current.0.iter().all(|it| stored.covers(it))).then(|| fix_of(&dir.path, write))
     });
     let writes: Vec<Problem> = writes.collect();
-    let mut made = plan_preflight_fixes(context, inspection, &facts, &writes)?;
+    let mut made = plan_preflight_fixes(context, host, &facts, &writes)?;
     if let Some(dir) = made.plan.log_dirs.first_mut().filter(|_| writes.is_empty()) {
         let text = "There is no loss to accept.";
         dir.findings.push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
     }
-    let mut inventory = Inventory::of(inspection, &facts);
+    let mut inventory = Inventory::of(host, &facts);
     inventory.missing.extend(missing.losses);
-    let books = Books { context, inspection, inventory };
+    let books = Books { context, host, inventory };
     let mut loss = books.account(Some(scan), Outlook::StartNow, Effort::Full);
     books.name_groups(&mut loss, Some(scan));
     Ok((made, loss))

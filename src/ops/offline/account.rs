@@ -4,12 +4,11 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::engine::{CommitReach, PlanStore, SavedFolders, damaged_partitions, list_jobs};
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::cluster::ClusterEvidence;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::cluster::missing::MissingRecords;
-use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::ops::retention::{HostLogs, Unsure};
@@ -45,18 +44,18 @@ pub(crate) struct DiskReading {
 }
 
 impl DiskReading {
-    pub(crate) fn of(context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> Self {
-        let facts = startup_facts(context, inspection, Ports::Leave);
-        let lost = (plan.act == PlanKind::Recover && inspection.presence.is_down())
-            .then(|| MissingRecords::of_old_dirs(context, inspection, &facts, plan));
-        let mut inventory = Inventory::replacing(inspection, facts);
+    pub(crate) fn of(context: &Context, host: &Host, plan: &RecoveryPlan) -> Self {
+        let facts = host.startup();
+        let lost = (plan.act == PlanKind::Recover && host.presence.is_down())
+            .then(|| MissingRecords::of_old_dirs(context, host, &facts, plan));
+        let mut inventory = Inventory::replacing(host, facts);
         inventory.missing.extend(lost.into_iter().flatten());
         Self { inventory, logs: None }
     }
 
     /// Returns the account that holds once `plan` is applied and the broker has started.
-    pub(crate) fn account_after(self, context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> LossAccount {
-        let books = Books { context, inspection, inventory: self.inventory };
+    pub(crate) fn account_after(self, context: &Context, host: &Host, plan: &RecoveryPlan) -> LossAccount {
+        let books = Books { context, host, inventory: self.inventory };
         let mut account = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
         if plan.act == PlanKind::CleanUp {
             account.merge(books.cuts_after(plan).unwrap_or_default());
@@ -73,7 +72,7 @@ impl DiskReading {
 /// The sources of an account.
 pub(crate) struct Books<'a> {
     pub(crate) context: &'a Context,
-    pub(crate) inspection: &'a Inspection,
+    pub(crate) host: &'a Host,
     pub(crate) inventory: Inventory,
 }
 
@@ -90,9 +89,9 @@ impl Books<'_> {
         effort: Effort,
         read: Option<HostLogs>,
     ) -> LossAccount {
-        let holders = self.inspection.holders();
+        let holders = self.host.holders();
         let mut account = plan.map_or_else(LossAccount::default, |plan| LossAccount::of_plan(plan, outlook, &holders));
-        if plan.is_none() || !self.inspection.broken.is_empty() {
+        if plan.is_none() || !self.host.broken.is_empty() {
             account.unchecked.insert(Unchecked::Batches);
         }
         if let Some(plan) = plan.filter(|_| !account.unchecked.contains(&Unchecked::Batches)) {
@@ -113,13 +112,13 @@ impl Books<'_> {
             account.unchecked.insert(Unchecked::Retention);
             return account;
         }
-        let Truncations { entries, is_complete, .. } = cluster_losses::truncations(self.inspection, plan, &replicated);
+        let Truncations { entries, is_complete, .. } = cluster_losses::truncations(self.host, plan, &replicated);
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);
         }
         let extent = Extent::NextPass(plan);
-        let read_now = || read_logs(self.context, self.inspection, (None, None), extent, &|| true);
+        let read_now = || read_logs(self.context, self.host, (None, None), extent, &|| true);
         match read.map_or_else(read_now, Ok) {
             Ok(read) => add_retention(&mut account, plan, &read),
             Err(_) => account.unchecked.extend([Unchecked::Retention]),
@@ -129,7 +128,7 @@ impl Books<'_> {
 
     /// Adds the consumer groups for a check or a lossless plan, unless their commits take long to read.
     pub(crate) fn name_groups_if_cheap(&self, account: &mut LossAccount, plan: &RecoveryPlan) {
-        if !account.entries.is_empty() && CommitReach::is_cheap(self.inspection.disk(), &self.inspection.log_dirs) {
+        if !account.entries.is_empty() && CommitReach::is_cheap(self.host.disk(), &self.host.log_dirs) {
             self.name_groups(account, Some(plan));
         } else {
             account.name_groups(&GroupCommits::skipped(), false, |_| None);
@@ -141,7 +140,7 @@ impl Books<'_> {
         let state_dir = self.context.settings.state_dir.as_ref();
         let mut unclean = plan.log_dirs.iter().filter(|it| !it.was_closed_by_kafka(plan.kafka_version));
         plan.act == PlanKind::Recover
-            && !self.inspection.presence.is_running()
+            && !self.host.presence.is_running()
             && state_dir.is_some_and(|state| {
                 unclean.any(|it| SavedFolders::find(&state.value, &it.path).show_lost_cache(&it.path))
             })
@@ -157,7 +156,7 @@ impl Books<'_> {
         Some(applied.take(MAX_JOBS).any(|then| {
             let unchecked = store.loss_of(&then).unchecked;
             let dirs = then.plan.log_dirs.iter();
-            for dir in dirs.filter(|it| self.inspection.log_dirs.contains(&it.path)) {
+            for dir in dirs.filter(|it| self.host.log_dirs.contains(&it.path)) {
                 signs.retain(|it| unchecked.contains(&Unchecked::LostWrites) || !dir.explains_sign(it));
             }
             signs.is_empty()
@@ -167,16 +166,16 @@ impl Books<'_> {
     /// Returns what startup cuts at recorded damage that `cleanup` leaves in place, unless the leader makes up for it.
     /// It scans no segment.
     fn cuts_after(&self, cleanup: &RecoveryPlan) -> Option<Vec<LossEntry>> {
-        let mut spec = self.inspection.structure_spec(self.context);
+        let mut spec = self.host.structure_spec(self.context);
         let mut damaged = damaged_partitions(spec.damage_state_dir.as_ref()?);
         for dropped in cleanup.partitions().filter(|it| it.drops_replica()) {
             damaged.retain(|it| Some(it) != dropped.topic_partition.as_ref());
         }
         spec.selection = Some((!damaged.is_empty()).then_some(damaged)?);
-        let listed = self.inspection.start_plan(spec).ok()?.join().ok()?.plan;
-        let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.inspection.holders());
+        let listed = self.host.start_plan(spec).ok()?.join().ok()?.plan;
+        let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.host.holders());
         let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
-        let cluster = self.inspection.cluster();
+        let cluster = self.host.cluster();
         let followed = listed.partitions().filter(|log| cluster.and_then(|it| has_copy(log, &known, it)) == Some(true));
         let followed: BTreeSet<_> = followed.map(|log| &log.dir_name).collect();
         let cuts = known.of_cause(Cause::StartupRecovery).filter(|it| !followed.contains(&it.partition));
@@ -196,7 +195,7 @@ impl Books<'_> {
         } else {
             (GroupCommits::skipped(), false)
         };
-        let leader_ends = cluster_losses::leader_ends(self.context, self.inspection, account, &commits);
+        let leader_ends = cluster_losses::leader_ends(self.context, self.host, account, &commits);
         let ends = offsets_of(plan, |log| log.log_end_offset);
         let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
         account.name_groups(&commits, is_complete, end_of);
@@ -204,11 +203,11 @@ impl Books<'_> {
 
     /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
     fn commits(&self, account: &LossAccount, reach: CommitReach) -> (GroupCommits, bool) {
-        let inspection = self.inspection;
+        let host = self.host;
         let names = account.entries.iter().map(|it| DirName::parse(&it.partition));
         let partitions = names.filter_map(|it| it.partition().cloned()).collect::<BTreeSet<_>>();
         let partitions = partitions.into_iter().collect::<Vec<_>>();
-        let (commits, source) = commits_within(self.context, inspection, &partitions, reach);
+        let (commits, source) = commits_within(self.context, host, &partitions, reach);
         let is_damaged = |it: &LossEntry| {
             let name = DirName::parse(&it.partition);
             it.is_data_loss() && name.partition().is_some_and(|it| it.topic == GROUPS_TOPIC)
@@ -275,12 +274,12 @@ pub(crate) enum CommitSource {
 /// It reads from the disk as far as `reach` says.
 pub(crate) fn commits_within(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     partitions: &[TopicPartition],
     reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
-    let (mut commits, source) = consumer_commits(context, inspection, partitions, reach);
-    let Some(text) = unknown_share_groups(inspection).filter(|_| source != CommitSource::Cluster) else {
+    let (mut commits, source) = consumer_commits(context, host, partitions, reach);
+    let Some(text) = unknown_share_groups(host).filter(|_| source != CommitSource::Cluster) else {
         return (commits, source);
     };
     commits.unread.push(text);
@@ -288,31 +287,31 @@ pub(crate) fn commits_within(
 }
 
 /// Returns a phrase about share groups, if the cluster has had any.
-pub(crate) fn unknown_share_groups(inspection: &Inspection) -> Option<String> {
-    let topic = inspection.topics.image.as_ref()?.topic(SHARE_STATE_TOPIC);
+pub(crate) fn unknown_share_groups(host: &Host) -> Option<String> {
+    let topic = host.topics().image.as_ref()?.topic(SHARE_STATE_TOPIC);
     topic.map(|_| "the positions of share groups are unknown".to_owned())
 }
 
 /// Works like [`commits_within`], but the disk's commits can be complete without the share groups.
 pub(crate) fn consumer_commits(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     partitions: &[TopicPartition],
     reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
-    let asked = match cluster_losses::commits(context, inspection, partitions) {
+    let asked = match cluster_losses::commits(context, host, partitions) {
         Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
         asked => asked.unwrap_or_default(),
     };
-    let mut commits = inspection.commit_reader(context, inspection.presence.is_down().then_some(reach))();
+    let mut commits = host.commit_reader(context, host.presence.is_down().then_some(reach))();
     for (partition, groups) in asked.committed {
         let known = commits.committed.entry(partition).or_default();
         known.extend(groups);
     }
-    let image = inspection.topics.image.as_ref();
-    let image = image.filter(|_| inspection.topics.damage.is_none());
+    let image = host.topics().image.as_ref();
+    let image = image.filter(|_| host.topics().damage.is_none());
     // Another broker can have newer commits than this host's replicas, or all of them.
-    let is_alone = image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
+    let is_alone = image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == host.node_id()));
     let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
     if is_alone && (has_no_groups || commits.gaps().is_none()) {
         (commits, CommitSource::OnlyBroker)

@@ -8,7 +8,7 @@ use crate::disk::not_a_log_dir_text;
 use crate::engine::HeldSpace;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocations};
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::volumes::usage::inspect_volumes;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, OpError};
@@ -25,13 +25,13 @@ const MAX_NAMED: usize = 8;
 /// Returns the balance, and its plan if it has any move.
 pub(crate) fn plan_balance(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     tolerance: u8,
 ) -> Result<(BalanceReport, Option<DraftPlan>), OpError> {
-    let mut walk = Walk::new(context, inspect_volumes(inspection, None));
-    walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
+    let mut walk = Walk::new(context, inspect_volumes(host, None));
+    walk.run(host.disk(), |_| ControlFlow::Continue(()));
     let volumes = walk.report(100);
-    let (mut loads, mut left_out) = loads(inspection, &volumes);
+    let (mut loads, mut left_out) = loads(host, &volumes);
     let mut rows = volumes.rows.iter();
     let lacks_dir =
         rows.any(|row| row.has_unreadable_parts() || !matches!(row.state, DirState::Online | DirState::Cordoned));
@@ -44,20 +44,20 @@ pub(crate) fn plan_balance(
         let specs = specs.map(|it| RelocationSpec {
             partition: it.partition.clone(),
             to: it.to.clone(),
-            ..common.get_or_insert_with(|| relocation_spec(context, inspection, &it.partition, it.to.clone())).clone()
+            ..common.get_or_insert_with(|| relocation_spec(context, host, &it.partition, it.to.clone())).clone()
         });
         let specs: Vec<_> = specs.collect();
         let Some((first, others)) = specs.split_first() else {
             break (balance, None);
         };
-        let mut made = make_relocations(inspection.disk(), first, others)?;
+        let mut made = make_relocations(host.disk(), first, others)?;
         let known = refused.len();
         refused.extend(made.plan.partitions().filter_map(|log| match &log.verdict {
             Verdict::Refused { cause } => Some((log.dir_name.clone(), cause.clone())),
             _ => None,
         }));
         if refused.len() == known {
-            HeldSpace::of_moves(inspection.disk(), &made.plan).discount_moves(&mut made.plan);
+            HeldSpace::of_moves(host.disk(), &made.plan).discount_moves(&mut made.plan);
             break (balance, Some(made));
         }
         for load in &mut loads {
@@ -75,16 +75,16 @@ pub(crate) fn plan_balance(
 }
 
 /// Returns the usable log dirs with their movable partitions, and a sentence for everything else.
-fn loads(inspection: &Inspection, report: &VolumeReport) -> (Vec<DirLoad>, Vec<String>) {
+fn loads(host: &Host, report: &VolumeReport) -> (Vec<DirLoad>, Vec<String>) {
     let mut copies: BTreeMap<&str, u32> = BTreeMap::new();
     for log in report.rows.iter().flat_map(|row| &row.facts.usage.logs) {
         *copies.entry(&log.name).or_default() += 1;
     }
-    let replicas = inspection.replicas();
+    let replicas = host.replicas();
     let (mut loads, mut left_out) = (Vec::new(), Vec::new());
     let (mut without_isr, mut duplicated) = (0, 0);
     for row in &report.rows {
-        if inspection.is_foreign_dir(&row.facts.dir) && DirLoad::of(row).is_some() {
+        if host.is_foreign_dir(&row.facts.dir) && DirLoad::of(row).is_some() {
             left_out.push(format!("{}.", not_a_log_dir_text(&row.facts.dir)));
             continue;
         }

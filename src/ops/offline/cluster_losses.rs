@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use crate::client::OffsetSpec;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::admin::groups_below::group_commits;
 use crate::ops::cluster::forecast::is_stray;
@@ -33,21 +33,17 @@ pub(super) struct Truncations {
 /// Predicts the truncation of `partitions`, with the log end offsets that they have after `plan`.
 ///
 /// It predicts nothing unless the cluster has answered the inspection and the broker is stopped.
-pub(super) fn truncations(
-    inspection: &Inspection,
-    plan: Option<&RecoveryPlan>,
-    partitions: &[&TopicPartition],
-) -> Truncations {
+pub(super) fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: &[&TopicPartition]) -> Truncations {
     let mut found = Truncations::default();
-    let cluster = inspection.cluster();
-    let cluster = cluster.filter(|_| inspection.presence.is_down());
-    let Some((cluster, node_id)) = cluster.zip(inspection.node_id()) else {
+    let cluster = host.cluster();
+    let cluster = cluster.filter(|_| host.presence.is_down());
+    let Some((cluster, node_id)) = cluster.zip(host.node_id()) else {
         return found;
     };
     let planned = plan.into_iter().flat_map(RecoveryPlan::partitions);
     let planned: HashMap<&str, _> = planned.map(|it| (it.dir_name.as_str(), it)).collect();
     let plan_of = |partition: &TopicPartition| planned.get(&*partition.to_string()).copied();
-    let mut on_disk = read_follower_logs(inspection.disk(), &inspection.log_dirs);
+    let mut on_disk = read_follower_logs(host.disk(), &host.log_dirs);
     let mut unanswered = partitions.len();
     for &partition in partitions {
         let known = cluster.metadata.partitions.get(partition);
@@ -70,12 +66,8 @@ pub(super) fn truncations(
 }
 
 /// Returns the commits of all groups in `partitions`, or `None` if the cluster does not answer.
-pub(crate) fn commits(
-    context: &Context,
-    inspection: &Inspection,
-    partitions: &[TopicPartition],
-) -> Option<GroupCommits> {
-    let cluster = inspection.cluster()?;
+pub(crate) fn commits(context: &Context, host: &Host, partitions: &[TopicPartition]) -> Option<GroupCommits> {
+    let cluster = host.cluster()?;
     let ask = || {
         let asked = cluster
             .ask_again(context, |client| async move { timeout(TIMEOUT, group_commits(&client, partitions)).await });
@@ -90,12 +82,12 @@ pub(crate) fn commits(
 /// Clients have gone on since the inspection, so a leader is asked again if one of `commits` is after its end.
 pub(super) fn leader_ends(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     account: &LossAccount,
     commits: &GroupCommits,
 ) -> HashMap<String, Offset> {
     let mut ends = HashMap::new();
-    let Some(cluster) = inspection.cluster() else {
+    let Some(cluster) = host.cluster() else {
         return ends;
     };
     let truncated = account

@@ -2,12 +2,13 @@
 
 use crate::disk::RealStorage;
 use crate::engine::read_follower_logs;
-use crate::host::Inspection;
-use crate::ops::{Context, ErrorCode, OpError};
+use crate::host::Host;
+use crate::host::HostAccess;
+use crate::ops::{ErrorCode, OpError};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 
 /// Refuses `plan` if it deletes a replica that its leader is not proved to have now.
-pub(super) fn check_copies(context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> Result<(), OpError> {
+pub(super) fn check_copies(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
     let deletes = |log: &PartitionPlan| match &log.verdict {
         Verdict::Ask(ask) => ask.decided == OnLoss::SetAside && plan.quarantine.is_none(),
         _ => log.drops_replica(),
@@ -15,15 +16,14 @@ pub(super) fn check_copies(context: &Context, inspection: &Inspection, plan: &Re
     if !plan.partitions().any(deletes) {
         return Ok(());
     }
-    // The caller may be a task of another runtime, whose thread must not block on this one.
-    let query = || inspection.query_cluster(context, &RealStorage).ok()?;
-    let cluster = std::thread::scope(|scope| scope.spawn(query).join().ok()?);
+    let asked = host.with_access(HostAccess::PLAN);
+    let cluster = asked.cluster();
     let on_disk = read_follower_logs(&RealStorage, &super::stored::log_dirs_of(plan));
     let proof_of = |log: &PartitionPlan| {
         let partition = log.topic_partition.as_ref()?;
         let end = on_disk.get(partition)?.log.log_end;
         let end = end.max(log.high_watermark.unwrap_or_default());
-        cluster.as_ref()?.proof(partition).filter(|it| it.covers(end))
+        cluster?.proof(partition).filter(|it| it.covers(end))
     };
     let mut dropped = plan.partitions().filter(|it| deletes(it));
     let Some(log) = dropped.find(|it| proof_of(it).is_none()) else {

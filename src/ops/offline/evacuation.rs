@@ -10,11 +10,11 @@ use crate::disk::{RealStorage, Storage as _, Volume, watch_log_dirs};
 use crate::engine::{Decisions, DraftPlan, EvacuationSpec, plan_evacuation, stamps_of};
 use crate::format::file_name::{DirName, LOCK, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::identity::read_meta;
+use crate::host::startup::is_dynamic_controller;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::preflight::facts::is_dynamic_controller;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::evacuation::{command_words, unsalvaged};
 use crate::plan::preflight::METADATA_LOG_DIR;
@@ -67,11 +67,11 @@ impl EvacuationRequest {
             && (given.is_empty() || given == made.targets().map(real).collect())
     }
 
-    fn dirs(&self, inspection: &Inspection) -> Result<Dirs, OpError> {
-        let configured = &inspection.candidate.broker.log_dirs.value;
+    fn dirs(&self, host: &Host) -> Result<Dirs, OpError> {
+        let configured = &host.candidate.broker.log_dirs.value;
         let spelled = |dir: &Path| {
             let dir = absolute(dir);
-            let mut known = configured.iter().chain(&inspection.candidate.replaced_log_dirs);
+            let mut known = configured.iter().chain(&host.candidate.replaced_log_dirs);
             let same = known.find(|it| **it == dir || real_path(it) == real_path(&dir));
             same.cloned().unwrap_or(dir)
         };
@@ -85,7 +85,7 @@ impl EvacuationRequest {
         }
         if targets.is_empty() {
             let device = |dir: &Path| Volume::of(dir).ok().filter(|it| !it.read_only).map(|it| it.device);
-            let usable = others.iter().filter(|it| inspection.log_dirs.contains(it));
+            let usable = others.iter().filter(|it| host.log_dirs.contains(it));
             let usable = usable.filter(|it| device(it).is_some_and(|it| Some(it) != device(&source)));
             targets.extend(usable.cloned());
         }
@@ -101,14 +101,14 @@ impl EvacuationRequest {
     }
 
     /// Returns the options that show the broker as it is after the evacuation, if copies wait for their salvage.
-    pub(crate) fn salvage_context(&self, context: &Context, inspection: &Inspection) -> Option<Context> {
-        let dirs = self.dirs(inspection).ok()?;
+    pub(crate) fn salvage_context(&self, context: &Context, host: &Host) -> Option<Context> {
+        let dirs = self.dirs(host).ok()?;
         dirs.targets.iter().flat_map(|it| unsalvaged_in(it)).next()?;
         let is_formatted = |dir: &PathBuf| dir.join(META_PROPERTIES).exists();
         let mut context = context.clone();
         let source = Source::Flag { name: "--log-dirs" };
         context.settings.log_dirs = Some(Sourced::new(dirs.afterwards(is_formatted), source));
-        if let (None, Some(path)) = (&context.settings.config, &inspection.candidate.broker.path) {
+        if let (None, Some(path)) = (&context.settings.config, &host.candidate.broker.path) {
             context.settings.config = Some(Sourced::new(path.clone(), Source::Flag { name: "--config" }));
         }
         Some(context)
@@ -116,16 +116,12 @@ impl EvacuationRequest {
 
     /// Plans the copy. Once the broker is inspected without the source, it plans the salvage of the copies instead.
     pub(super) fn plan(&self, planner: &mut Planner<'_>) -> Result<DraftPlan, OpError> {
-        let (context, inspection) = (planner.context, planner.inspection);
-        let dirs = self.dirs(inspection)?;
-        let is_switched = !inspection.candidate.broker.log_dirs.value.contains(&dirs.source);
+        let (context, host) = (planner.context, planner.host);
+        let dirs = self.dirs(host)?;
+        let is_switched = !host.candidate.broker.log_dirs.value.contains(&dirs.source);
         let targets = dirs.targets.iter().filter(|it| is_switched && dirs.others.contains(it));
         let damaged: BTreeSet<_> = targets.flat_map(|it| unsalvaged_in(it)).collect();
-        if damaged.is_empty() {
-            dirs.plan_copy(context, inspection)
-        } else {
-            self.plan_salvage(planner, &dirs, &damaged)
-        }
+        if damaged.is_empty() { dirs.plan_copy(context, host) } else { self.plan_salvage(planner, &dirs, &damaged) }
     }
 
     fn plan_salvage(
@@ -140,7 +136,7 @@ impl EvacuationRequest {
             decisions: Decisions { others: OnLoss::Salvage, ..Decisions::default() },
             ..PlanOptions::default()
         };
-        let mut spec = plan_spec(planner.context, planner.inspection, options)?;
+        let mut spec = plan_spec(planner.context, planner.host, options)?;
         spec.salvage.is_standalone = true;
         spec.salvage.from = self.from.as_deref().map(real_path);
         spec.salvage.no_other_copy = self.no_other_copy;
@@ -149,32 +145,32 @@ impl EvacuationRequest {
             planner.observer.on_scanned(&made.plan)?;
             damaged.iter().try_for_each(|it| check_salvaged(&made.plan, it))?;
         }
-        let candidate = &planner.inspection.candidate;
+        let candidate = &planner.host.candidate;
         // Without the configuration, it is unknown whether that still has the source.
         if candidate.broker.path.is_none() || candidate.replaced_log_dirs.contains(&dirs.source) {
             let has_metadata = |dir: &PathBuf| RealStorage.stat(&dir.join(METADATA_LOG_DIR)).is_ok();
             let metadata_dir = dirs.targets.iter().find(|it| has_metadata(it) && has_metadata(&dirs.source));
-            add_config_change(&mut made.plan, planner.inspection, &dirs.others, metadata_dir);
+            add_config_change(&mut made.plan, planner.host, &dirs.others, metadata_dir);
         }
         Ok(made)
     }
 }
 
 impl Dirs {
-    fn plan_copy(&self, context: &Context, inspection: &Inspection) -> Result<DraftPlan, OpError> {
+    fn plan_copy(&self, context: &Context, host: &Host) -> Result<DraftPlan, OpError> {
         if let Some(error) = watch_log_dirs(std::slice::from_ref(&self.source)).first() {
             return Err(OpError::refused(error.message())
                 .hint("Check the cable and the kernel log, and run the command again once the disk answers."));
         }
-        let identity = self.identity(inspection)?;
+        let identity = self.identity(host)?;
         for target in &self.targets {
-            self.check_target(target, identity.as_ref(), inspection)?;
+            self.check_target(target, identity.as_ref(), host)?;
         }
-        let (known, broker) = (inspection.spec(context), &inspection.candidate.broker);
+        let (known, broker) = (host.spec(context), &host.candidate.broker);
         let spec = EvacuationSpec {
             source: self.source.clone(),
             targets: self.targets.clone(),
-            others: self.others.iter().filter(|it| inspection.log_dirs.contains(it)).cloned().collect(),
+            others: self.others.iter().filter(|it| host.log_dirs.contains(it)).cloned().collect(),
             identity,
             is_dynamic_controller: is_dynamic_controller(broker),
             kafka_version: known.kafka_version,
@@ -184,7 +180,7 @@ impl Dirs {
         };
         let mut draft = plan_evacuation(&RealStorage, &spec)?;
         let after = self.afterwards(|it| draft.used.contains(it));
-        add_config_change(&mut draft.made.plan, inspection, &after, draft.metadata_dir.as_ref());
+        add_config_change(&mut draft.made.plan, host, &after, draft.metadata_dir.as_ref());
         if draft.used.iter().any(|it| self.others.contains(it))
             && let Some(dir) = draft.made.plan.log_dirs.first_mut()
         {
@@ -204,25 +200,20 @@ impl Dirs {
     }
 
     /// Returns the source's `meta.properties`, or else that of another log dir without its directory id.
-    fn identity(&self, inspection: &Inspection) -> Result<Option<MetaProperties>, OpError> {
+    fn identity(&self, host: &Host) -> Result<Option<MetaProperties>, OpError> {
         let own = read_meta(&self.source);
-        let candidate = &inspection.candidate;
+        let candidate = &host.candidate;
         let mut known = candidate.broker.log_dirs.value.iter().chain(&candidate.replaced_log_dirs);
-        if !known.any(|it| *it == self.source) && !own.as_ref().is_some_and(|it| is_ours(it, inspection)) {
+        if !known.any(|it| *it == self.source) && !own.as_ref().is_some_and(|it| is_ours(it, host)) {
             let dirs = super::commands::join(&candidate.broker.log_dirs.value);
             return Err(invalid(format!("{} is not a log dir of this broker", self.source.display()))
                 .hint(format!("Name one of these, or a dir whose meta.properties has this broker's ids: {dirs}")));
         }
-        let of_other = || inspection.log_dirs.iter().find_map(|it| read_meta(it));
+        let of_other = || host.log_dirs.iter().find_map(|it| read_meta(it));
         Ok(own.or_else(|| of_other().map(|it| MetaProperties { directory_id: None, ..it })))
     }
 
-    fn check_target(
-        &self,
-        target: &PathBuf,
-        identity: Option<&MetaProperties>,
-        inspection: &Inspection,
-    ) -> Result<(), OpError> {
+    fn check_target(&self, target: &PathBuf, identity: Option<&MetaProperties>, host: &Host) -> Result<(), OpError> {
         let wrong = |why: &str| invalid(format!("--to {}: {why}", shell::quote(target)));
         let real = |dir: &Path| match (dir.parent(), dir.file_name()) {
             (Some(parent), Some(name)) if !dir.exists() => real_path(parent).join(name),
@@ -244,7 +235,7 @@ impl Dirs {
         }
         if let Some(meta) = read_meta(target) {
             let is_same = identity.is_none_or(|it| (&it.cluster_id, it.node_id) == (&meta.cluster_id, meta.node_id));
-            return (is_same || is_ours(&meta, inspection))
+            return (is_same || is_ours(&meta, host))
                 .then_some(())
                 .ok_or_else(|| wrong("its meta.properties is that of another broker"));
         }
@@ -268,14 +259,9 @@ impl Dirs {
 }
 
 /// Adds the finding that tells the operator to configure these `log_dirs`.
-fn add_config_change(
-    plan: &mut RecoveryPlan,
-    inspection: &Inspection,
-    log_dirs: &[PathBuf],
-    metadata_dir: Option<&PathBuf>,
-) {
-    let file = inspection.candidate.broker.path.as_deref();
-    let view = inspection.launch.view();
+fn add_config_change(plan: &mut RecoveryPlan, host: &Host, log_dirs: &[PathBuf], metadata_dir: Option<&PathBuf>) {
+    let file = host.candidate.broker.path.as_deref();
+    let view = host.launch.view();
     let change = view.config_change(
         (file.map(|it| view.path(it)).as_deref(), None),
         log_dirs.iter().map(PathBuf::as_path),
@@ -288,9 +274,9 @@ fn add_config_change(
 }
 
 /// Checks whether a log dir has the ids of the inspected broker. At least the node id must be known.
-fn is_ours(meta: &MetaProperties, inspection: &Inspection) -> bool {
-    let cluster = &inspection.identity.cluster_id;
-    meta.node_id.is_some() && meta.node_id == inspection.node_id() && (cluster.is_none() || *cluster == meta.cluster_id)
+fn is_ours(meta: &MetaProperties, host: &Host) -> bool {
+    let cluster = &host.identity.cluster_id;
+    meta.node_id.is_some() && meta.node_id == host.node_id() && (cluster.is_none() || *cluster == meta.cluster_id)
 }
 
 fn absolute(dir: &Path) -> PathBuf {

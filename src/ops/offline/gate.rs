@@ -13,9 +13,9 @@ use crate::disk::Storage as _;
 use crate::disk::{BrokerUser, users_in};
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
 use crate::format::file_name::META_PROPERTIES;
-use crate::host::{Inspection, Presence};
+use crate::host::startup::startup_user;
+use crate::host::{Host, Presence};
 use crate::ops::metadata::check_still_safe;
-use crate::ops::preflight::facts::startup_user;
 use crate::ops::service::hold_line;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
@@ -63,13 +63,13 @@ impl From<Obstacle> for Refusal {
 /// the disks is recorded in the audit log.
 pub(crate) fn pass(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     (plan, hash): (&RecoveryPlan, &str),
     yes_to_all: bool,
 ) -> Result<Token, Refusal> {
-    // The checks below, and whatever follows the job, must see the disk as it is.
-    inspection.drop_snapshot();
-    if let Err(mut refusal) = check_plan(context, inspection, plan, yes_to_all) {
+    // The checks below must see the disk as it is.
+    let host = &host.refreshed();
+    if let Err(mut refusal) = check_plan(context, host, plan, yes_to_all) {
         if refusal.is_audited {
             let what = format!("plan {}", crate::present::command_line::short_hash(hash));
             refusal.error = audited(context, &what, refusal.error);
@@ -77,33 +77,28 @@ pub(crate) fn pass(
         return Err(refusal);
     }
     // A voter may have stopped since the plan was made.
-    check_still_safe(context, inspection, plan)?;
-    check_copies(context, inspection, plan)?;
+    check_still_safe(context, host, plan)?;
+    check_copies(host, plan)?;
     Ok(Token {
         plan: hash.to_owned(),
-        also_locked: locked_dirs(inspection, plan),
+        also_locked: locked_dirs(host, plan),
         undoes: plan.undoes.clone(),
-        broker_user: broker_user(inspection),
+        broker_user: broker_user(host),
         _sealed: (),
     })
 }
 
 /// Returns the refusal that an apply of `plan` would get now. It records nothing.
-pub(crate) fn check_plan(
-    context: &Context,
-    inspection: &Inspection,
-    plan: &RecoveryPlan,
-    yes_to_all: bool,
-) -> Result<(), Refusal> {
+pub(crate) fn check_plan(context: &Context, host: &Host, plan: &RecoveryPlan, yes_to_all: bool) -> Result<(), Refusal> {
     if !plan.beside_broker {
-        check_stopped(inspection)?;
+        check_stopped(host)?;
     } else if !plan.is_outside_only() {
-        check_dirs_offline(inspection, &log_dirs_of(plan))?;
+        check_dirs_offline(host, &log_dirs_of(plan))?;
     }
     if let Some(cause) = context.forbidden() {
         return Err(forbidden(context, &cause).into());
     }
-    check_version(inspection, plan)?;
+    check_version(host, plan)?;
     check_state_dir(context)?;
     let state_dir = &context.state_dir()?.value;
     let state_dir = &std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
@@ -111,17 +106,17 @@ pub(crate) fn check_plan(
     if let Some(cause) = context.settings.policy.forbids(request) {
         return Err(Refusal { is_audited: true, ..forbidden(context, &cause).code(ErrorCode::Precondition).into() });
     }
-    Ok(check_obstacles(state_dir, plan, &locked_dirs(inspection, plan), inspection.named_by)?)
+    Ok(check_obstacles(state_dir, plan, &locked_dirs(host, plan), host.named_by)?)
 }
 
 /// Returns the user that `preflight` takes for the broker's. A copy of its log dirs keeps the owner that it has.
-fn broker_user(inspection: &Inspection) -> Option<BrokerUser> {
-    let candidate = Some(&inspection.candidate).filter(|it| it.has_configured_log_dirs())?;
-    let owners = inspection.log_dirs.iter().filter_map(|dir| {
+fn broker_user(host: &Host) -> Option<BrokerUser> {
+    let candidate = Some(&host.candidate).filter(|it| it.has_configured_log_dirs())?;
+    let owners = host.log_dirs.iter().filter_map(|dir| {
         let path = dir.join(META_PROPERTIES);
-        let stat = inspection.disk().stat(&path).ok()?;
+        let stat = host.disk().stat(&path).ok()?;
         // Another user may have formatted the dir.
-        let of_dir = inspection.disk().stat(dir).ok()?.uid;
+        let of_dir = host.disk().stat(dir).ok()?.uid;
         [0, stat.uid].contains(&of_dir).then_some((path, stat.uid, stat.gid))
     });
     let user = startup_user(Path::new("/"), candidate.unit.as_deref(), None, owners)?;
@@ -129,8 +124,8 @@ fn broker_user(inspection: &Inspection) -> Option<BrokerUser> {
 }
 
 /// A broker that keeps running holds the locks of its other log dirs, and a lock would write to an evacuated one.
-fn locked_dirs(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<PathBuf> {
-    if plan.beside_broker || plan.salvages_copy() { log_dirs_of(plan) } else { inspection.guarded.clone() }
+fn locked_dirs(host: &Host, plan: &RecoveryPlan) -> Vec<PathBuf> {
+    if plan.beside_broker || plan.salvages_copy() { log_dirs_of(plan) } else { host.guarded.clone() }
 }
 
 /// Refuses a change that the session or the host's policy forbids, or that has no usable state dir.
@@ -195,11 +190,11 @@ fn check_state_dir(context: &Context) -> Result<(), OpError> {
 }
 
 /// Refuses unless the broker is known to be stopped.
-pub(crate) fn check_stopped(inspection: &Inspection) -> Result<(), OpError> {
-    match &inspection.presence {
+pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
+    match &host.presence {
         Presence::Down => Ok(()),
         Presence::Running { how, .. } => {
-            let stop = match hold_line(inspection) {
+            let stop = match hold_line(host) {
                 Some(line) => format!("Stop the broker first: {line}"),
                 None => "Stop the broker first, and anything that would restart it.".to_owned(),
             };
@@ -221,8 +216,8 @@ pub(crate) fn check_stopped(inspection: &Inspection) -> Result<(), OpError> {
 
 /// Refuses to change `dirs` while the broker is running, unless it has taken all of them offline. It has if it holds
 /// the locks of other dirs only, and no process has a file of `dirs` open or mapped.
-pub(crate) fn check_dirs_offline(inspection: &Inspection, dirs: &[PathBuf]) -> Result<(), OpError> {
-    let Presence::Running { locked, how, .. } = &inspection.presence else {
+pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), OpError> {
+    let Presence::Running { locked, how, .. } = &host.presence else {
         return Ok(());
     };
     let refused = |cause: String| {

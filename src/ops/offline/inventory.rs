@@ -1,9 +1,11 @@
 //! What the loss account needs from the listings of the log dirs. It is small, so that the listings can be freed.
 
+use std::sync::Arc;
+
 use super::accept::Acceptances;
 use crate::disk::release_free_memory;
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::preflight::config::lost_partitions;
 use crate::plan::loss::{AcceptedKind, Cause, Holders, LossEntry, RecordState};
 use crate::plan::preflight::{LogDirFacts, StartupFacts};
@@ -17,8 +19,8 @@ pub(crate) struct Inventory {
 }
 
 impl Inventory {
-    pub(crate) fn of(inspection: &Inspection, facts: &StartupFacts) -> Self {
-        let holders = inspection.holders();
+    pub(crate) fn of(host: &Host, facts: &StartupFacts) -> Self {
+        let holders = host.holders();
         let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
         let partitions = logs.filter_map(|log| match &log.parsed {
             DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
@@ -29,8 +31,8 @@ impl Inventory {
     }
 
     /// Makes the inventory, and frees `facts`.
-    pub(crate) fn replacing(inspection: &Inspection, facts: StartupFacts) -> Self {
-        let inventory = Self::of(inspection, &facts);
+    pub(crate) fn replacing(host: &Host, facts: Arc<StartupFacts>) -> Self {
+        let inventory = Self::of(host, &facts);
         drop(facts);
         release_free_memory();
         inventory

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::prepare::{Observer, Planner, Purpose};
 use super::request::{Recovery, Rest};
 use crate::engine::{DraftPlan, EarlierScan};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::{Context, OpError};
 use crate::plan::{HandOver, PartitionPlan, RecoveryPlan};
 use crate::present::offline::compare::{OPTIONS, compare, damaged, may_apply};
@@ -15,14 +15,14 @@ use crate::present::offline::options::PartitionRepairs;
 ///
 /// `base` has the choices that every trial shares.
 pub(crate) fn repair_options(
-    (context, inspection): (&Context, &Inspection),
+    (context, host): (&Context, &Host),
     (scan, base): (&RecoveryPlan, &Recovery),
     is_wanted: impl Fn(&PartitionPlan) -> bool,
     observer: &mut dyn Observer,
 ) -> Result<Vec<PartitionRepairs>, OpError> {
     let mut damaged = damaged(scan);
     damaged.retain(|(_, log, _)| is_wanted(log));
-    let mut planner = Planner { context, inspection, purpose: Purpose::Trial, earlier: None, observer };
+    let mut planner = Planner { context, host, purpose: Purpose::Trial, earlier: None, observer };
     let mut tried = Vec::new();
     for option in OPTIONS {
         let applies = damaged.iter().filter(|(_, log, _)| may_apply(option, log));
@@ -42,7 +42,7 @@ pub(crate) fn repair_options(
         };
         tried.push((option, planner.recovery(&recovery)?.plan));
     }
-    Ok(compare(&damaged, &tried, &inspection.holders()))
+    Ok(compare(&damaged, &tried, &host.holders()))
 }
 
 impl Planner<'_> {
@@ -52,7 +52,7 @@ impl Planner<'_> {
         if recovery.rest != Rest::Best {
             return Ok(made);
         }
-        let sources = (self.context, self.inspection);
+        let sources = (self.context, self.host);
         let repairs = repair_options(sources, (&made.plan, recovery), |log| recovery.leaves_open(log), self.observer)?;
         let best = repairs.iter().filter_map(|it| Some((it.partition.clone(), it.best()?.decision)));
         let mut decided = recovery.clone();

@@ -21,12 +21,13 @@ use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
     TruncationSpec, plan_undo, start_plan_from,
 };
-use crate::host::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
+use crate::host::HostAccess;
+use crate::host::{Host, SearchResult, only_candidate};
 use crate::ops::cleanup::{
     CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text, spares_broker,
 };
 use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
-use crate::ops::preflight::{Ports, startup_facts, startup_problems};
+use crate::ops::preflight::rules::startup_problems;
 use crate::ops::verify::plan_index_repair;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::Choices;
@@ -105,51 +106,41 @@ pub(crate) fn check_request(context: &Context, request: &Request, purpose: Purpo
     }
 }
 
-/// Finds the broker that `request` is for.
-pub(crate) fn inspect(context: &Context, request: &Request) -> Result<Inspection, OpError> {
-    let beside = ReadWhileRunning::StructureOnly;
+/// Opens the broker that `request` is for.
+pub(crate) fn open_host(context: &Context, request: &Request) -> Result<Host, OpError> {
     match request {
         Request::Metadata(..) => inspect_for_plan(context),
         Request::Fix | Request::AcceptLoss | Request::Evacuate(_) => {
             let candidate = only_candidate(SearchResult::to_check(context)?)?;
-            Inspection::of_any_state(context, candidate, beside)
+            Host::open_in_any_state(context, candidate, access_of(request))
         }
-        _ => Inspection::open(context, beside),
+        _ => Host::find(context, access_of(request)),
     }
 }
 
-/// Refuses `request` if the broker's state rules it out, and gathers the facts about the other replicas.
-pub(crate) fn complete(
-    context: &Context,
-    inspection: &mut Inspection,
-    request: &Request,
-    purpose: Purpose,
-) -> Result<(), OpError> {
-    inspection.take_snapshot();
-    if matches!(request, Request::Cleanup { .. }) {
-        inspection.read_metadata(context)?;
-    }
-    check_before_planning(inspection, request, purpose)?;
-    if !matches!(request, Request::Metadata(..) | Request::Undo(_)) {
-        inspection.ask_cluster(context);
-    }
-    Ok(())
-}
-
-fn check_before_planning(inspection: &Inspection, request: &Request, purpose: Purpose) -> Result<(), OpError> {
+/// Returns what the plan of `request` may read.
+pub(crate) fn access_of(request: &Request) -> HostAccess {
     match request {
-        Request::Cleanup { request, choices, beside_broker: true }
-            if spares_broker(inspection, request, &choices.rows) => {}
+        Request::Cleanup { .. } => HostAccess::PLAN_WITH_METADATA,
+        Request::Metadata(..) | Request::Undo(_) => HostAccess::FILES,
+        _ => HostAccess::PLAN,
+    }
+}
+
+/// Refuses `request` if the broker's state or version rules it out.
+pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: Purpose) -> Result<(), OpError> {
+    match request {
+        Request::Cleanup { request, choices, beside_broker: true } if spares_broker(host, request, &choices.rows) => {}
         Request::Cleanup { request, beside_broker: true, .. } => {
-            check_dirs_offline(inspection, &dirs_of_volume(inspection, request.on.as_deref())?)?;
+            check_dirs_offline(host, &dirs_of_volume(host, request.on.as_deref())?)?;
         }
         // A cleanup can be reviewed while the broker is running, and a metadata repair words its own refusal.
         Request::Cleanup { .. } if purpose == Purpose::Review => {}
         Request::Metadata(..) => {}
-        _ => check_stopped(inspection)?,
+        _ => check_stopped(host)?,
     }
     match request.kind().filter(|_| purpose != Purpose::Review) {
-        Some(kind) => check_version_before_planning(inspection, kind),
+        Some(kind) => check_version_before_planning(host, kind),
         None => Ok(()),
     }
 }
@@ -157,7 +148,7 @@ fn check_before_planning(inspection: &Inspection, request: &Request, purpose: Pu
 /// Makes the plans of one broker.
 pub(crate) struct Planner<'a> {
     pub(crate) context: &'a Context,
-    pub(crate) inspection: &'a Inspection,
+    pub(crate) host: &'a Host,
     pub(crate) purpose: Purpose,
     /// A scan whose results are taken for the partitions that have not changed since.
     pub(crate) earlier: Option<EarlierScan>,
@@ -181,14 +172,14 @@ impl From<DraftPlan> for Draft {
 
 impl Draft {
     /// Draws up the loss account and stores both. A plan that cannot be stored is returned for display.
-    pub(crate) fn store(self, context: &Context, inspection: &Inspection) -> Result<Prepared, OpError> {
+    pub(crate) fn store(self, context: &Context, host: &Host) -> Result<Prepared, OpError> {
         let loss = (self.loss).unwrap_or_else(|| {
-            DiskReading::of(context, inspection, &self.made.plan).account_after(context, inspection, &self.made.plan)
+            DiskReading::of(context, host, &self.made.plan).account_after(context, host, &self.made.plan)
         });
         let kept = if self.is_preview { PreparedPlan::shown(self.made) } else { store_plan(context, self.made)? };
         if let (PreparedPlan::Stored(stored), Some(dir)) = (&kept, writable_state_dir(context)) {
             let store = PlanStore::new(&dir);
-            store.save_change_times(stored, inspection.disk())?;
+            store.save_change_times(stored, host.disk())?;
             store.save_loss(&stored.hash, &loss)?;
         }
         Ok(Prepared { kept, loss })
@@ -199,56 +190,56 @@ impl Planner<'_> {
     /// Plans `request`, and stores the plan with its loss account. Returns `None` for a balance that needs no move.
     pub(crate) fn prepare(&mut self, request: &Request) -> Result<Option<Prepared>, OpError> {
         let draft = self.plan(request)?;
-        draft.map(|it| it.store(self.context, self.inspection)).transpose()
+        draft.map(|it| it.store(self.context, self.host)).transpose()
     }
 
     /// Plans `request`. Returns `None` for a balance that needs no move.
     pub(crate) fn plan(&mut self, request: &Request) -> Result<Option<Draft>, OpError> {
-        let (context, inspection) = (self.context, self.inspection);
+        let (context, host) = (self.context, self.host);
         check_request(context, request, self.purpose)?;
-        check_before_planning(inspection, request, self.purpose)?;
+        check_before_planning(host, request, self.purpose)?;
         let made = match request {
             Request::Recover(recovery) => {
                 let made = self.decided_recovery(recovery)?;
-                inspection.check_selection(&recovery.partitions, &made.plan)?;
+                host.check_selection(&recovery.partitions, &made.plan)?;
                 check_decisions(&recovery.decisions, &made.plan)?;
                 made
             }
             Request::Truncate { partition, target, hand_over } => {
                 let options = PlanOptions {
-                    hand_over: truncation_hand_over(inspection, partition, *hand_over)?,
+                    hand_over: truncation_hand_over(host, partition, *hand_over)?,
                     truncation: Some(TruncationSpec { targets: [(partition.clone(), *target)].into() }),
                     ..PlanOptions::default()
                 };
-                let made = self.scan(plan_spec(context, inspection, options)?)?;
-                inspection.check_selection(std::slice::from_ref(partition), &made.plan)?;
+                let made = self.scan(plan_spec(context, host, options)?)?;
+                host.check_selection(std::slice::from_ref(partition), &made.plan)?;
                 check_not_refused(&made.plan, "truncate", partition)?;
                 made
             }
             Request::Salvage(partition, choices) => self.salvage(partition, choices)?,
             Request::Fix => {
-                let facts = startup_facts(context, inspection, Ports::Leave);
-                let problems = startup_problems(inspection, &facts);
-                plan_preflight_fixes(context, inspection, &facts, &problems)?
+                let facts = host.startup();
+                let problems = startup_problems(host, &facts);
+                plan_preflight_fixes(context, host, &facts, &problems)?
             }
-            Request::RebuildIndexes(_, wrong) => plan_index_repair(context, inspection, wrong)?,
+            Request::RebuildIndexes(_, wrong) => plan_index_repair(context, host, wrong)?,
             Request::AcceptLoss => {
-                let scan = self.scan(plan_spec(context, inspection, PlanOptions::default())?)?;
-                let (made, loss) = plan_acceptance(context, inspection, &scan.plan)?;
+                let scan = self.scan(plan_spec(context, host, PlanOptions::default())?)?;
+                let (made, loss) = plan_acceptance(context, host, &scan.plan)?;
                 return Ok(Some(Draft { loss: Some(loss), ..made.into() }));
             }
             Request::Cleanup { request, choices, beside_broker } => {
                 return self.cleanup((request, choices), *beside_broker).map(Some);
             }
-            Request::Move { partition, to } => plan_move(context, inspection, partition, destination(inspection, to)?)?,
+            Request::Move { partition, to } => plan_move(context, host, partition, destination(host, to)?)?,
             Request::Balance { tolerance } => {
-                let (report, made) = plan_balance(context, inspection, *tolerance)?;
+                let (report, made) = plan_balance(context, host, *tolerance)?;
                 self.observer.on_balance(&report)?;
                 return Ok(made.map(Draft::from));
             }
             Request::Evacuate(request) => request.plan(self)?,
             Request::Metadata(action, sources) => {
-                let node = MetadataRequest::open(context, inspection, sources)?;
+                let node = MetadataRequest::open(context, host, sources)?;
                 match action {
                     MetadataAction::Repair { refetch } => node.repair(*refetch)?,
                     MetadataAction::Rebuild => node.rebuild()?,
@@ -257,7 +248,7 @@ impl Planner<'_> {
             }
             Request::Undo(plan) => {
                 let made = plan_undo(&context.state_dir()?.value, plan, context.now)?;
-                match dir_of_another_broker(&made.plan, &inspection.log_dirs) {
+                match dir_of_another_broker(&made.plan, &host.log_dirs) {
                     Some(dir) => return Err(of_another_broker(plan, dir)),
                     None => made,
                 }
@@ -280,23 +271,23 @@ impl Planner<'_> {
             distrusts_marker: recovery.distrusts_marker,
             truncation: None,
         };
-        let mut spec = plan_spec(self.context, self.inspection, options)?;
+        let mut spec = plan_spec(self.context, self.host, options)?;
         spec.salvage.acknowledged = AcknowledgedCut::SalvageOrAsk;
         let from = recovery.from.as_deref();
-        spec.salvage.from = from.map(|it| donor_folder(it, self.inspection)).transpose()?;
+        spec.salvage.from = from.map(|it| donor_folder(it, self.host)).transpose()?;
         self.scan(spec)
     }
 
     fn salvage(&mut self, partition: &TopicPartition, choices: &SalvageChoices) -> Result<DraftPlan, OpError> {
         let from = choices.from.as_deref();
-        let from = from.map(|it| donor_dir(it, partition, self.inspection));
+        let from = from.map(|it| donor_dir(it, partition, self.host));
         let options = PlanOptions {
             hand_over: HandOver::None,
             selection: Some([partition.clone()].into()),
             decisions: Decisions { others: OnLoss::Salvage, ..Decisions::default() },
             ..PlanOptions::default()
         };
-        let mut spec = plan_spec(self.context, self.inspection, options)?;
+        let mut spec = plan_spec(self.context, self.host, options)?;
         spec.salvage.is_standalone = true;
         spec.salvage.from = from.transpose()?;
         spec.salvage.no_other_copy = choices.no_other_copy;
@@ -305,7 +296,7 @@ impl Planner<'_> {
         spec.salvage.drops_ambiguous = choices.drops_ambiguous;
         spec.salvage.transactions = choices.transactions.clone();
         let made = self.scan(spec)?;
-        self.inspection.check_selection(std::slice::from_ref(partition), &made.plan)?;
+        self.host.check_selection(std::slice::from_ref(partition), &made.plan)?;
         self.observer.on_scanned(&made.plan)?;
         check_salvaged(&made.plan, partition)?;
         check_not_refused(&made.plan, "salvage", partition)?;
@@ -317,11 +308,10 @@ impl Planner<'_> {
         (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<Draft, OpError> {
-        let (context, inspection) = (self.context, self.inspection);
-        let (mut read, on_disk) =
-            CleanupInspection::read_with_facts(context, inspection, (request, choices), beside_broker)?;
+        let (context, host) = (self.context, self.host);
+        let (mut read, on_disk) = CleanupInspection::read_with_facts(context, host, (request, choices), beside_broker)?;
         release_free_memory();
-        let made = read.plan(context, inspection)?;
+        let made = read.plan(context, host)?;
         self.observer.on_cleanup(&read, &made)?;
         drop(read);
         release_free_memory();
@@ -329,12 +319,12 @@ impl Planner<'_> {
         if let Some(shortfall) = shortfall_text(&made).filter(|_| must_be_enough) {
             return Err(shortfall_refusal(&shortfall, made.chosen.freed));
         }
-        let is_in_use = !inspection.presence.is_down() && !beside_broker;
+        let is_in_use = !host.presence.is_down() && !beside_broker;
         let account = || {
             if made.made.plan.is_outside_only() {
                 LossAccount::default()
             } else {
-                on_disk.account_after(context, inspection, &made.made.plan)
+                on_disk.account_after(context, host, &made.made.plan)
             }
         };
         Ok(Draft {
@@ -352,13 +342,12 @@ impl Planner<'_> {
             Purpose::Trial => PlanUse::Trial,
             Purpose::Review | Purpose::Apply => PlanUse::Apply,
         };
-        let mut sources = self.inspection.plan_sources(usage);
+        let mut sources = self.host.plan_sources(usage);
         sources.earlier = self.earlier.take();
-        sources.foreign_dirs =
-            spec.log_dirs.iter().filter(|dir| self.inspection.is_foreign_dir(dir)).cloned().collect();
+        sources.foreign_dirs = spec.log_dirs.iter().filter(|dir| self.host.is_foreign_dir(dir)).cloned().collect();
         // A usage error tries truncations for its list of choices, and must write nothing.
         if (usage != PlanUse::Trial || spec.truncation.is_none())
-            && let Some(mut store) = self.inspection.scan_store(self.context, &spec)
+            && let Some(mut store) = self.host.scan_store(self.context, &spec)
         {
             // Kafka would read every unflushed byte.
             if usage == PlanUse::Apply && (spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker) {
@@ -369,7 +358,7 @@ impl Planner<'_> {
         let stored = sources.stored.clone().filter(|_| usage == PlanUse::Apply);
         let made = self.observer.follow(start_plan_from(spec, sources)?)?;
         if let Some(store) = stored {
-            self.inspection.on_planned_with(&store);
+            self.host.on_planned_with(&store);
         }
         Ok(made)
     }

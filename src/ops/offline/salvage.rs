@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::disk::files;
 use crate::engine::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
 use crate::format::file_name::{DirName, PARTITION_METADATA};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, FindingCode};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
@@ -16,11 +16,11 @@ use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::{Offset, Order, TopicPartition, Uuid, shell};
 
 /// Returns the options that every salvage has: the assigned replicas, and those of `--bootstrap` as donors.
-pub(super) fn salvage_spec(context: &Context, inspection: &Inspection) -> SalvageSpec {
-    let node_id = inspection.node_id();
+pub(super) fn salvage_spec(context: &Context, host: &Host) -> SalvageSpec {
+    let node_id = host.node_id();
     let mut spec = SalvageSpec {
         acknowledged: AcknowledgedCut::Ask,
-        other_replicas: Some(Arc::new(inspection.holders())),
+        other_replicas: Some(Arc::new(host.holders())),
         ..SalvageSpec::default()
     };
     if context.bootstrap.is_some() {
@@ -103,26 +103,26 @@ pub(crate) fn check_salvageable(partition: &TopicPartition) -> Result<(), OpErro
 }
 
 /// Returns the partition dir that `--from` names. It may also name the log dir around it.
-pub(crate) fn donor_dir(from: &Path, partition: &TopicPartition, inspection: &Inspection) -> Result<PathBuf, OpError> {
+pub(crate) fn donor_dir(from: &Path, partition: &TopicPartition, host: &Host) -> Result<PathBuf, OpError> {
     let name = partition.to_string();
     let inside = from.join(&name);
     let dir = if inside.is_dir() && !from.join(PARTITION_METADATA).exists() { inside.as_path() } else { from };
-    checked_donor(dir, inspection).map_err(|why| {
+    checked_donor(dir, host).map_err(|why| {
         OpError::usage(format!("--from {}: {why}", shell::quote(from)))
             .hint(format!("Name the directory {name} of another replica, or a copy of it."))
     })
 }
 
 /// Returns the partition dir or the log dir that `--from` names for a recovery.
-pub(crate) fn donor_folder(from: &Path, inspection: &Inspection) -> Result<PathBuf, OpError> {
-    checked_donor(from, inspection).map_err(|why| {
+pub(crate) fn donor_folder(from: &Path, host: &Host) -> Result<PathBuf, OpError> {
+    checked_donor(from, host).map_err(|why| {
         OpError::usage(format!("--from {}: {why}", shell::quote(from)))
             .hint("Name a partition dir or a log dir of another broker, or a copy of one.")
     })
 }
 
 /// Resolves a donor's path. The error says why it cannot be a donor.
-fn checked_donor(dir: &Path, inspection: &Inspection) -> Result<PathBuf, String> {
+fn checked_donor(dir: &Path, host: &Host) -> Result<PathBuf, String> {
     let real = dir.canonicalize().map_err(|error| error.to_string())?;
     if !real.is_dir() {
         return Err("this is not a directory".to_owned());
@@ -130,7 +130,7 @@ fn checked_donor(dir: &Path, inspection: &Inspection) -> Result<PathBuf, String>
     let name = real.file_name().unwrap_or_default();
     let is_replica = matches!(DirName::parse(&name.to_string_lossy()), DirName::Normal(_));
     let is_it = |path: &Path| path.canonicalize().is_ok_and(|it| it == real);
-    let mut own = inspection.log_dirs.iter();
+    let mut own = host.log_dirs.iter();
     if own.any(|it| is_it(it) || is_replica && is_it(&it.join(name))) {
         return Err("this is the damaged replica itself".to_owned());
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::salvage::{check_salvaged, salvage_spec};
 use crate::engine::{Decisions, DraftPlan, PlanSpec, Reading, TruncationSpec};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName};
-use crate::host::{Inspection, inspection};
+use crate::host::Host;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{FixInputs, Problem, StartupFacts, plan_fixes};
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
@@ -25,42 +25,40 @@ pub(crate) struct PlanOptions {
 }
 
 /// Returns the engine's input for a recovery or a truncation.
-pub(crate) fn plan_spec(context: &Context, inspection: &Inspection, options: PlanOptions) -> Result<PlanSpec, OpError> {
-    let mut spec = inspection.spec(context);
+pub(crate) fn plan_spec(context: &Context, host: &Host, options: PlanOptions) -> Result<PlanSpec, OpError> {
+    let mut spec = host.spec(context);
     spec.reading = Reading::AsBoot;
-    spec.quarantine = context.quarantine(&inspection.log_dirs)?;
-    spec.state_dir = inspection::overflow_dir(context);
+    spec.quarantine = context.quarantine(&host.log_dirs)?;
+    spec.state_dir = crate::host::overflow_dir(context);
     spec.hand_over = options.hand_over;
     spec.selection = options.selection;
     spec.decisions = options.decisions;
     spec.distrusts_marker = options.distrusts_marker;
     spec.truncation = options.truncation;
-    spec.salvage = salvage_spec(context, inspection);
+    spec.salvage = salvage_spec(context, host);
     Ok(spec)
 }
 
 /// Plans the repairs of the startup problems that krescue can fix.
 pub(crate) fn plan_preflight_fixes(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     facts: &StartupFacts,
     problems: &[Problem],
 ) -> Result<DraftPlan, OpError> {
-    let inputs = FixInputs {
-        version_source: inspection.version.source.clone(),
-        quarantine: context.quarantine(&inspection.log_dirs)?,
-    };
+    let inputs =
+        FixInputs { version_source: host.version.source.clone(), quarantine: context.quarantine(&host.log_dirs)? };
     Ok(DraftPlan::of(plan_fixes(facts, problems, inputs)))
 }
 
 /// Chooses how a truncation leaves its log dir. By default, a dir that was shut down cleanly stays marked as clean.
 pub(crate) fn truncation_hand_over(
-    inspection: &Inspection,
+    host: &Host,
     partition: &TopicPartition,
     requested: Option<HandOver>,
 ) -> Result<HandOver, OpError> {
     let name = partition.to_string();
-    let mut holders = inspection.log_dirs.iter().filter(|dir| dir.join(&name).is_dir());
+    let mut holders = host.log_dirs.iter().filter(|dir| dir.join(&name).is_dir());
     let is_clean = holders.any(|dir| dir.join(CLEAN_SHUTDOWN_MARKER).exists());
     match requested {
         None | Some(HandOver::Clean) if is_clean => Ok(HandOver::Clean),

@@ -12,7 +12,8 @@ use super::prepare::{self, Observer, Planner, Purpose};
 use super::relocation::destination;
 use super::request::{Recovery, Request, Rest};
 use crate::engine::StoredPlan;
-use crate::host::{Candidate, Inspection, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::{Candidate, Host};
 use crate::log::FindingCode;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::preflight::METADATA_LOG_DIR;
@@ -26,17 +27,17 @@ use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::{Offset, TopicPartition, shell};
 
 /// Inspects the broker that `plan` is for. If none was named and the search finds another, inspects just the plan's dirs.
-pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Result<Inspection, OpError> {
+pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Result<Host, OpError> {
     let dirs = log_dirs_of(plan);
     let settings = &context.settings;
     let is_named = settings.config.is_some() || settings.log_dirs.is_some();
-    match Inspection::open(context, ReadWhileRunning::StructureOnly) {
-        Ok(inspection) if is_for(plan, &inspection.log_dirs) => Ok(inspection),
+    match Host::find(context, HostAccess::FILES) {
+        Ok(host) if is_for(plan, &host.log_dirs) => Ok(host),
         Err(error) if is_named => Err(error),
-        Ok(inspection) if is_named => Err(OpError::refused(format!(
+        Ok(host) if is_named => Err(OpError::refused(format!(
             "the plan is for the log dirs {}, but this command names {}",
             join(&dirs),
-            join(&inspection.log_dirs)
+            join(&host.log_dirs)
         ))
         .code(ErrorCode::PlanMismatch)
         .hint("Use the same --config or --log-dirs as when the plan was made.")),
@@ -44,7 +45,7 @@ pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Resul
             let source = Source::Flag { name: "--yes" };
             let broker = BrokerConfig::of_log_dirs(Sourced::new(dirs, source));
             let candidate = Candidate::new("the plan's log dirs", broker);
-            Inspection::of(context, candidate, ReadWhileRunning::StructureOnly)
+            Host::open(context, candidate, HostAccess::FILES)
         }
     }
 }
@@ -219,13 +220,13 @@ pub(crate) fn check_best(
     if recovery.rest != Rest::Best || stored.half_applied(&context.state_dir()?.value).is_some() {
         return Ok(());
     }
-    let mut inspection = inspect_broker_of(context, &stored.plan)?;
-    prepare::complete(context, &mut inspection, request, Purpose::Review)?;
+    let host = inspect_broker_of(context, &stored.plan)?.with_access(prepare::access_of(request));
+    prepare::check_before_planning(&host, request, Purpose::Review)?;
     let base = Recovery { hand_over: Some(stored.plan.hand_over), ..recovery.clone() };
-    let mut planner = Planner { context, inspection: &inspection, purpose: Purpose::Trial, earlier: None, observer };
+    let mut planner = Planner { context, host: &host, purpose: Purpose::Trial, earlier: None, observer };
     let scan = planner.recovery(&base)?.plan;
     let is_open = |log: &PartitionPlan| base.leaves_open(log);
-    let repairs = repair_options((context, &inspection), (&scan, &base), is_open, planner.observer)?;
+    let repairs = repair_options((context, &host), (&scan, &base), is_open, planner.observer)?;
     let decided = scan.partitions().filter_map(|it| Some((&it.dir_name, decision(it)?)));
     let best = repairs.iter().filter_map(|it| Some((&it.dir_name, it.best()?.decision)));
     let expected: BTreeMap<_, _> = decided.chain(best).collect();

@@ -2,7 +2,7 @@
 //!
 //! [`RecoveryPlan::needs_kafka_version`] decides which plans those are.
 
-use crate::host::{Inspection, VersionBasis, VersionChoice};
+use crate::host::{Host, VersionBasis, VersionChoice};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::{PlanKind, RecoveryPlan};
 use crate::terms::KafkaVersion;
@@ -11,19 +11,19 @@ use crate::terms::KafkaVersion;
 ///
 /// The hash does not cover the source of the version, so the same plan may have been made once with a guess and once
 /// with `--kafka-version`. Either the plan or the current inspection may therefore confirm the version.
-pub(crate) fn check_version(inspection: &Inspection, plan: &RecoveryPlan) -> Result<(), OpError> {
+pub(crate) fn check_version(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
     if !plan.needs_kafka_version() {
         return Ok(());
     }
-    let current = &inspection.version;
+    let current = &host.version;
     let is_confirmed = current.basis != VersionBasis::Assumed && current.version == plan.kafka_version;
     let is_known = is_confirmed || !plan.has_guessed_version();
     check(plan.kafka_version, &plan.version_source, is_known)
 }
 
 /// Refuses before a long scan what [`check_version`] would refuse after it.
-pub(crate) fn check_version_before_planning(inspection: &Inspection, act: PlanKind) -> Result<(), OpError> {
-    if act.always_needs_kafka_version() { check_choice(&inspection.version) } else { Ok(()) }
+pub(crate) fn check_version_before_planning(host: &Host, act: PlanKind) -> Result<(), OpError> {
+    if act.always_needs_kafka_version() { check_choice(&host.version) } else { Ok(()) }
 }
 
 fn check_choice(choice: &VersionChoice) -> Result<(), OpError> {

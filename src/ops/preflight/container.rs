@@ -1,12 +1,12 @@
 //! Completes the advice for a broker in a container, whose settings do not use this host's paths.
 
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::FindingCode;
 use crate::plan::preflight::Problem;
 
 /// Adds to each step about the configuration what the container calls the log dir, and where its settings come from.
-pub(super) fn add_container_advice(inspection: &Inspection, problems: &mut [Problem]) {
-    let launch = &inspection.launch;
+pub(super) fn add_container_advice(host: &Host, problems: &mut [Problem]) {
+    let launch = &host.launch;
     if !launch.is_in_container() {
         return;
     }
@@ -21,7 +21,7 @@ pub(super) fn add_container_advice(inspection: &Inspection, problems: &mut [Prob
             }
             (FindingCode::ConfigInvalid, _) if launch.settings_prefix().is_some() => format!(
                 "The container writes this file at each start, so make the change in its KAFKA_ variables.{} ",
-                launch.view().recreation_warning(&inspection.log_dirs),
+                launch.view().recreation_warning(&host.log_dirs),
             ),
             _ => continue,
         };

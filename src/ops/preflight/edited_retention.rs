@@ -4,21 +4,20 @@ use std::collections::BTreeSet;
 
 use crate::cluster::LogConfig;
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::config_edits::ConfigEdits;
 use crate::log::{FindingCode, Severity};
-use crate::ops::Context;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, topic_list};
 
-pub(super) fn problem(context: &Context, inspection: &Inspection, facts: &StartupFacts) -> Option<Problem> {
-    let path = inspection.candidate.broker.path.as_ref()?.display();
+pub(super) fn problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
+    let path = host.candidate.broker.path.as_ref()?.display();
     let warning = |text: String| Problem {
         rule: "stop",
         ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).severity(Severity::Warning)
     };
-    let (edits, running) = match inspection.config_edits(context) {
+    let (edits, running) = match host.config_edits() {
         ConfigEdits::Unchanged => return None,
         ConfigEdits::Unknown => {
             let text = "The configuration was edited after the broker started, and its effect on retention is unknown.";
@@ -36,7 +35,7 @@ pub(super) fn problem(context: &Context, inspection: &Inspection, facts: &Startu
         edited.extend(edit.in_file.clone().map(|it| (edit.key.to_owned(), it)));
     }
     let configs = [running, edited].map(|in_effect| {
-        EffectiveConfig::new(&inspection.candidate, &inspection.topics, inspection.node_id(), facts.version)
+        EffectiveConfig::new(&host.candidate, host.topics(), host.node_id(), facts.version)
             .without(ConfigEdits::Compared { edits: Vec::new(), in_effect })
     });
     let (mut topics, mut total) = (BTreeSet::new(), 0);

@@ -1,14 +1,15 @@
-//! Collects the facts that the preflight rules need, and runs the rules.
+//! The preflight rules that need more than the facts of a startup, and the check of a shutdown.
 
 pub(crate) mod config;
 mod container;
 mod edited_retention;
-pub(crate) mod facts;
 pub(crate) mod failing_disk;
+pub(crate) mod rules;
 pub(crate) mod split;
 pub(crate) mod stop;
 mod zookeeper;
 
-pub use facts::{startup_facts, startup_facts_with_progress, startup_problems};
+#[doc(hidden)]
+pub use crate::compat::inspection::preflight::*;
 
 pub use crate::host::ports::Ports;

@@ -3,7 +3,7 @@
 //! Every other recovery can be left to Kafka after any step. On a half-split segment, Kafka may reach another result.
 
 use crate::engine::{PlanStore, StoredPlan};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::offline::resume_command;
@@ -15,9 +15,9 @@ use crate::present::start_verdict::{HALF_SPLIT, UNFINISHED_JOB};
 ///
 /// There is none once the job cannot be resumed, because the scan of the
 /// partition then predicts the startup.
-pub(crate) fn half_splits(context: &Context, inspection: &Inspection) -> Option<Vec<Problem>> {
+pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>> {
     let state_dir = &context.settings.state_dir.as_ref()?.value;
-    let stored = StoredPlan::interrupted(state_dir, &inspection.log_dirs)?;
+    let stored = StoredPlan::interrupted(state_dir, &host.log_dirs)?;
     let undone = stored.plan.undoes.as_ref();
     let undone = undone.and_then(|hash| PlanStore::new(state_dir).find(hash).ok());
     let logs = undone.as_ref().unwrap_or(&stored).plan.partitions();

@@ -4,9 +4,8 @@ use std::path::Path;
 
 use super::config::other_log_dirs_in_use;
 use super::edited_retention;
-use super::facts::stop_facts;
-use super::{Ports, startup_facts, startup_problems};
-use crate::host::Inspection;
+use super::rules::startup_problems;
+use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::log::{FindingCode, Severity};
 use crate::ops::deleted::removed_before_stop;
@@ -26,21 +25,21 @@ pub(crate) struct Checked {
 }
 
 /// Checks a shutdown. `grace_seconds` replaces the timeout of the broker's unit.
-pub(crate) fn check_shutdown(context: &Context, inspection: &Inspection, grace_seconds: Option<u64>) -> Checked {
-    let facts = startup_facts(context, inspection, Ports::Leave);
-    let mut stop = stop_facts(inspection);
+pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Option<u64>) -> Checked {
+    let facts = host.startup();
+    let mut stop = host.stop_facts();
     if let Some(seconds) = grace_seconds {
         let source = "--grace".to_owned();
         stop.grace = Grace::Seconds { seconds, source };
-    } else if let Some(BrokerService::Supervisord(program)) = &inspection.launch.service {
+    } else if let Some(BrokerService::Supervisord(program)) = &host.launch.service {
         let (seconds, source) = (program.stop_seconds, "stopwaitsecs of supervisord".to_owned());
         stop.grace = Grace::Seconds { seconds, source };
-    } else if let Some((seconds, unit)) = inspection.launch.container_stop_seconds() {
+    } else if let Some((seconds, unit)) = host.launch.container_stop_seconds() {
         stop.grace = Grace::Seconds { seconds, source: format!("Docker's timeout in {unit}") };
     }
     let mut problems = check_stop(&facts, &stop);
     let (mut is_forbidden, mut headline) = judge_stop(&facts, &problems);
-    if let Some(flapping) = flapping_before_stop(context, inspection, stop.min_isr) {
+    if let Some(flapping) = flapping_before_stop(context, host, stop.min_isr) {
         let worse = problems.partition_point(|it| it.finding.severity > Severity::Warning);
         if worse == 0 {
             is_forbidden = true;
@@ -48,14 +47,13 @@ pub(crate) fn check_shutdown(context: &Context, inspection: &Inspection, grace_s
         }
         problems.insert(worse, flapping);
     }
-    if let Some(removed) = removed_before_stop(context, inspection) {
+    if let Some(removed) = removed_before_stop(context, host) {
         "DO NOT STOP: a stop destroys segments that exist only as the broker's open files.".clone_into(&mut headline);
         is_forbidden = true;
         problems.insert(0, removed);
     }
-    let edits =
-        other_log_dirs_in_use(inspection).into_iter().chain(edited_retention::problem(context, inspection, &facts));
-    for problem in edits.chain(removal::problems(inspection)) {
+    let edits = other_log_dirs_in_use(host).into_iter().chain(edited_retention::problem(host, &facts));
+    for problem in edits.chain(removal::problems(host)) {
         let (reason, severity) = (first_sentence(&problem.finding.text), problem.finding.severity);
         let worse = problems.partition_point(|it| it.finding.severity > severity);
         if severity > Severity::Routine {
@@ -68,14 +66,14 @@ pub(crate) fn check_shutdown(context: &Context, inspection: &Inspection, grace_s
         }
         problems.insert(worse, problem);
     }
-    if !inspection.unreadable_dirs(&facts).is_empty() {
+    if !host.unreadable_dirs(&facts).is_empty() {
         // The notes hold times that were computed from the readable files only.
         problems.retain(|problem| problem.finding.severity > Severity::Routine);
         if problems.iter().all(|it| it.finding.severity < Severity::Loss) {
             "UNKNOWN: krescue could not read some files, so it cannot tell whether stopping is safe."
                 .clone_into(&mut headline);
         }
-        problems.extend(startup_problems(inspection, &facts).into_iter().filter(is_unreadable));
+        problems.extend(startup_problems(host, &facts).into_iter().filter(is_unreadable));
     }
     Checked { headline, problems }
 }
@@ -85,11 +83,11 @@ pub(crate) fn check_shutdown(context: &Context, inspection: &Inspection, grace_s
 /// # Errors
 ///
 /// A usage error if `dir` is not one of the broker's log dirs.
-pub(crate) fn check_failed_dir(context: &Context, inspection: &Inspection, dir: &Path) -> Result<Checked, OpError> {
-    let facts = startup_facts(context, inspection, Ports::Leave);
+pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<Checked, OpError> {
+    let facts = host.startup();
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let mut log_dirs = facts.dirs.iter().map(|log_dir| &log_dir.path);
-    let view = inspection.launch.view();
+    let view = host.launch.view();
     let known = log_dirs.clone().find(|path| **path == absolute || path.as_path() == dir);
     let known = known.or_else(|| log_dirs.find(|path| view.path(path) == dir));
     let failed = known.unwrap_or(&absolute);

@@ -1,7 +1,7 @@
 //! Checks whether ZooKeeper lets a broker start: it must answer, have this cluster, and not have this broker's id.
 
 use crate::client::zookeeper::ZooKeeperError;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::zookeeper::ZooKeeperOutcome;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
@@ -10,10 +10,10 @@ use crate::plan::preflight::{Problem, StartupEffect};
 const SESSION_TIMEOUT_MS: u64 = 18_000;
 
 /// Returns the problem that the broker's next startup has with ZooKeeper. There is none if ZooKeeper was not read.
-pub(super) fn zookeeper_problem(inspection: &Inspection) -> Option<Problem> {
-    let reading = inspection.topics.zookeeper.as_ref()?;
+pub(super) fn zookeeper_problem(host: &Host) -> Option<Problem> {
+    let reading = host.topics().zookeeper.as_ref()?;
     let why = reading.cluster().err().unwrap_or_default();
-    let ours = inspection.identity.cluster_id.as_deref();
+    let ours = host.identity.cluster_id.as_deref();
     let unchecked = |text: String| Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
     let exits = |code, text: String| Problem::new(code, StartupEffect::Exits, text);
     let mismatch = |ours: &str| {
@@ -44,16 +44,16 @@ pub(super) fn zookeeper_problem(inspection: &Inspection) -> Option<Problem> {
                 .next("Unless this is a new cluster, check zookeeper.connect with its chroot."),
         },
         ZooKeeperOutcome::Confirmed(cluster) => {
-            let id = inspection.node_id().filter(|_| inspection.presence.is_down())?;
+            let id = host.node_id().filter(|_| host.presence.is_down())?;
             cluster.image.broker(id)?;
-            still_registered(inspection, id)
+            still_registered(host, id)
         }
     };
     Some(Problem { rule: "zookeeper", ..problem })
 }
 
-fn still_registered(inspection: &Inspection, id: i32) -> Problem {
-    let properties = &inspection.candidate.broker.properties;
+fn still_registered(host: &Host, id: i32) -> Problem {
+    let properties = &host.candidate.broker.properties;
     let timeout = properties.get("zookeeper.session.timeout.ms");
     let timeout = timeout.and_then(|ms| ms.trim().parse().ok());
     let seconds = timeout.unwrap_or(SESSION_TIMEOUT_MS).div_ceil(1000);

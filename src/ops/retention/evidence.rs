@@ -15,7 +15,7 @@ use super::tiering::{Tiering, TieringSigns};
 use crate::cluster::{ConfigSource, LogConfigValue};
 use crate::host::topic_file::has_unknown_key;
 use crate::host::topics::MetadataDamage;
-use crate::host::{Inspection, TopicSettings};
+use crate::host::{Host, TopicSettings};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::retention::{LogFacts, PolicyEvidence, RetainedLog, RetentionEvidence};
 use crate::present::text::topic_list;
@@ -40,11 +40,11 @@ pub(crate) struct Assessment {
 /// Sets the evidence of every log, and protects the logs that may be tiered.
 pub(crate) fn assess(
     logs: &mut [RetainedLog],
-    inspection: &Inspection,
+    host: &Host,
     topics: &TopicSettings,
     config: &EffectiveConfig,
 ) -> Assessment {
-    let signs = TieringSigns::find(inspection, config);
+    let signs = TieringSigns::find(host, config);
     let mut by_topic: BTreeMap<String, Vec<&mut RetainedLog>> = BTreeMap::new();
     for log in logs {
         let topic = log.facts.topic_partition.topic.clone();

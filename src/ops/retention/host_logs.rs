@@ -13,7 +13,7 @@ use crate::cluster::{LogConfig, MetadataImage, SettingsTable};
 use crate::engine::{BrokerActivity, RetentionSpec, read_retention_with_times};
 use crate::host::topic_file::overruled;
 use crate::host::zookeeper::ZooKeeperReading;
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::server_log::CleanerLog;
 use crate::observe::{ProcessIdentity, log_file_of};
@@ -53,14 +53,14 @@ fn settings_refused(live: &ReportedLogs, has_files: bool) -> Option<Finding> {
 }
 
 /// Reads the log cleaner's errors since the running broker started. A restart makes the cleaner try again.
-pub(crate) fn cleaner_log(inspection: &Inspection) -> CleanerLog {
+pub(crate) fn cleaner_log(host: &Host) -> CleanerLog {
     let proc = Path::new("/proc");
     let read = |pid| {
         let log = log_file_of(proc, pid).ok().flatten()?;
         let began = ProcessIdentity::of(proc, pid).and_then(|life| life.began_ms(proc));
         Some(CleanerLog::read(&log, began))
     };
-    inspection.presence.pid().and_then(read).unwrap_or_default()
+    host.presence.pid().and_then(read).unwrap_or_default()
 }
 
 fn dead_cleaner(cause: &str) -> Finding {
@@ -125,40 +125,26 @@ fn with_cleaner_error(mut log: RetainedLog, cleaner: &CleanerLog) -> RetainedLog
     log
 }
 
-/// Like [`read_logs_with_answers`], but asks no broker.
-///
-/// # Errors
-///
-/// Fails if the file of topic overrides is invalid, or if `is_wanted` returns `false`.
-pub fn read_host_logs(
-    context: &Context,
-    inspection: &Inspection,
-    selection: Option<BTreeSet<TopicPartition>>,
-    is_wanted: &(dyn Fn() -> bool + Sync),
-) -> Result<HostLogs, OpError> {
-    read_logs_with_answers(context, inspection, (selection, None), is_wanted)
-}
-
 /// Reads the logs of a broker for retention, with the settings of the cluster that `--bootstrap` names, if any. A cluster that
 /// does not answer is reported as a finding.
 pub(crate) fn read_logs_with_cluster(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     selection: Option<BTreeSet<TopicPartition>>,
 ) -> Result<HostLogs, OpError> {
-    ask_and_read(context, inspection, selection, Extent::Everything)
+    ask_and_read(context, host, selection, Extent::Everything)
 }
 
 /// Works like [`read_logs_with_cluster`], but reads only what `extent` needs.
 pub(crate) fn ask_and_read(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     selection: Option<BTreeSet<TopicPartition>>,
     extent: Extent<'_>,
 ) -> Result<HostLogs, OpError> {
-    let answer = ReportedLogs::ask(context, inspection);
+    let answer = ReportedLogs::ask(context, host);
     let live = answer.as_ref().and_then(|answer| answer.as_ref().ok());
-    let mut read = read_logs(context, inspection, (selection, live), extent, &|| true)?;
+    let mut read = read_logs(context, host, (selection, live), extent, &|| true)?;
     if let Some(Err(error)) = answer {
         let why = error.in_one_line();
         read.findings.push((None, cluster_unreachable(&why)));
@@ -176,45 +162,30 @@ fn cluster_unreachable(why: &str) -> Finding {
     )
 }
 
-/// Reads the partitions of a broker for retention. What brokers reported takes precedence over the files.
-///
-/// The metadata log is read even while the broker is running: it is small, and no verdict is possible without it.
-///
-/// # Errors
-///
-/// Fails if the file of topic overrides is invalid, or if `is_wanted` returns `false`.
-pub fn read_logs_with_answers(
-    context: &Context,
-    inspection: &Inspection,
-    (selection, live): (Option<BTreeSet<TopicPartition>>, Option<&ReportedLogs>),
-    is_wanted: &(dyn Fn() -> bool + Sync),
-) -> Result<HostLogs, OpError> {
-    read_logs(context, inspection, (selection, live), Extent::Everything, is_wanted)
-}
-
-/// Works like [`read_logs_with_answers`], but reads only what `extent` needs.
+/// Reads the segments and settings of the selected partitions, as far as `extent` needs them. The answers of the
+/// running brokers replace the values in the files.
 pub(crate) fn read_logs(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     (selection, live): (Option<BTreeSet<TopicPartition>>, Option<&ReportedLogs>),
     extent: Extent<'_>,
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<HostLogs, OpError> {
-    let topics = inspection.cluster_topics(context)?;
-    let broker_id = inspection.node_id();
-    let version = inspection.version.version;
-    let config = EffectiveConfig::new(&inspection.candidate, &topics, broker_id, version)
-        .for_log_dirs_of(inspection.identity.node_id)
-        .without(inspection.config_edits(context));
+    let topics = host.all_topics();
+    let broker_id = host.node_id();
+    let version = host.version.version;
+    let config = EffectiveConfig::new(&host.candidate, topics, broker_id, version)
+        .for_log_dirs_of(host.identity.node_id)
+        .without(host.config_edits());
     let config = Arc::new(match live {
         Some(live) if live.answered_by.is_some() => config.with_other_brokers(&live.settings),
         Some(live) => config.with_reported(live.settings.clone()),
         None => config,
     });
-    let spec = retention_spec(context, inspection, &config, selection);
-    let frontiers = extent.frontiers(&config, live, context.now, inspection.skips_batches());
-    let (reading, write_times) = read_retention_with_times(inspection.disk(), &spec, &frontiers, is_wanted)?;
-    let cleaner = cleaner_log(inspection);
+    let spec = retention_spec(context, host, &config, selection);
+    let frontiers = extent.frontiers(&config, live, context.now, host.skips_batches());
+    let (reading, write_times) = read_retention_with_times(host.disk(), &spec, &frontiers, is_wanted)?;
+    let cleaner = cleaner_log(host);
     let broker = config.broker_rules();
     let mut by_topic: BTreeMap<String, Arc<LogConfig>> = BTreeMap::new();
     let mut logs: Vec<RetainedLog> = reading
@@ -231,8 +202,8 @@ pub(crate) fn read_logs(
         })
         .collect();
     let is_named = context.settings.topic_config.is_some();
-    let assessment = assess(&mut logs, inspection, &topics, &config);
-    let of_uploads = add_uploads(context, inspection, &mut logs, live, is_wanted);
+    let assessment = assess(&mut logs, host, topics, &config);
+    let of_uploads = add_uploads(context, host, &mut logs, live, is_wanted);
     let settings = Arc::new(config.table());
     add_late_writes(&mut logs, &write_times, &reading.checkpoints, &settings);
     let file = topics.file.iter();
@@ -243,7 +214,8 @@ pub(crate) fn read_logs(
     let metadata = topics.image.as_ref().map(|image| image.timestamp);
     let mut findings: Vec<(Option<PathBuf>, Finding)> = topics
         .findings
-        .into_iter()
+        .iter()
+        .cloned()
         .filter(|finding| !has_no_overrides || finding.code == FindingCode::ConfigInvalid)
         .chain((has_no_overrides && !logs.is_empty()).then(|| unknown_overrides(topics.zookeeper.as_ref())))
         .chain(settings_refused)
@@ -255,13 +227,13 @@ pub(crate) fn read_logs(
         .collect();
     findings.extend(cleaner.died.map(|cause| (None, dead_cleaner(&cause))));
     findings.extend(reading.findings.into_iter().map(|(dir, finding)| (Some(dir), finding)));
-    let mut host = HostRetention { logs, broker, now: context.now, is_served: inspection.presence != Presence::Down };
-    report_hanging(context, &config, live, &mut host, reading.newest_write);
+    let mut retention = HostRetention { logs, broker, now: context.now, is_served: host.presence != Presence::Down };
+    report_hanging(context, &config, live, &mut retention, reading.newest_write);
     Ok(HostLogs {
-        host,
+        host: retention,
         findings,
         newest_write: reading.newest_write,
-        settings_source: live.map_or(topics.source, ReportedLogs::source),
+        settings_source: live.map_or_else(|| topics.source.clone(), ReportedLogs::source),
         unsure: assessment.unsure,
         settings,
         sources: FactSources { from_zookeeper: topics.is_zookeeper, ..sources(live, reading.checkpoints, metadata) },
@@ -286,16 +258,16 @@ fn add_late_writes(
 
 fn retention_spec(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     config: &Arc<EffectiveConfig>,
     selection: Option<BTreeSet<TopicPartition>>,
 ) -> RetentionSpec {
     let asked = Arc::clone(config);
     let (compacted, known) = (Arc::clone(config), Mutex::new(BTreeMap::new()));
     RetentionSpec {
-        log_dirs: inspection.log_dirs.clone(),
+        log_dirs: host.log_dirs.clone(),
         selection,
-        beside: beside(context, &inspection.presence),
+        beside: beside(context, &host.presence),
         is_sole_in_sync: Arc::new(move |partition| asked.is_sole_in_sync(partition)),
         is_compacted: Arc::new(move |partition| {
             let topic = &partition.topic;

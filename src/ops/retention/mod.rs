@@ -10,4 +10,7 @@ pub(crate) mod uploads;
 
 pub use effective::{EffectiveConfig, ReportedSettings};
 pub use evidence::Unsure;
-pub use host_logs::{HostLogs, read_host_logs, read_logs_with_answers};
+pub use host_logs::HostLogs;
+
+#[doc(hidden)]
+pub use crate::compat::inspection::retention::*;

@@ -6,7 +6,7 @@
 use super::EffectiveConfig;
 use crate::cluster::ConfigSource;
 use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::topic_file::topics_on_disk;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::retention::{RetainedLog, is_internal};
@@ -39,13 +39,13 @@ pub(crate) struct TieringSigns {
 }
 
 impl TieringSigns {
-    pub(crate) fn find(inspection: &Inspection, config: &EffectiveConfig) -> Self {
-        let on_disk = topics_on_disk(&inspection.log_dirs);
+    pub(crate) fn find(host: &Host, config: &EffectiveConfig) -> Self {
+        let on_disk = topics_on_disk(&host.log_dirs);
         let topic = |name: &str| {
             let is_here = on_disk.contains(name);
             is_here.then(|| format!("a log dir holds {name}"))
         };
-        let mut caches = inspection.log_dirs.iter().map(|dir| dir.join(INDEX_CACHE));
+        let mut caches = host.log_dirs.iter().map(|dir| dir.join(INDEX_CACHE));
         let cache = caches.find(|path| path.symlink_metadata().is_ok());
         let enabled = config.broker_rules().remote_storage;
         let apache = enabled

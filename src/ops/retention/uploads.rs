@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::cluster::ConfigKey;
 use crate::engine::{RemoteLogsRequest, read_lineage, read_remote_logs};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::cluster::ReportedLogs;
@@ -16,7 +16,7 @@ use crate::terms::{Offset, TopicPartition};
 /// Sets the upload state and the log start offset of each tiered log. Returns the findings about the metadata topic.
 pub(super) fn add_uploads(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     logs: &mut [RetainedLog],
     live: Option<&ReportedLogs>,
     is_wanted: &(dyn Fn() -> bool + Sync),
@@ -31,7 +31,7 @@ pub(super) fn add_uploads(
         let reported = live.and_then(|live| live.uploads.get(&facts.topic_partition));
         log.limits.evidence.uploaded_until = reported.copied();
         let dir = facts.log_dir.join(&facts.dir_name);
-        let lineage = read_lineage(inspection.disk(), &dir).filter(|_| reported.is_none());
+        let lineage = read_lineage(host.disk(), &dir).filter(|_| reported.is_none());
         let first = facts.segments.first().map(|it| it.base_offset);
         let local_start = first.unwrap_or(Offset::ZERO).max(facts.log_start_offset);
         if let Some(lineage) = &lineage {
@@ -45,12 +45,12 @@ pub(super) fn add_uploads(
     }
     let rate = context.settings.live_read_rate.value;
     let request = RemoteLogsRequest {
-        log_dirs: &inspection.log_dirs,
+        log_dirs: &host.log_dirs,
         partitions: &partitions,
-        bytes_per_second: (!inspection.presence.is_down()).then_some(rate),
+        bytes_per_second: (!host.presence.is_down()).then_some(rate),
         is_wanted,
     };
-    let remote = read_remote_logs(inspection.disk(), &request);
+    let remote = read_remote_logs(host.disk(), &request);
     for (log, lineage, local_start) in tiered {
         let partition = &log.facts.topic_partition;
         if let Some(lineage) = lineage {
@@ -75,7 +75,7 @@ pub(super) fn add_uploads(
 }
 
 /// Asks the leaders how much of this host's tiered partitions is uploaded. A partition without an answer is left out.
-pub(crate) async fn ask_uploads(client: &Client, inspection: &Inspection, logs: &mut ReportedLogs) {
+pub(crate) async fn ask_uploads(client: &Client, host: &Host, logs: &mut ReportedLogs) {
     let tiered = logs.settings.iter().filter(|(_, settings)| {
         let enable = settings.get(ConfigKey::REMOTE_STORAGE_ENABLE.topic);
         enable.is_some_and(|it| it.value.eq_ignore_ascii_case("true"))
@@ -87,7 +87,7 @@ pub(crate) async fn ask_uploads(client: &Client, inspection: &Inspection, logs: 
     let Ok(metadata) = client.metadata(Some(&topics)).await else {
         return;
     };
-    for (leader, replicas) in local_replicas(&metadata, inspection) {
+    for (leader, replicas) in local_replicas(&metadata, host) {
         let partitions: Vec<TopicPartition> = replicas.keys().cloned().collect();
         let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions);
         for (partition, answer) in starts.await.unwrap_or_default() {
@@ -101,14 +101,11 @@ pub(crate) async fn ask_uploads(client: &Client, inspection: &Inspection, logs: 
 }
 
 /// Returns the partitions of `metadata` that this host has under the same topic id, by leader.
-fn local_replicas(
-    metadata: &ClusterMetadata,
-    inspection: &Inspection,
-) -> BTreeMap<i32, BTreeMap<TopicPartition, Lineage>> {
+fn local_replicas(metadata: &ClusterMetadata, host: &Host) -> BTreeMap<i32, BTreeMap<TopicPartition, Lineage>> {
     let mut by_leader: BTreeMap<i32, BTreeMap<_, _>> = BTreeMap::new();
     for (partition, known) in &metadata.partitions {
-        let mut dirs = inspection.log_dirs.iter();
-        let local = dirs.find_map(|dir| read_lineage(inspection.disk(), &dir.join(partition.to_string())));
+        let mut dirs = host.log_dirs.iter();
+        let local = dirs.find_map(|dir| read_lineage(host.disk(), &dir.join(partition.to_string())));
         let local = local.filter(|it| metadata.topic_ids.get(&partition.topic) == Some(&it.topic_id));
         if let Some((leader, local)) = known.leader.zip(local) {
             let replicas = by_leader.entry(leader).or_default();

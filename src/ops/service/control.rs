@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use super::{command, command_line, removal};
 use crate::engine::{AuditAction, JobState, audit_confirmed};
 use crate::host::launch::BrokerService;
-use crate::host::{Inspection, Presence, presence_of};
+use crate::host::{Host, Presence, presence_of};
 use crate::observe::protected_program;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, DataOrigin, OpError, clock};
@@ -20,8 +20,8 @@ use crate::terms::shell;
 const MAX_OUTPUT: usize = 1000;
 
 /// Checks whether this session can start and stop the broker.
-pub(crate) fn is_available(context: &Context, inspection: &Inspection) -> bool {
-    check_service(context, inspection).is_ok() && ban(context).is_none()
+pub(crate) fn is_available(context: &Context, host: &Host) -> bool {
+    check_service(context, host).is_ok() && ban(context).is_none()
 }
 
 fn ban(context: &Context) -> Option<String> {
@@ -29,24 +29,24 @@ fn ban(context: &Context) -> Option<String> {
 }
 
 /// Refuses `action` unless it can run now. A refusal by the host's policy is recorded in the audit log.
-pub(crate) fn check(context: &Context, inspection: &Inspection, action: ServiceAction) -> Result<(), OpError> {
+pub(crate) fn check(context: &Context, host: &Host, action: ServiceAction) -> Result<(), OpError> {
     if let Some(cause) = ban(context)
-        && let Some(line) = command_line(inspection, action)
+        && let Some(line) = command_line(host, action)
     {
         check_may_change(context, &line, Some(cause))?;
     }
-    if let Some(problem) = removal::obstacle(inspection, action) {
+    if let Some(problem) = removal::obstacle(host, action) {
         return Err(OpError::refused(problem.finding.text).hint(problem.finding.next));
     }
-    check_service(context, inspection)?;
+    check_service(context, host)?;
     // A broker that has no process may be between two restarts, so it can always be stopped.
     if action == ServiceAction::Stop {
         return Ok(());
     }
-    if let Some(job) = inspection.last_job(context).filter(|it| it.state == JobState::Running) {
+    if let Some(job) = host.last_job(context).filter(|it| it.state == JobState::Running) {
         return Err(OpError::refused(format!("job {} is changing the log dirs", job.id)).hint("Wait for its end."));
     }
-    match presence_of(&inspection.candidate, &inspection.guarded) {
+    match presence_of(&host.candidate, &host.guarded) {
         Presence::Down => Ok(()),
         Presence::Running { how, .. } => Err(OpError::refused(format!("the log dirs are in use: {how}"))),
         Presence::Unknown { why } => {
@@ -55,12 +55,12 @@ pub(crate) fn check(context: &Context, inspection: &Inspection, action: ServiceA
     }
 }
 
-fn check_service(context: &Context, inspection: &Inspection) -> Result<(), OpError> {
-    let manager = match &inspection.launch.service {
+fn check_service(context: &Context, host: &Host) -> Result<(), OpError> {
+    let manager = match &host.launch.service {
         _ if context.whose == DataOrigin::Demo => Err("a demo has no broker to start or stop"),
         None => Err("krescue has found no systemd unit, supervisord program or Docker container for this broker. \
                      It ignores a file of supervisord that another user can change"),
-        _ if !inspection.candidate.has_configured_log_dirs() => {
+        _ if !host.candidate.has_configured_log_dirs() => {
             Err("the verdict is about --log-dirs, but the service uses the log dirs of its configuration")
         }
         // For another user, systemctl may ask for a password on the terminal that shows the dashboard.
@@ -80,9 +80,9 @@ fn find_program(name: &str) -> Result<PathBuf, OpError> {
 }
 
 /// Runs a confirmed command to its end, and returns what it has printed. Nothing runs unless the audit log has recorded it.
-pub(crate) fn run(context: &Context, inspection: &Inspection, order: &ServiceOrder) -> Result<String, OpError> {
-    check(context, inspection, order.action)?;
-    if command(inspection, order.action).as_ref() != Some(&order.command) {
+pub(crate) fn run(context: &Context, host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
+    check(context, host, order.action)?;
+    if command(host, order.action).as_ref() != Some(&order.command) {
         return Err(OpError::refused("the service needs another command by now").hint("Nothing was run. Try again."));
     }
     let state_dir = &context.state_dir()?.value;
@@ -99,7 +99,7 @@ pub(crate) fn run(context: &Context, inspection: &Inspection, order: &ServiceOrd
         OpError::refused(format!("the audit log cannot be written: {}", error.sentence()))
             .hint(format!("Nothing was run. Run it yourself: {}", order.command))
     })?;
-    let result = run_calls(inspection, order);
+    let result = run_calls(host, order);
     let audited = audit(match &result {
         Ok(_) => "done".to_owned(),
         Err(error) => format!("failed: {}", error.in_one_line()),
@@ -112,13 +112,13 @@ pub(crate) fn run(context: &Context, inspection: &Inspection, order: &ServiceOrd
     })
 }
 
-fn run_calls(inspection: &Inspection, order: &ServiceOrder) -> Result<String, OpError> {
+fn run_calls(host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
     let mut output = String::new();
     for words in &order.command.0 {
         output = call(words)?;
     }
     if order.action == ServiceAction::Stop
-        && let Some(pid) = presence_of(&inspection.candidate, &inspection.guarded).pid()
+        && let Some(pid) = presence_of(&host.candidate, &host.guarded).pid()
     {
         return Err(OpError::failed(format!("the service has stopped, but process {pid} still uses the log dirs"))
             .hint("It may be shutting down, or may have been started in another way."));

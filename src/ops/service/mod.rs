@@ -3,7 +3,7 @@
 pub(crate) mod control;
 pub(crate) mod removal;
 
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::observe::UnitCommands;
 use crate::present::service::{ServiceAction, ServiceCommand};
@@ -14,15 +14,15 @@ const SAVE_FIRST: &str = "a stop deletes its data, so save that as krescue prefl
 
 /// Returns the command for `action`, if the broker's service is known and the command costs the broker no log dir. A stop
 /// also ends the manager's restarts.
-pub(crate) fn command(inspection: &Inspection, action: ServiceAction) -> Option<ServiceCommand> {
+pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceCommand> {
     use BrokerService::{Docker, Supervisord, Systemd};
     use ServiceAction::{Start, Stop};
 
-    if removal::obstacle(inspection, action).is_some() {
+    if removal::obstacle(host, action).is_some() {
         return None;
     }
     let call = |words: &[&str]| vec![words.iter().copied().map(str::to_owned).collect::<Vec<_>>()];
-    Some(ServiceCommand(match (inspection.launch.service.as_ref()?, action) {
+    Some(ServiceCommand(match (host.launch.service.as_ref()?, action) {
         (Systemd(unit), Start) => UnitCommands::start(unit),
         (Systemd(unit), Stop) => call(&["systemctl", "stop", unit]),
         (Supervisord(program), Start) => call(&["supervisorctl", "start", &program.name]),
@@ -33,24 +33,24 @@ pub(crate) fn command(inspection: &Inspection, action: ServiceAction) -> Option<
 }
 
 /// Returns [`command`] as a line for a shell.
-pub(crate) fn command_line(inspection: &Inspection, action: ServiceAction) -> Option<String> {
-    command(inspection, action).map(|it| it.to_string())
+pub(crate) fn command_line(host: &Host, action: ServiceAction) -> Option<String> {
+    command(host, action).map(|it| it.to_string())
 }
 
 /// Returns the line that stops the broker, or else the advice not to stop it unprepared.
-pub(crate) fn stop_line(inspection: &Inspection) -> Option<String> {
-    let advice = removal::obstacle(inspection, ServiceAction::Stop).map(|_| SAVE_FIRST.to_owned());
-    advice.or_else(|| command_line(inspection, ServiceAction::Stop))
+pub(crate) fn stop_line(host: &Host) -> Option<String> {
+    let advice = removal::obstacle(host, ServiceAction::Stop).map(|_| SAVE_FIRST.to_owned());
+    advice.or_else(|| command_line(host, ServiceAction::Stop))
 }
 
 /// Returns [`stop_line`] for a repair. It also keeps other units of systemd from starting the broker.
-pub(crate) fn hold_line(inspection: &Inspection) -> Option<String> {
-    let is_harmless = removal::obstacle(inspection, ServiceAction::Stop).is_none();
-    match (&inspection.launch.service, &inspection.candidate.unit) {
+pub(crate) fn hold_line(host: &Host) -> Option<String> {
+    let is_harmless = removal::obstacle(host, ServiceAction::Stop).is_none();
+    match (&host.launch.service, &host.candidate.unit) {
         (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) if is_harmless => {
             Some(UnitCommands::of(unit).hold)
         }
-        _ => stop_line(inspection),
+        _ => stop_line(host),
     }
 }
 

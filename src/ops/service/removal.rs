@@ -1,6 +1,6 @@
 //! Words what a stop of a container destroys, and how to save it.
 
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::launch::{Removal, RemovedDir, Storage};
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
@@ -8,8 +8,8 @@ use crate::present::service::ServiceAction;
 use crate::terms::shell;
 
 /// Returns why `action` must not run: it would cost the broker a log dir. A deleted one is named first.
-pub(super) fn obstacle(inspection: &Inspection, action: ServiceAction) -> Option<Problem> {
-    let removal = inspection.launch.removal(&inspection.candidate)?;
+pub(super) fn obstacle(host: &Host, action: ServiceAction) -> Option<Problem> {
+    let removal = host.launch.removal(&host.candidate)?;
     let dirs = removal.dirs.iter().filter(|it| match action {
         ServiceAction::Stop => it.is_deleted,
         // A start of the same container removes nothing.
@@ -19,8 +19,8 @@ pub(super) fn obstacle(inspection: &Inspection, action: ServiceAction) -> Option
 }
 
 /// Returns everything that a stop removes, and the other containers that it stops.
-pub(crate) fn problems(inspection: &Inspection) -> Vec<Problem> {
-    let Some(removal) = inspection.launch.removal(&inspection.candidate) else {
+pub(crate) fn problems(host: &Host) -> Vec<Problem> {
+    let Some(removal) = host.launch.removal(&host.candidate) else {
         return Vec::new();
     };
     let name = shell::quote(&removal.container);

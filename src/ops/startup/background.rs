@@ -9,7 +9,7 @@ use super::catch_up::CatchUpWatch;
 use super::first_pass::FirstPassWatch;
 use super::logs::boot_logs;
 use super::setup::{NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, start_watch};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::ports::client_ports;
 use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
 use crate::observe::{
@@ -36,16 +36,16 @@ pub(crate) fn broker_process(pid: Option<u32>) -> Option<ProcessIdentity> {
 }
 
 /// Returns when the process began, unless it has opened a client port.
-pub(crate) fn launched_at(inspection: &Inspection, process: ProcessIdentity) -> Option<Timestamp> {
+pub(crate) fn launched_at(host: &Host, process: ProcessIdentity) -> Option<Timestamp> {
     let proc = Path::new(PROC);
-    let is_up = is_listening(proc, process.pid, &client_ports(&inspection.candidate.broker));
+    let is_up = is_listening(proc, process.pid, &client_ports(&host.candidate.broker));
     process.began_ms(proc).filter(|_| !is_up).map(Timestamp)
 }
 
 /// A watch of one broker process.
 pub(crate) struct BackgroundWatch<'a> {
     pub(crate) context: &'a Context,
-    pub(crate) inspection: &'a Inspection,
+    pub(crate) host: &'a Host,
     pub(crate) process: ProcessIdentity,
     /// Ends the watch when it is set.
     pub(crate) stop: &'a AtomicBool,
@@ -60,14 +60,14 @@ impl BackgroundWatch<'_> {
     ///
     /// The server log cannot be read.
     pub(crate) fn run(&self) -> io::Result<()> {
-        let mut catch_up = CatchUpWatch::find(self.inspection);
+        let mut catch_up = CatchUpWatch::find(self.host);
         let Some(mut watch) = self.start(catch_up.as_mut()) else {
             return Ok(());
         };
         // With a server log, the log dirs are listed only once the broker turns out to be starting.
         let mut is_listed = watch.no_log().is_some();
         let mut last: Option<BootReport> = None;
-        let mut first_pass = FirstPassWatch::start(self.context, &self.inspection.candidate);
+        let mut first_pass = FirstPassWatch::start(self.context, &self.host.candidate);
         let mut interval = PollInterval::default();
         while !self.is_stopped() {
             let timeout = interval.keep(&watch, POLL_INTERVAL);
@@ -84,7 +84,7 @@ impl BackgroundWatch<'_> {
             }
             if !is_listed {
                 is_listed = true;
-                let dirs = dirs_to_load(self.context, self.inspection).ok();
+                let dirs = dirs_to_load(self.context, self.host).ok();
                 watch.take_logs(dirs.as_deref().map(boot_logs));
                 continue;
             }
@@ -114,14 +114,14 @@ impl BackgroundWatch<'_> {
     /// Returns `None` if there is no startup that can be watched.
     fn start(&self, catch_up: Option<&mut CatchUpWatch>) -> Option<BootWatch> {
         let log = self.wait_for_log()?;
-        let ports = client_ports(&self.inspection.candidate.broker);
+        let ports = client_ports(&self.host.candidate.broker);
         let mut dirs = None;
         if log.is_err() && !ports.is_empty() {
             let is_up = is_listening(Path::new(PROC), self.process.pid, &ports);
             if is_up && !self.is_catching_up(catch_up, None) {
                 return None;
             }
-            dirs = Some(dirs_to_load(self.context, self.inspection).ok()?);
+            dirs = Some(dirs_to_load(self.context, self.host).ok()?);
         }
         let setup = WatchSetup {
             process: Some(self.process),
@@ -133,7 +133,7 @@ impl BackgroundWatch<'_> {
         };
         let mut watch = start_watch(setup).ok()?;
         watch.follow_process_log(ports);
-        watch.strays = super::strays::filter(self.inspection);
+        watch.strays = super::strays::filter(self.host);
         Some(watch)
     }
 
@@ -172,7 +172,7 @@ impl BackgroundWatch<'_> {
     /// Waits briefly for a new process to open its log. Returns `None` if the process has exited.
     fn wait_for_log(&self) -> Option<Result<LogSource, NoLog>> {
         // Without a client port, as on a controller, only a log shows the startup.
-        let needs_log = client_ports(&self.inspection.candidate.broker).is_empty();
+        let needs_log = client_ports(&self.host.candidate.broker).is_empty();
         let max_retries = if needs_log { MAX_LOG_RETRIES } else { LOG_RETRIES };
         let mut retries = 0;
         while !self.is_stopped() && self.process.is_running(Path::new(PROC)) {

@@ -10,7 +10,7 @@ use crate::engine::follow_metadata_dir;
 use crate::observe::CatchUp;
 use crate::terms::Timestamp;
 
-use crate::host::Inspection;
+use crate::host::Host;
 
 /// The directory of the metadata log.
 const METADATA: &str = "__cluster_metadata-0";
@@ -30,14 +30,12 @@ pub(crate) struct CatchUpWatch {
 
 impl CatchUpWatch {
     /// Finds the metadata log of a broker.
-    pub(crate) fn find(inspection: &Inspection) -> Option<Self> {
-        let broker = inspection.node_id()?;
-        let own = inspection.candidate.broker.metadata_log_dir.as_ref();
+    pub(crate) fn find(host: &Host) -> Option<Self> {
+        let broker = host.node_id()?;
+        let own = host.candidate.broker.metadata_log_dir.as_ref();
         let dirs = own.map(|dir| &dir.value).into_iter();
-        let dir = dirs
-            .chain(&inspection.log_dirs)
-            .map(|dir| dir.join(METADATA))
-            .find(|dir| crate::disk::is_answering_dir(dir))?;
+        let dir =
+            dirs.chain(&host.log_dirs).map(|dir| dir.join(METADATA)).find(|dir| crate::disk::is_answering_dir(dir))?;
         Some(Self { dir, broker, seen: Vec::new(), followed: FollowedDir::default(), incarnation: None, last: None })
     }
 

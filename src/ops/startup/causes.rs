@@ -2,26 +2,24 @@
 
 use std::path::PathBuf;
 
-use crate::host::{Candidate, Inspection, Presence, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::{Candidate, Host, Network};
 use crate::log::Severity;
 use crate::observe::server_log::{Boot, BootEnd};
 use crate::ops::Context;
-use crate::ops::preflight::{Ports, startup_facts, startup_problems};
+use crate::ops::preflight::rules::startup_problems;
 use crate::plan::preflight::Problem;
 
 /// Returns the fatal preflight problems of `candidate`, if `boot` is a startup of that broker.
 pub(super) fn causes(context: &Context, candidate: &Candidate, boot: &Boot) -> Vec<Problem> {
     let is_same_broker = names_a_log_dir(boot, &candidate.broker.log_dirs.value);
-    let inspection =
-        is_same_broker.then(|| Inspection::of_any_state(context, candidate.clone(), ReadWhileRunning::StructureOnly));
-    let Some(Ok(inspection)) = inspection else {
+    let host = is_same_broker.then(|| {
+        Host::open_in_any_state(context, candidate.clone(), HostAccess::PREFLIGHT.limited_to(Network::Nobody))
+    });
+    let Some(Ok(host)) = host else {
         return Vec::new();
     };
-    let ports = match inspection.presence {
-        Presence::Down => Ports::Try,
-        _ => Ports::Leave,
-    };
-    let mut found = startup_problems(&inspection, &startup_facts(context, &inspection, ports));
+    let mut found = startup_problems(&host, &host.startup());
     found.retain(|problem| problem.finding.severity == Severity::Fatal);
     found
 }

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, channel};
 
-use crate::host::{Candidate, Inspection, ReadWhileRunning};
+use crate::host::HostAccess;
+use crate::host::{Candidate, Host};
 use crate::observe::FirstPass;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::plan::retention::{WhatIf, WhatIfScope};
@@ -58,16 +59,16 @@ impl FirstPassWatch {
 }
 
 fn forecast_first_pass(context: &Context, candidate: Candidate) -> Result<FirstPass, OpError> {
-    let inspection = Inspection::of(context, candidate, ReadWhileRunning::StructureOnly)?;
-    let read = read_logs_with_cluster(context, &inspection, None)?;
-    let mut host = read.host;
+    let host = Host::open(context, candidate, HostAccess::FILES)?;
+    let read = read_logs_with_cluster(context, &host, None)?;
+    let mut retention = read.host;
     if !context.now_given {
-        host.now = clock::now();
+        retention.now = clock::now();
     }
-    let judged = host.judge(WhatIf::default(), &WhatIfScope::Host);
+    let judged = retention.judge(WhatIf::default(), &WhatIfScope::Host);
     let mut pass = FirstPass { unknown_topics: read.unsure.into_keys().collect(), ..FirstPass::default() };
     let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
-    for (log, judged) in host.logs.iter().zip(&judged) {
+    for (log, judged) in retention.logs.iter().zip(&judged) {
         let deleted = judged.totals.delete;
         pass.segments += deleted.segments;
         pass.bytes = pass.bytes.saturating_add(deleted.bytes);

@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 
 use crate::engine::{jobs_dir, list_jobs};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::launch::DAEMON_OUTPUTS;
 use crate::host::launch::Launch;
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, paths_in};
 use crate::ops::metadata::forgotten_topics;
+use crate::ops::preflight::rules::startup_problems;
 use crate::ops::preflight::split::half_splits;
-use crate::ops::preflight::startup_problems;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
 use crate::present::start_verdict::{Impact, is_unreadable};
@@ -30,27 +30,27 @@ const OUTPUT_DELAY_MS: i64 = 2_000;
 /// Runs the preflight rules. For a stopped broker it also returns the last stop, whose finding is among the problems.
 pub(crate) fn problems_and_last_stop(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     facts: &StartupFacts,
 ) -> (Vec<Problem>, Option<LastStop>) {
-    let mut problems = startup_problems(inspection, facts);
-    if inspection.presence.is_down() {
-        problems.splice(0..0, half_splits(context, inspection).unwrap_or_default());
+    let mut problems = startup_problems(host, facts);
+    if host.presence.is_down() {
+        problems.splice(0..0, half_splits(context, host).unwrap_or_default());
         let is_reported = problems
             .iter()
             .any(|it| it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss);
         if !is_reported {
-            problems.extend(forgotten_topics(context, inspection, facts));
+            problems.extend(forgotten_topics(context, host, facts));
         }
     }
     // Neither a demo nor log dirs that krescue never saw in use have a server log.
-    let is_known = inspection.candidate.broker.path.is_some() || !inspection.launch.server_logs.is_empty();
+    let is_known = host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty();
     let has_log = context.whose == DataOrigin::Broker && is_known;
-    if !has_log || !inspection.presence.is_down() {
+    if !has_log || !host.presence.is_down() {
         return (problems, None);
     }
     let mut logged_at = None;
-    let mut stop = match last_run(inspection) {
+    let mut stop = match last_run(host) {
         Ok(Some((mut run, source))) => {
             logged_at = Path::new(&source).is_file().then_some(run.written_at);
             let written_at = written_by_kafka(context, facts, &run);
@@ -59,14 +59,14 @@ pub(crate) fn problems_and_last_stop(
                 let alive_at = written_at.or_else(|| written_before_jobs(context, facts, &run));
                 run.at = run.at.max(alive_at.unwrap_or(run.at));
             }
-            let now = cause_now(&run, written_at, (facts, &inspection.launch), &problems);
+            let now = cause_now(&run, written_at, (facts, &host.launch), &problems);
             LastStop::of(&run, source, &now, &jiff::tz::TimeZone::system())
         }
         Ok(None) => LastStop::without_log(),
         Err((file, error)) => LastStop::unreadable(file.display().to_string(), &error),
     };
     let mut found = Vec::from_iter(stop.problem.clone());
-    if let Some(unit) = UnitFailures::read(inspection) {
+    if let Some(unit) = UnitFailures::read(host) {
         found.extend(unit.timeout(facts, logged_at, &mut stop));
         found.extend(unit.obstacles());
     }
@@ -86,33 +86,33 @@ pub(super) struct FailureWatch {
 }
 
 impl FailureWatch {
-    pub(super) fn start(inspection: &Inspection) -> Self {
-        let logs = server_logs(inspection).into_iter();
+    pub(super) fn start(host: &Host) -> Self {
+        let logs = server_logs(host).into_iter();
         Self { logs: logs.map(|file| (file.clone(), modified_at(&file))).collect() }
     }
 
     /// Returns the log in which a startup has failed since the last poll.
-    pub(super) fn poll(&mut self, inspection: &Inspection) -> Option<PathBuf> {
+    pub(super) fn poll(&mut self, host: &Host) -> Option<PathBuf> {
         let before = self.logs.iter().map(|(_, at)| *at).max()?;
         for (file, at) in &mut self.logs {
             *at = modified_at(file);
         }
         self.logs.iter().find(|(_, at)| *at > before)?;
-        let (run, source) = last_run(inspection).ok()??;
+        let (run, source) = last_run(host).ok()??;
         let has_failed = matches!(run.end, RunEnd::Error(_)) && Some(run.written_at) > before;
         Some(PathBuf::from(source)).filter(|file| has_failed && file.is_file())
     }
 }
 
-fn server_logs(inspection: &Inspection) -> Vec<PathBuf> {
-    let config = inspection.candidate.broker.path.as_deref();
-    inspection.launch.logs_of_last_run(config)
+fn server_logs(host: &Host) -> Vec<PathBuf> {
+    let config = host.candidate.broker.path.as_deref();
+    host.launch.logs_of_last_run(config)
 }
 
 /// Returns the last run of this broker, and the name of the log that shows it.
-fn last_run(inspection: &Inspection) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
-    let logged = last_logged_run(inspection)?;
-    let Some(unit) = &inspection.candidate.unit else {
+fn last_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+    let logged = last_logged_run(host)?;
+    let Some(unit) = &host.candidate.unit else {
         return Ok(logged);
     };
     let failed = FailedStart::of(unit).filter(|failed| {
@@ -130,8 +130,8 @@ fn last_run(inspection: &Inspection) -> Result<Option<(LastRun, String)>, (PathB
 }
 
 /// Checks whether the broker's last run ended with a disk error. Unlike the kernel log, its own log outlasts a reboot.
-pub(crate) fn stopped_with_disk_error(inspection: &Inspection) -> bool {
-    matches!(last_logged_run(inspection), Ok(Some((run, _))) if run.ended_with_disk_error())
+pub(crate) fn stopped_with_disk_error(host: &Host) -> bool {
+    matches!(last_logged_run(host), Ok(Some((run, _))) if run.ended_with_disk_error())
 }
 
 pub(super) fn journal_of(unit: &str) -> String {
@@ -139,15 +139,15 @@ pub(super) fn journal_of(unit: &str) -> String {
 }
 
 /// Returns the last run in the newest log that Kafka wrote to.
-fn last_logged_run(inspection: &Inspection) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
-    let candidate = &inspection.candidate;
+fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+    let candidate = &host.candidate;
     let ours = candidate.broker.log_dirs.value.iter();
-    let ours: Vec<PathBuf> = ours.map(|dir| real_path(&inspection.launch.as_seen_by_broker(dir))).collect();
+    let ours: Vec<PathBuf> = ours.map(|dir| real_path(&host.launch.as_seen_by_broker(dir))).collect();
     let is_ours = |run: &LastRun| {
         let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
         run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
     };
-    let mut files = server_logs(inspection);
+    let mut files = server_logs(host);
     files.order_by_cached_key(|file| {
         let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|it| file.ends_with(it)));
         std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))

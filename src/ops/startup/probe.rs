@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::logs::loaded_dirs;
 use super::setup::{PROC, WatchSetup, open_server_log, start_watch};
 use crate::host::ports::client_ports;
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::observe::{BootReport, Origin, PollInterval, ProcessIdentity, is_broker, is_listening};
 use crate::ops::clock;
 use crate::plan::RecoveryPlan;
@@ -37,13 +37,13 @@ impl StartupProbe {
 }
 
 /// Returns the broker's process while it has not opened a client port, and else what is known without a sample.
-pub(crate) fn starting_process(inspection: &Inspection) -> Result<ProcessIdentity, StartupProbe> {
+pub(crate) fn starting_process(host: &Host) -> Result<ProcessIdentity, StartupProbe> {
     let proc = Path::new(PROC);
-    let pid = match &inspection.presence {
+    let pid = match &host.presence {
         Presence::Down => return Err(StartupProbe::NotStarting),
         presence => presence.pid().filter(|pid| is_broker(proc, *pid)),
     };
-    let ports = client_ports(&inspection.candidate.broker);
+    let ports = client_ports(&host.candidate.broker);
     let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid));
     let process = process.filter(|_| !ports.is_empty()).ok_or(StartupProbe::Unknown)?;
     // Do not read the server log of a broker that is up, because it may be long.
@@ -55,24 +55,24 @@ pub(crate) fn starting_process(inspection: &Inspection) -> Result<ProcessIdentit
 
 /// Samples the startup of the running broker. `plan` provides the names and sizes of its segments. A startup that
 /// `is_forbidden` gets one poll, because its rate does not matter.
-pub(crate) fn probe_startup(inspection: &Inspection, plan: &RecoveryPlan, is_forbidden: bool) -> StartupProbe {
-    let process = match starting_process(inspection) {
+pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool) -> StartupProbe {
+    let process = match starting_process(host) {
         Ok(process) => process,
         Err(known) => return known,
     };
-    let ports = client_ports(&inspection.candidate.broker);
+    let ports = client_ports(&host.candidate.broker);
     let Ok(mut watch) = start_watch(WatchSetup {
         process: Some(process),
         log: open_server_log(process),
         origin: Origin::Own,
-        dirs: Some(loaded_dirs(plan, &inspection.launch)),
+        dirs: Some(loaded_dirs(plan, &host.launch)),
         ports,
         // `status` makes no network requests.
         agents: vec![],
     }) else {
         return StartupProbe::Unknown;
     };
-    watch.strays = super::strays::filter(inspection);
+    watch.strays = super::strays::filter(host);
     let begin = Instant::now();
     let mut last: Option<BootReport> = None;
     let mut interval = PollInterval::default();

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::logs::{boot_logs, loaded_dirs};
 use crate::engine::{Reading, start_plan};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::observe::server_log::LogSource;
 use crate::observe::{
     BootSources, BootWatch, EventSource, InferenceSources, InferredBoot, LoadedDir, MetricsAgent, MetricsPoll, Origin,
@@ -85,15 +85,15 @@ pub(super) fn metrics_agents(process: ProcessIdentity) -> Vec<MetricsAgent> {
 }
 
 /// Lists the log dirs by names and sizes, without reading a batch.
-pub(super) fn list_log_dirs(context: &Context, inspection: &Inspection) -> Result<RecoveryPlan, OpError> {
-    let mut spec = inspection.spec(context);
+pub(super) fn list_log_dirs(context: &Context, host: &Host) -> Result<RecoveryPlan, OpError> {
+    let mut spec = host.spec(context);
     spec.reading = Reading::Structure;
     Ok(start_plan(spec)?.join()?.plan)
 }
 
 /// Returns what a startup loads from the log dirs.
-pub(super) fn dirs_to_load(context: &Context, inspection: &Inspection) -> Result<Vec<LoadedDir>, OpError> {
-    Ok(loaded_dirs(&list_log_dirs(context, inspection)?, &inspection.launch))
+pub(super) fn dirs_to_load(context: &Context, host: &Host) -> Result<Vec<LoadedDir>, OpError> {
+    Ok(loaded_dirs(&list_log_dirs(context, host)?, &host.launch))
 }
 
 #[cfg(test)]

@@ -8,14 +8,14 @@ use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{RealStorage, Storage as _};
 use crate::engine::{obsolete_strays, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::observe::server_log::StrayFilter;
 use crate::terms::Offset;
 
 /// Returns a filter that reads the metadata log only when Kafka has logged a stray.
-pub(super) fn filter(inspection: &Inspection) -> Option<StrayFilter> {
-    let (broker, metadata) = (inspection.node_id()?, CatchUpWatch::find(inspection)?.dir);
-    let log_dirs = inspection.log_dirs.clone();
+pub(super) fn filter(host: &Host) -> Option<StrayFilter> {
+    let (broker, metadata) = (host.node_id()?, CatchUpWatch::find(host)?.dir);
+    let log_dirs = host.log_dirs.clone();
     Some(StrayFilter::new(Box::new(move |mut strays: Vec<String>| {
         let records = read_valid_records(&RealStorage, &metadata).ok();
         let Some(known) = records.filter(ReadableRecords::is_whole) else {

@@ -4,7 +4,7 @@ use jiff::tz::TimeZone;
 
 use super::last_stop::{journal_of, modified_at};
 use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::observe::{TimedPhase, UnitHistory, UnitState, UnitTimeout};
 use crate::plan::preflight::{Problem, StartupFacts};
@@ -23,13 +23,13 @@ pub(super) struct UnitFailures {
 
 impl UnitFailures {
     /// Returns `None` unless a running systemd starts the broker.
-    pub(super) fn read(inspection: &Inspection) -> Option<Self> {
-        if matches!(inspection.launch.service, Some(BrokerService::Supervisord(_) | BrokerService::Docker(_))) {
+    pub(super) fn read(host: &Host) -> Option<Self> {
+        if matches!(host.launch.service, Some(BrokerService::Supervisord(_) | BrokerService::Docker(_))) {
             return None;
         }
         // A unit's command is unclear if it comes from a missing environment file. A script is named by its path.
-        let unclear = inspection.launch.unclear_service.as_ref().filter(|it| !it.contains(['/', ' ']));
-        let state = UnitState::of(inspection.candidate.unit.as_ref().or(unclear)?)?;
+        let unclear = host.launch.unclear_service.as_ref().filter(|it| !it.contains(['/', ' ']));
+        let state = UnitState::of(host.candidate.unit.as_ref().or(unclear)?)?;
         Some(Self { history: state.history(), state })
     }
 

@@ -4,19 +4,19 @@
 use crate::cluster::PartitionImage;
 use crate::engine::read_follower_logs;
 use crate::format::quorum_state::QuorumState;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::plan::preflight::{SmallFile, StartupFacts};
 use crate::plan::{HostVote, ReplicaEnd};
 use crate::terms::LeaderEpoch;
 
 /// Returns the end of each partition, or `None` unless the broker is stopped. It reads the batch headers after each
 /// partition's last index entry.
-pub(super) fn ends(inspection: &Inspection, facts: &StartupFacts) -> Option<Vec<ReplicaEnd>> {
-    if !inspection.presence.is_down() {
+pub(super) fn ends(host: &Host, facts: &StartupFacts) -> Option<Vec<ReplicaEnd>> {
+    if !host.presence.is_down() {
         return None;
     }
     let image = facts.image.as_ref();
-    let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs).into_iter();
+    let logs = read_follower_logs(host.disk(), &host.log_dirs).into_iter();
     let end = logs.map(|(partition, held)| ReplicaEnd {
         isr: image.and_then(|image| image.partition(&partition)).map(|known| known.isr.to_vec()),
         elr: image.and_then(|image| image.partition(&partition)).map(eligible).unwrap_or_default(),
@@ -37,8 +37,8 @@ fn eligible(partition: &PartitionImage) -> Vec<i32> {
 
 /// Returns the node's state in the controller quorum. Returns `None` unless the broker is stopped and has a metadata
 /// log.
-pub(super) fn vote(inspection: &Inspection, facts: &StartupFacts) -> Option<HostVote> {
-    if !inspection.presence.is_down() {
+pub(super) fn vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
+    if !host.presence.is_down() {
         return None;
     }
     let image = facts.image.as_ref()?;
@@ -49,7 +49,7 @@ pub(super) fn vote(inspection: &Inspection, facts: &StartupFacts) -> Option<Host
     let state = states.next();
     let in_state = state.as_ref().map(|state| state.current_voters.clone());
     let in_file = || {
-        let text = inspection.candidate.broker.properties.get("controller.quorum.voters")?;
+        let text = host.candidate.broker.properties.get("controller.quorum.voters")?;
         let id = |voter: &str| voter.split_once('@')?.0.trim().parse().ok();
         text.split(',').map(id).collect::<Option<Vec<i32>>>()
     };

@@ -9,18 +9,18 @@ pub(crate) mod merge;
 pub(crate) mod textfile;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
-use crate::host::inspection::broken_dir;
-use crate::host::{Inspection, Presence};
+use crate::host::broken_dir;
+use crate::host::{Host, Presence};
 use crate::log::Severity;
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
-use crate::ops::check::{CheckObserver, Checked, Depth, HostFacts, OpenDecisions, check, exit_of, version_check};
+use crate::ops::check::{CheckObserver, Checked, Depth, OpenDecisions, check, exit_of, version_check};
 use crate::ops::diagnosis::FROZEN;
 use crate::ops::listing::metadata_lines;
 use crate::ops::offline::killed_job_advice;
-use crate::ops::preflight::Ports;
 use crate::ops::scan::host_problems;
 use crate::ops::startup::probe::StartupProbe;
 use crate::ops::{Context, Exit, OpError, clock};
@@ -56,7 +56,7 @@ pub(crate) struct StatusReport {
     pub(crate) problems: Vec<Problem>,
     pub(crate) exit: Exit,
     pub(crate) host: HostReport,
-    facts: StartupFacts,
+    facts: Arc<StartupFacts>,
 }
 
 /// Checks the names and sizes of a broker, and adds its totals and its unfinished work.
@@ -66,61 +66,57 @@ pub(crate) struct StatusReport {
 /// Those of [`check`].
 pub(crate) fn inspect(
     context: &Context,
-    inspection: &mut Inspection,
+    host: &Host,
     log_ends: LogEnds,
     observer: &mut dyn CheckObserver,
 ) -> Result<StatusReport, OpError> {
-    inspection.take_snapshot();
-    inspection.skip_batches();
-    let inspection = &*inspection;
-    let facts = HostFacts::read(context, inspection, Ports::Look);
-    let mut checked = check(&facts, Depth::Structure, observer)?;
-    let (facts, host) = (facts.startup, &checked.report);
+    let facts = host.startup();
+    let mut checked = check(host, Depth::Structure, observer)?;
+    let report = &checked.report;
     let listing = checked.plan.as_deref().ok_or_else(|| OpError::failed("the log dirs were not listed"))?;
-    checked.by_rules.retain(|it| !host.is_own_lock(it));
-    let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !host.is_own_lock(it);
-    let shown = host.problems.iter().filter(is_shown).cloned();
-    let problems: Vec<_> = shown.chain(version_check(inspection)).collect();
-    let is_sick = host.diagnoses.iter().any(|it| it.harm < Harm::Note);
+    checked.by_rules.retain(|it| !report.is_own_lock(it));
+    let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !report.is_own_lock(it);
+    let shown = report.problems.iter().filter(is_shown).cloned();
+    let problems: Vec<_> = shown.chain(version_check(host)).collect();
+    let is_sick = report.diagnoses.iter().any(|it| it.harm < Harm::Note);
     let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
-    let assessment = (!inspection.presence.is_running()).then_some(&host.assessment);
-    let unreadable = inspection.unreadable_dirs(&facts);
+    let assessment = (!host.presence.is_running()).then_some(&report.assessment);
+    let unreadable = host.unreadable_dirs(&facts);
 
-    let (state, progress) = match (&checked.probe, inspection.presence.pid()) {
+    let (state, progress) = match (&checked.probe, host.presence.pid()) {
         (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_boot(report))),
-        (_, Some(pid)) if host.diagnoses.iter().any(|it| it.code == FROZEN) => {
+        (_, Some(pid)) if report.diagnoses.iter().any(|it| it.code == FROZEN) => {
             (format!("The broker is frozen (pid {pid})."), None)
         }
-        _ => (state_text(&inspection.presence.summary(), listing, &unreadable), None),
+        _ => (state_text(&host.presence.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
-    let ends = reads_ends.then(|| log_ends::ends(inspection, &facts)).flatten();
+    let ends = reads_ends.then(|| log_ends::ends(host, &facts)).flatten();
     let total = |sum: u64| unreadable.is_empty().then_some(sum);
     let partitions = || listing.partitions();
     let state_dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
     let jobs = state_dir.and_then(|dir| list_jobs(dir).ok()).unwrap_or_default();
     let running = jobs.iter().filter(|job| job.state == JobState::Running);
     let status = Status {
-        situation: alarm(inspection, &checked).unwrap_or_else(|| state.clone()),
+        situation: alarm(host, &checked).unwrap_or_else(|| state.clone()),
         verdict: assessment.map(|it| it.verdict),
-        label: host.health.as_ref().map_or(Label::Start(host.assessment.verdict), |it| it.label),
+        label: report.health.as_ref().map_or(Label::Start(report.assessment.verdict), |it| it.label),
         verdict_text: assessment.map(Assessment::headline),
-        damaged: host.problems.iter().filter_map(KnownDamage::of).collect(),
+        damaged: report.problems.iter().filter_map(KnownDamage::of).collect(),
         logs: total(partitions().count() as u64),
         segments: total(partitions().map(|log| log.segments.len() as u64).sum()),
         bytes: total(partitions().map(segment_bytes).sum()),
         scan_bytes: total(partitions().map(|log| log.scan_bytes).sum()),
         unreadable: unreadable.iter().map(|it| it.display().to_string()).collect(),
-        findings: (host_problems(inspection, listing).len() + partitions().flat_map(|log| &log.findings).count())
-            as u64,
+        findings: (host_problems(host, listing).len() + partitions().flat_map(|log| &log.findings).count()) as u64,
         preflight: PreflightCounts::of(&checked.by_rules),
-        crash_cost_bytes: total(crash_cost(&facts, inspection.presence.is_running())),
+        crash_cost_bytes: total(crash_cost(&facts, host.presence.is_running())),
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
         booting: checked.probe.is_starting(),
         boot: progress,
-        not_seen: not_checked(context, inspection, &facts, ends.is_some()),
-        metadata: metadata(inspection),
-        dirs: log_dirs(inspection, listing, &unreadable),
+        not_seen: not_checked(context, host, &facts, ends.is_some()),
+        metadata: metadata(host),
+        dirs: log_dirs(host, listing, &unreadable),
         running_jobs: running.map(|job| job.id.to_string()).collect(),
         killed_job: jobs.last().and_then(|job| killed_job(context, job)),
         in_force: [
@@ -129,7 +125,7 @@ pub(crate) fn inspect(
         ]
         .concat(),
         ends,
-        vote: reads_ends.then(|| log_ends::vote(inspection, &facts)).flatten(),
+        vote: reads_ends.then(|| log_ends::vote(host, &facts)).flatten(),
         exit: exit.code(),
     };
     Ok(StatusReport { status, state_text: state, problems, exit, host: checked.report, facts })
@@ -144,12 +140,12 @@ fn starting_text(report: &BootReport) -> String {
 }
 
 /// Returns what matters more than the broker's state: an open decision, or a reason why startup fails.
-fn alarm(inspection: &Inspection, checked: &Checked) -> Option<String> {
+fn alarm(host: &Host, checked: &Checked) -> Option<String> {
     let mut open = LossAccount::default();
     open.merge(checked.decisions.iter().flat_map(|it| it.loss.clone()));
     let reason = account::outlook(&open, None).into_iter().next();
     let danger = reason.map(|it| format!("{}: {it}", checked.report.assessment.verdict.label()));
-    match (&inspection.presence, danger) {
+    match (&host.presence, danger) {
         (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,
         (_, Some(danger)) => Some(format!("{danger}. Choose a repair with krescue recover.")),
         (Presence::Down, None) => failure(&checked.by_rules, &checked.report.problems),
@@ -165,12 +161,12 @@ fn killed_job(context: &Context, job: &JobSummary) -> Option<String> {
     })
 }
 
-fn log_dirs(inspection: &Inspection, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> Vec<StatusLogDir> {
+fn log_dirs(host: &Host, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> Vec<StatusLogDir> {
     let usable = listing.log_dirs.iter().map(|dir| {
         let totals = StatusLogDir::of(dir, listing.kafka_version);
         if unreadable.contains(&dir.path) { totals.without_sizes() } else { totals }
     });
-    let broken = inspection.broken.iter().map(|error| {
+    let broken = host.broken.iter().map(|error| {
         let (dir, cause) = broken_dir(error);
         StatusLogDir {
             dir: dir.map_or_else(String::new, |dir| dir.display().to_string()),
@@ -188,9 +184,9 @@ fn log_dirs(inspection: &Inspection, listing: &RecoveryPlan, unreadable: &[PathB
 }
 
 /// Returns the cluster metadata on disk, or `None` if nothing is known about it.
-fn metadata(inspection: &Inspection) -> Option<StatusMetadata> {
-    let node = inspection.topics.node.as_ref();
-    if node.is_none() && !inspection.topics.is_zookeeper {
+fn metadata(host: &Host) -> Option<StatusMetadata> {
+    let node = host.topics().node.as_ref();
+    if node.is_none() && !host.topics().is_zookeeper {
         return None;
     }
     let quorum = node.and_then(|node| node.quorum.as_ref()?.as_ref().ok());
@@ -208,7 +204,7 @@ fn metadata(inspection: &Inspection) -> Option<StatusMetadata> {
         voters_source: voters.map(|(_, source)| source.label()),
         bootstrap_file: bootstrap.map(|it| it.file.clone()),
         bootstrap_features: bootstrap.and_then(|it| it.features.clone().ok()),
-        text: metadata_lines(inspection),
+        text: metadata_lines(host),
     })
 }
 
@@ -224,7 +220,7 @@ fn active_changes(state_dir: &Path) -> Vec<String> {
 }
 
 /// Returns a sentence for each thing that this inspection could not check.
-fn not_checked(context: &Context, inspection: &Inspection, facts: &StartupFacts, read_ends: bool) -> Vec<String> {
+fn not_checked(context: &Context, host: &Host, facts: &StartupFacts, read_ends: bool) -> Vec<String> {
     let read = if read_ends {
         "names, sizes, small files and the last batch headers of each partition"
     } else {
@@ -234,12 +230,12 @@ fn not_checked(context: &Context, inspection: &Inspection, facts: &StartupFacts,
     if !nix::unistd::geteuid().is_root() {
         lines.push("This user may not see the processes and files of other users.".to_owned());
     }
-    if let Presence::Unknown { why } = &inspection.presence {
+    if let Presence::Unknown { why } = &host.presence {
         lines.push(format!("It is unknown whether the broker is running: {why}."));
     }
-    if inspection.topics.is_zookeeper {
+    if host.topics().is_zookeeper {
         lines.push("ZooKeeper and the other replicas were not checked. krescue preflight checks them.".to_owned());
-    } else if inspection.presence.is_running() {
+    } else if host.presence.is_running() {
         lines.push("The other replicas are unknown: the cluster was not asked.".to_owned());
     } else if facts.image.is_none() {
         lines.push("The other replicas are unknown: the metadata log was not read.".to_owned());

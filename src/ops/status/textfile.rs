@@ -5,7 +5,7 @@ use std::path::Path;
 use super::StatusReport;
 use super::crash_cost::crash_costs;
 use crate::disk::files;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::ops::{Context, ErrorCode, OpError};
 
 use crate::present::status::prometheus::{Subject, metrics};
@@ -15,24 +15,19 @@ use crate::present::status::prometheus::{Subject, metrics};
 /// # Errors
 ///
 /// `path` is inside a log dir, or cannot be written.
-pub(crate) fn write_metrics(
-    context: &Context,
-    inspection: &Inspection,
-    report: &StatusReport,
-    path: &Path,
-) -> Result<(), OpError> {
+pub(crate) fn write_metrics(context: &Context, host: &Host, report: &StatusReport, path: &Path) -> Result<(), OpError> {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let hint = "Name a file in the --collector.textfile.directory of node_exporter.";
-    if inspection.log_dirs.iter().any(|dir| absolute.starts_with(dir)) {
+    if host.log_dirs.iter().any(|dir| absolute.starts_with(dir)) {
         let message = format!("--prometheus {} is inside a log dir", path.display());
         return Err(OpError::usage(message).code(ErrorCode::InsideLogDir).hint(hint));
     }
     let subject = Subject {
-        node_id: inspection.node_id(),
-        cluster_id: inspection.identity.cluster_id.as_deref(),
-        presence: inspection.presence.summary(),
+        node_id: host.node_id(),
+        cluster_id: host.identity.cluster_id.as_deref(),
+        presence: host.presence.summary(),
         now: context.now,
-        crash_costs: crash_costs(context, inspection, &report.facts),
+        crash_costs: crash_costs(context, host, &report.facts),
     };
     let text = metrics(&report.status, &subject);
     // The collector runs as another user.

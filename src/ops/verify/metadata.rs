@@ -2,11 +2,9 @@
 
 use crate::engine::VerifiedLog;
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
+use crate::host::startup::metadata_log_facts;
+use crate::host::{Host, WhileRunning};
 use crate::log::Finding;
-use crate::ops::Context;
-use crate::ops::preflight::facts::{WhileRunning, metadata_log_facts};
-use crate::ops::preflight::{Ports, startup_facts};
 use crate::plan::preflight::{LogContents, METADATA_LOG_DIR, metadata_log_problems};
 use crate::terms::TopicPartition;
 
@@ -25,12 +23,12 @@ pub(super) fn is_metadata_log(partition: &TopicPartition) -> bool {
 }
 
 /// Checks the metadata log. `--resume` never skips it, because `inspection` has already read it.
-pub(super) fn verify_metadata_log(context: &Context, inspection: &Inspection) -> MetadataResult {
-    let facts = startup_facts(context, inspection, Ports::Leave);
-    let metadata = metadata_log_facts(inspection, &facts, WhileRunning::Read);
+pub(super) fn verify_metadata_log(host: &Host) -> MetadataResult {
+    let facts = host.startup();
+    let metadata = metadata_log_facts(host, &facts, WhileRunning::Read);
     let problems = metadata_log_problems(&facts, &metadata).into_iter();
     let findings: Vec<Finding> = problems.map(|problem| problem.finding).collect();
-    let Some(log_dir) = facts.config.metadata_dir else {
+    let Some(log_dir) = facts.config.metadata_dir.clone() else {
         let text = findings.first().map(|finding| format!("{} {}", finding.text, finding.next));
         return text.map_or(MetadataResult::NotApplicable, MetadataResult::NotFound);
     };

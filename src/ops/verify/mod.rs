@@ -13,8 +13,8 @@ use crate::engine::{
     is_wrong_index, plan_indexes, verify_stamp,
 };
 use crate::format::file_name::DirName;
-use crate::host::Inspection;
-use crate::host::inspection::{broken_dir, has_problems, overflow_dir};
+use crate::host::Host;
+use crate::host::{broken_dir, has_problems, overflow_dir};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::next_step::drop_covered_advice;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
@@ -36,7 +36,7 @@ type Key = (PathBuf, String);
 /// A verification in progress.
 pub(crate) struct Verification<'a> {
     context: &'a Context,
-    inspection: &'a Inspection,
+    host: &'a Host,
     /// Saves each partition's result for `--resume`. `None` without a writable state dir.
     store: Option<VerifyStore>,
     /// The partitions to read, with their files as they were before reading.
@@ -65,20 +65,20 @@ pub(crate) struct VerifyResult {
 
 impl<'a> Verification<'a> {
     /// Verifies the metadata log and works out which partitions must be read. `listing` is a plan made from
-    /// [`Inspection::structure_spec`]. With `resume`, saved results are reused for partitions that have not changed.
+    /// [`Host::structure_spec`]. With `resume`, saved results are reused for partitions that have not changed.
     ///
     /// # Errors
     ///
     /// A selected partition does not exist, or the saved results cannot be opened.
     pub(crate) fn prepare(
         context: &'a Context,
-        inspection: &'a Inspection,
+        host: &'a Host,
         listing: &'a RecoveryPlan,
         selected: &[TopicPartition],
         resume: bool,
     ) -> Result<Self, OpError> {
         let wants_metadata = selected.is_empty() || selected.iter().any(is_metadata_log);
-        let checked = wants_metadata.then(|| verify_metadata_log(context, inspection));
+        let checked = wants_metadata.then(|| verify_metadata_log(host));
         let (metadata, metadata_note) = match checked {
             Some(MetadataResult::Checked(log)) => (Some(log), None),
             Some(MetadataResult::NotFound(text)) => (None, Some(text)),
@@ -87,8 +87,8 @@ impl<'a> Verification<'a> {
         // The metadata log may be in metadata.log.dir, which `listing` does not cover.
         let mut in_log_dirs = selected.to_vec();
         in_log_dirs.retain(|partition| metadata.is_none() || !is_metadata_log(partition));
-        inspection.check_selection(&in_log_dirs, listing)?;
-        let store = open_store(context, inspection, resume)?;
+        host.check_selection(&in_log_dirs, listing)?;
+        let store = open_store(context, host, resume)?;
         let (mut logs, mut pending) = (Vec::new(), HashMap::new());
         for (dir, log) in selected_logs(listing, selected) {
             let stamp = verify_stamp(&log.stamps);
@@ -107,13 +107,13 @@ impl<'a> Verification<'a> {
         let result = VerifyResult {
             unserved: unserved.count() as u64,
             selected: (logs.len() + pending.len()) as u64,
-            unread_dirs: unread_dirs(inspection, listing),
+            unread_dirs: unread_dirs(host, listing),
             logs,
             reused,
             metadata_note,
             is_stopped: false,
         };
-        Ok(Self { context, inspection, store, pending, result })
+        Ok(Self { context, host, store, pending, result })
     }
 
     /// Reads the remaining partitions. `on_tick` is called many times a second, and may cancel the run.
@@ -126,13 +126,13 @@ impl<'a> Verification<'a> {
         on_tick: impl FnMut(&PlanHandle) -> Result<(), OpError>,
     ) -> Result<VerifyResult, OpError> {
         if !self.pending.is_empty() {
-            let mut spec = self.inspection.spec(self.context);
+            let mut spec = self.host.spec(self.context);
             spec.reading = Reading::Everything;
             spec.verify = true;
             spec.state_dir = overflow_dir(self.context);
             let names = self.pending.values();
             spec.selection = Some(names.filter_map(|it| it.topic_partition.clone()).collect());
-            let handle = self.inspection.start_check(self.context, spec)?;
+            let handle = self.host.start_check(self.context, spec)?;
             self.follow(&handle, on_tick)?;
             match handle.join() {
                 Ok(made) => self.add_results(&made.plan),
@@ -143,7 +143,7 @@ impl<'a> Verification<'a> {
         let logs = &mut self.result.logs;
         logs.order_by(|a, b| (&a.log_dir, &a.dir_name).cmp(&(&b.log_dir, &b.dir_name)));
         let findings = logs.iter_mut().flat_map(|log| &mut log.findings);
-        drop_covered_advice(&self.inspection.presence, findings);
+        drop_covered_advice(&self.host.presence, findings);
         Ok(self.result)
     }
 
@@ -285,18 +285,18 @@ fn is_damage(finding: &Finding) -> bool {
 /// The quarantine cannot be used, or a segment cannot be read.
 pub(crate) fn plan_index_repair(
     context: &Context,
-    inspection: &Inspection,
+    host: &Host,
     wrong: &BTreeSet<WrongIndex>,
 ) -> Result<DraftPlan, OpError> {
-    let mut spec = inspection.spec(context);
-    spec.quarantine = context.quarantine(&inspection.log_dirs)?;
+    let mut spec = host.spec(context);
+    spec.quarantine = context.quarantine(&host.log_dirs)?;
     spec.state_dir = overflow_dir(context);
     Ok(plan_indexes(&spec, wrong)?)
 }
 
 /// Returns the log dirs whose partitions are unknown, each with the reason.
-fn unread_dirs(inspection: &Inspection, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
-    let broken = inspection.broken.iter().map(|error| {
+fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
+    let broken = host.broken.iter().map(|error| {
         let (dir, text) = broken_dir(error);
         let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text);
         (dir.unwrap_or_default(), finding)
@@ -309,11 +309,11 @@ fn unread_dirs(inspection: &Inspection, listing: &RecoveryPlan) -> Vec<(PathBuf,
     broken.chain(failed).collect()
 }
 
-fn open_store(context: &Context, inspection: &Inspection, resume: bool) -> Result<Option<VerifyStore>, OpError> {
+fn open_store(context: &Context, host: &Host, resume: bool) -> Result<Option<VerifyStore>, OpError> {
     let dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
     let may_write = context.forbidden().is_none();
     match dir.filter(|dir| may_write && is_writable(dir)) {
-        Some(dir) => Ok(Some(VerifyStore::open(dir, &inspection.log_dirs, resume)?)),
+        Some(dir) => Ok(Some(VerifyStore::open(dir, &host.log_dirs, resume)?)),
         None if resume => Err(OpError::refused("cannot resume, because there is no writable state dir")
             .code(ErrorCode::StateDirUnusable)
             .hint("Name the state dir of the stopped run with --state-dir DIR.")),

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use crate::disk::{DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
 use crate::format::time_index;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::UsageKind;
 use crate::ops::clock;
 use crate::plan::volumes::BURST_PERIOD_S;
@@ -63,14 +63,14 @@ pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
 
 impl VolumeLoad {
     /// Lists the log dirs, and estimates the rates from the times of the segments.
-    pub(super) fn list(inspection: &Inspection, now: Timestamp, quota: Option<u64>) -> Vec<Self> {
+    pub(super) fn list(host: &Host, now: Timestamp, quota: Option<u64>) -> Vec<Self> {
         let mut by_volume: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
-        for dir in &inspection.log_dirs {
+        for dir in &host.log_dirs {
             if let Ok(volume) = Volume::of(dir) {
                 by_volume.entry(volume.identity()).or_default().push(dir.clone());
             }
         }
-        let presence = &inspection.presence;
+        let presence = &host.presence;
         let of = |dirs: Vec<PathBuf>| {
             let mut volume = Self {
                 space: space_of(dirs.first()?)?,
@@ -81,11 +81,11 @@ impl VolumeLoad {
                 other_rate: Some(0),
                 quota,
             };
-            if dirs.iter().any(|dir| volume.add_dir(inspection.disk(), dir).is_err()) {
+            if dirs.iter().any(|dir| volume.add_dir(host.disk(), dir).is_err()) {
                 // The unread part may be the cause, so none is named.
                 (volume.places, volume.replicas, volume.other_rate) = (Vec::new(), Vec::new(), None);
             }
-            volume.estimate(inspection.disk(), now);
+            volume.estimate(host.disk(), now);
             Some(volume)
         };
         by_volume.into_values().filter_map(of).collect()

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::load::{VolumeLoad, watch};
 use crate::cluster::{ConfigSource, MetadataImage};
 use crate::engine::LiveStore;
-use crate::host::{Inspection, TopicSettings};
+use crate::host::{Host, TopicSettings};
 use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::retention::EffectiveConfig;
 use crate::ops::retention::host_logs::cleaner_log;
@@ -32,36 +32,33 @@ pub(crate) enum Examine {
 }
 
 /// Returns the state of each volume, worst first. It is read once for a snapshot.
-pub(crate) fn pressures(context: &Context, inspection: &Inspection) -> Vec<Pressure> {
-    read_pressures(context, inspection, Examine::IfTight)
+pub(crate) fn pressures(context: &Context, host: &Host) -> Vec<Pressure> {
+    read_pressures(context, host, Examine::IfTight)
 }
 
 /// Returns the state of the volume of a log dir.
-pub(crate) fn pressure_on(context: &Context, inspection: &Inspection, dir: &Path) -> Option<Pressure> {
-    pressures(context, inspection).into_iter().find(|it| it.holds(dir))
+pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<Pressure> {
+    pressures(context, host).into_iter().find(|it| it.holds(dir))
 }
 
 /// Works like [`pressures`]. The first call for a snapshot decides what is examined.
-pub(crate) fn read_pressures(context: &Context, inspection: &Inspection, examine: Examine) -> Vec<Pressure> {
-    inspection.remembered_pressures(|| {
-        let quota = quota(context, inspection);
-        let mut volumes = VolumeLoad::list(inspection, context.now, quota);
+pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -> Vec<Pressure> {
+    host.remembered_pressures(|| {
+        let quota = quota(context, host);
+        let mut volumes = VolumeLoad::list(host, context.now, quota);
         add_moves(&mut volumes);
         let is_suspect = |it: &VolumeLoad| examine == Examine::Always || quota.is_some() || it.pressure().is_tight();
-        if inspection.topics.image.is_some() || volumes.iter().any(is_suspect) {
-            // ZooKeeper is asked only by the commands that always do so.
-            let read = (!inspection.topics.is_zookeeper).then(|| inspection.cluster_topics(context));
-            let read = read.and_then(Result::ok);
-            let topics = read.as_ref().unwrap_or(&inspection.topics);
-            add_limits(&mut volumes, context, inspection, topics);
+        if host.topics().image.is_some() || volumes.iter().any(is_suspect) {
+            let topics = host.current_topics();
+            add_limits(&mut volumes, host, topics);
             if is_live(context)
                 && volumes.iter().any(|it| it.is_served && is_suspect(it))
-                && starting_process(inspection).is_err()
+                && starting_process(host).is_err()
             {
                 watch(&mut volumes);
             }
             if let Some(image) = &topics.image {
-                add_catch_ups(&mut volumes, context, inspection, image);
+                add_catch_ups(&mut volumes, context, host, image);
             }
         }
         let mut all: Vec<Pressure> = volumes.iter().map(VolumeLoad::pressure).collect();
@@ -71,9 +68,9 @@ pub(crate) fn read_pressures(context: &Context, inspection: &Inspection, examine
 }
 
 /// Returns the quota for all producers of a running broker, if it was set from this host and is still to be restored.
-fn quota(context: &Context, inspection: &Inspection) -> Option<u64> {
-    let state_dir = context.settings.state_dir.as_ref().filter(|_| !inspection.presence.is_down())?;
-    let cluster_id = inspection.identity.cluster_id.as_deref();
+fn quota(context: &Context, host: &Host) -> Option<u64> {
+    let state_dir = context.settings.state_dir.as_ref().filter(|_| !host.presence.is_down())?;
+    let cluster_id = host.identity.cluster_id.as_deref();
     let changes = LiveStore::new(&state_dir.value).active_changes();
     let ours = changes.iter().filter(|it| !it.plan.is_for_another(cluster_id));
     let quotas = ours.filter_map(|it| match it.plan.act {
@@ -88,13 +85,8 @@ fn is_live(context: &Context) -> bool {
 }
 
 /// Returns the current load of each log dir. A volume counts as full from `full_at` percent on.
-pub(crate) fn loads(
-    context: &Context,
-    inspection: &Inspection,
-    volumes: &[Pressure],
-    full_at: u64,
-) -> BTreeMap<PathBuf, Load> {
-    let presence = &inspection.presence;
+pub(crate) fn loads(context: &Context, host: &Host, volumes: &[Pressure], full_at: u64) -> BTreeMap<PathBuf, Load> {
+    let presence = &host.presence;
     let load = |it: &Pressure| {
         if presence.is_down() {
             return Some(Load::BrokerStopped);
@@ -127,10 +119,9 @@ fn add_moves(volumes: &mut [VolumeLoad]) {
     }
 }
 
-fn add_limits(volumes: &mut [VolumeLoad], context: &Context, inspection: &Inspection, topics: &TopicSettings) {
-    let version = inspection.version.version;
-    let config = EffectiveConfig::new(&inspection.candidate, topics, inspection.node_id(), version)
-        .without(inspection.config_edits(context));
+fn add_limits(volumes: &mut [VolumeLoad], host: &Host, topics: &TopicSettings) {
+    let version = host.version.version;
+    let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), version).without(host.config_edits());
     let broker = BrokerRules { remote_storage: true, ..config.broker_rules() };
     let limits_of = |topic: &str| {
         let (settings, error) = config.of(topic);
@@ -148,7 +139,7 @@ fn add_limits(volumes: &mut [VolumeLoad], context: &Context, inspection: &Inspec
             delay_ms: u64::try_from(delay_ms).unwrap_or(0),
         })
     };
-    let cleaner = std::cell::LazyCell::new(|| cleaner_log(inspection));
+    let cleaner = std::cell::LazyCell::new(|| cleaner_log(host));
     let mut by_topic = BTreeMap::new();
     for volume in volumes {
         let is_at_risk = volume.pressure().is_tight();
@@ -168,13 +159,13 @@ fn add_limits(volumes: &mut [VolumeLoad], context: &Context, inspection: &Inspec
 }
 
 /// A catch-up ends at the size of the leader's log. The leaders are asked only if its rate would fill the volume.
-fn add_catch_ups(volumes: &mut [VolumeLoad], context: &Context, inspection: &Inspection, image: &Arc<MetadataImage>) {
+fn add_catch_ups(volumes: &mut [VolumeLoad], context: &Context, host: &Host, image: &Arc<MetadataImage>) {
     let leader_ahead = |partition: &TopicPartition| {
-        let (known, id) = (image.partition(partition)?, inspection.node_id()?);
+        let (known, id) = (image.partition(partition)?, host.node_id()?);
         known.leader.filter(|_| !known.isr.contains(&id))
     };
     for volume in volumes.iter_mut().filter(|it| !it.is_served && it.pressure().is_tight()) {
-        volume.date_catch_ups(inspection.disk(), |it| leader_ahead(it).is_some());
+        volume.date_catch_ups(host.disk(), |it| leader_ahead(it).is_some());
     }
     let (mut behind, mut leaders) = (Vec::new(), BTreeSet::new());
     for volume in volumes.iter_mut().filter(|it| it.is_served) {
@@ -188,10 +179,10 @@ fn add_catch_ups(volumes: &mut [VolumeLoad], context: &Context, inspection: &Ins
         }
     }
     // A startup may have to be stopped at once, so its verdict waits for no leader.
-    if leaders.is_empty() || starting_process(inspection).is_ok() {
+    if leaders.is_empty() || starting_process(host).is_ok() {
         return;
     }
-    let (candidate, mut sizes) = (inspection.candidate.clone(), BTreeMap::new());
+    let (candidate, mut sizes) = (host.candidate.clone(), BTreeMap::new());
     let ask = || {
         let client = live_client_with(context, Ok(candidate), Some(Arc::clone(image))).ok()?.client;
         let requests = async {

@@ -6,31 +6,28 @@ use std::path::{Path, PathBuf};
 use crate::cluster::MetadataImage;
 use crate::disk::Volume;
 use crate::engine::{keep_volume_samples, volume_facts, volume_samples};
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::observe::server_log::{Boots, DirFailure, LineTime, LogReader, Tail, dir_failures};
 use crate::observe::{DeviceErrors, kernel_io_errors, log_file_of};
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts};
 use crate::settings::is_writable;
 use crate::terms::{Order, Timestamp};
 
-use crate::host::inspection::broken_dir;
+use crate::host::broken_dir;
 use crate::ops::Context;
 
 const KMSG: &str = "/dev/kmsg";
 
 /// Inspects the volumes of all log dirs, including those that cannot be listed. The files in them are not counted yet.
 /// `log` is the `server.log` that the operator named.
-pub(crate) fn inspect_volumes(inspection: &Inspection, log: Option<&Path>) -> Vec<VolumeFacts> {
-    inspect_volumes_and_log(inspection, log).0
+pub(crate) fn inspect_volumes(host: &Host, log: Option<&Path>) -> Vec<VolumeFacts> {
+    inspect_volumes_and_log(host, log).0
 }
 
 /// Does the same as [`inspect_volumes`], and also returns why `log` could not be used.
-pub(crate) fn inspect_volumes_and_log(
-    inspection: &Inspection,
-    log: Option<&Path>,
-) -> (Vec<VolumeFacts>, Option<String>) {
+pub(crate) fn inspect_volumes_and_log(host: &Host, log: Option<&Path>) -> (Vec<VolumeFacts>, Option<String>) {
     let mut known = FailureLog::default();
-    known.read(inspection, log);
+    known.read(host, log);
     known.finish();
     let problem = log.and_then(|path| {
         let cause = match &known.open {
@@ -40,14 +37,14 @@ pub(crate) fn inspect_volumes_and_log(
         };
         Some(format!("krescue cannot use the server log {}: {cause}.", path.display()))
     });
-    (with_failures(inspection, &known.failures()), problem)
+    (with_failures(host, &known.failures()), problem)
 }
 
 /// Inspects the volumes again, reading only the new lines of `server.log`.
 #[cfg(feature = "tui")]
-pub(crate) fn reinspect_volumes(inspection: &Inspection, known: &mut FailureLog) -> Vec<VolumeFacts> {
-    known.read(inspection, None);
-    let volumes = with_failures(inspection, &known.failures());
+pub(crate) fn reinspect_volumes(host: &Host, known: &mut FailureLog) -> Vec<VolumeFacts> {
+    known.read(host, None);
+    let volumes = with_failures(host, &known.failures());
     log_new_problems(&volumes, &mut known.logged_problems);
     volumes
 }
@@ -76,14 +73,14 @@ fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
     }
 }
 
-pub(crate) fn with_failures(inspection: &Inspection, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
+pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
     let errors = kernel_io_errors(Path::new(KMSG));
-    let cordoned = cordoned(inspection, inspection.topics.image.as_deref());
-    let mut facts = volume_facts(&inspection.log_dirs);
+    let cordoned = cordoned(host, host.topics().image.as_deref());
+    let mut facts = volume_facts(&host.log_dirs);
     for of_dir in &mut facts {
         let dir = &of_dir.dir;
         let failure = failures.iter().find(|(failure, _)| Path::new(&failure.dir) == dir);
-        let given_up = match &inspection.presence {
+        let given_up = match &host.presence {
             Presence::Running { locked, .. } => !locked.is_empty() && !locked.contains(dir),
             _ => false,
         };
@@ -100,7 +97,7 @@ pub(crate) fn with_failures(inspection: &Inspection, failures: &[(DirFailure, Ti
             of_dir.problems.push(DirProblem::Cordoned);
         }
     }
-    for error in &inspection.broken {
+    for error in host.broken.iter() {
         let (dir, cause) = broken_dir(error);
         let dirs = [dir.unwrap_or_default()];
         facts.extend(volume_facts(&dirs).into_iter().map(|mut facts| {
@@ -109,7 +106,7 @@ pub(crate) fn with_failures(inspection: &Inspection, failures: &[(DirFailure, Ti
             facts
         }));
     }
-    let order = &inspection.candidate.broker.log_dirs.value;
+    let order = &host.candidate.broker.log_dirs.value;
     facts.order_by_key(|facts| order.iter().position(|dir| *dir == facts.dir));
     facts
 }
@@ -168,10 +165,10 @@ fn device_errors(dir: &Path, errors: &BTreeMap<String, DeviceErrors>) -> Option<
 }
 
 /// Returns the entries of `cordoned.log.dirs`.
-pub(crate) fn cordoned(inspection: &Inspection, image: Option<&MetadataImage>) -> Vec<String> {
+pub(crate) fn cordoned(host: &Host, image: Option<&MetadataImage>) -> Vec<String> {
     let key = "cordoned.log.dirs";
-    let broker = &inspection.candidate.broker;
-    let id = broker.node_id.as_ref().map(|id| id.value).or(inspection.identity.node_id);
+    let broker = &host.candidate.broker;
+    let id = broker.node_id.as_ref().map(|id| id.value).or(host.identity.node_id);
     let dynamic = image.and_then(|image| {
         id.and_then(|id| image.broker_config(Some(id), key)).or_else(|| image.broker_config(None, key))
     });
@@ -198,8 +195,8 @@ struct OpenLog {
 
 impl FailureLog {
     /// Reads the new lines of `log`, or else of the running broker's `server.log`.
-    fn read(&mut self, inspection: &Inspection, log: Option<&Path>) {
-        let pid = inspection.presence.pid().or(inspection.candidate.pid);
+    fn read(&mut self, host: &Host, log: Option<&Path>) {
+        let pid = host.presence.pid().or(host.candidate.pid);
         let own = || log_file_of(Path::new("/proc"), pid?).ok().flatten();
         let Some(path) = log.map(Path::to_owned).or_else(own) else {
             self.open = None;

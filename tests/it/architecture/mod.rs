@@ -12,7 +12,7 @@ use source::{SourceFile, all_files, expand, read};
 const MAX_LINES: usize = 500;
 
 /// The layers above the engine. Using one of their items through a re-export counts as using the layer.
-const UPPER_LAYERS: [&str; 6] = ["present", "ops", "app", "tui", "dashboard", "cli"];
+const UPPER_LAYERS: [&str; 7] = ["present", "host", "ops", "app", "tui", "dashboard", "cli"];
 
 /// The only parts of `cli` that may use `app`, `tui` and `dashboard`.
 const OPEN_THE_DASHBOARD: [&str; 3] = ["cli/command/dashboard.rs", "cli/command/demo", "cli/command/replay.rs"];
@@ -52,7 +52,7 @@ fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
     let table = layer_table();
     let mut origins = BTreeMap::new();
     for file in files.iter().filter(|file| !file.is_compat()) {
-        for import in file.reexports() {
+        for import in file.reexports().into_iter().filter(|it| !is_in_compat(&it.target)) {
             if file.layer().as_ref() != import.target.first() {
                 origins.insert([file.module(), vec![import.name]].concat(), import.target);
             }
@@ -60,7 +60,7 @@ fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
     }
     let mut wrong = BTreeSet::new();
     for file in files.iter().filter(|file| file.layer().is_some()) {
-        for mut path in file.paths().into_iter().filter(|path| !path.is_empty()) {
+        for mut path in file.paths().into_iter().filter(|path| !path.is_empty() && !is_in_compat(path)) {
             let mut used = vec![path[0].clone()];
             while let Some(origin) = (1..=path.len()).find_map(|end| origins.get(&path[..end])) {
                 path.clone_from(origin);
@@ -72,6 +72,10 @@ fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
         }
     }
     wrong
+}
+
+fn is_in_compat(path: &[String]) -> bool {
+    path.first().is_some_and(|layer| layer == "compat")
 }
 
 #[track_caller]
@@ -113,10 +117,11 @@ fn released_paths_are_only_for_other_programs() {
     let paths: Vec<_> = files.iter().map(|file| (file, file.layer(), file.paths())).collect();
     let mut wrong = Vec::new();
     for compat in files.iter().filter(|file| file.is_compat()) {
-        let layer = compat.layer().unwrap();
+        let layer = compat.module().pop().unwrap();
         let moved = compat.reexports().into_iter().filter(|it| it.target[0] != layer);
         let names: BTreeSet<String> = moved.map(|import| import.name).collect();
-        for (file, _, paths) in paths.iter().filter(|(_, own, _)| own.as_ref() != Some(&layer)) {
+        for (file, _, paths) in paths.iter().filter(|(file, own, _)| own.as_ref() != Some(&layer) && !file.is_compat())
+        {
             for path in paths.iter().filter(|path| path.first() == Some(&layer)) {
                 let is_module = |end: usize| modules.contains(&path[..end]);
                 let item = (1..path.len()).find(|&index| !is_module(index + 1));
@@ -127,6 +132,16 @@ fn released_paths_are_only_for_other_programs() {
         }
     }
     assert_none(wrong);
+}
+
+#[test]
+fn the_layers_only_reexport_the_adapters() {
+    let files = all_files().into_iter().filter(|file| !file.is_compat());
+    assert_none(files.filter_map(|file| {
+        let named = file.paths().iter().filter(|it| is_in_compat(it)).count();
+        let reexported = file.reexports().iter().filter(|it| is_in_compat(&it.target)).count();
+        (named > reexported).then(|| format!("{} uses compat", file.path.display()))
+    }));
 }
 
 #[test]
@@ -158,7 +173,7 @@ fn layers_keep_out_of_the_terminal_and_the_file_system() {
     let mut wrong = Vec::new();
     for file in all_files() {
         let banned = match file.layer().as_deref() {
-            Some("ops") => terminal.to_vec(),
+            Some("host" | "ops") => terminal.to_vec(),
             Some("present" | "app") => [&terminal[..], &io].concat(),
             Some("tui") => io.to_vec(),
             _ => continue,

@@ -34,7 +34,7 @@ impl SourceFile {
     }
 
     pub(super) fn is_compat(&self) -> bool {
-        self.path.ends_with("compat.rs")
+        self.path.starts_with("compat")
     }
 
     /// Returns every path that starts with `crate` or `super`, with `use` groups expanded.

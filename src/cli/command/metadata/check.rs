@@ -10,9 +10,9 @@ use crate::cli::command::findings::{layout, worst_style, write_answer, write_fin
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::Reading;
+use crate::host::HostAccess;
 use crate::ops::check::exit_of;
 use crate::ops::metadata::{better_backup, inspect, interrupted_repair, read_node};
-use crate::ops::preflight::Ports;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::metadata::{Advice, LocalNode, advise};
 use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStartup, metadata_log_problems};
@@ -21,8 +21,8 @@ use crate::present::metadata_check::{advice_step, headline, rows};
 use crate::present::text::sentence;
 
 pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let inspection = inspect(context)?;
-    let node = read_node(context, &inspection, Ports::Try)?;
+    let host = inspect(context)?.with_access(HostAccess::NODE_CHECK);
+    let node = read_node(&host)?;
     let problems = metadata_log_problems(&node.startup, &node.log);
     let interrupted = interrupted_repair(context, &node);
     let is_checked = node.diagnosis.obstacle.is_none() && interrupted.is_none();
@@ -33,7 +33,7 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     let is_fine = advice == Advice::None && node.diagnosis.startup == MetadataStartup::Starts;
     let exit = if is_fine { exit_of(&problems) } else { Exit::Findings };
     let headline = headline(&node, advice, exit == Exit::Ok);
-    let run = inspection.run_line(context, "metadata check", Reading::Everything);
+    let run = host.run_line(context, "metadata check", Reading::Everything);
     if json {
         JsonReport::new(out).run(&run)?;
         write_json(out, &log_line(&node, advice, backup, interrupted.is_some()))?;

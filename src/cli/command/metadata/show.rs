@@ -12,15 +12,14 @@ use crate::cluster::inspection::{AccessKind, ReadableRecords};
 use crate::cluster::{MetadataImage, features};
 use crate::engine::Reading;
 use crate::ops::metadata::{inspect, read_node};
-use crate::ops::preflight::Ports;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::metadata::LocalNode;
 use crate::present::metadata_check::{ids_text, shown_configs};
 use crate::present::text::{self, plural};
 
 pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let inspection = inspect(context)?;
-    let node = read_node(context, &inspection, Ports::Leave)?;
+    let host = inspect(context)?;
+    let node = read_node(&host)?;
     let records = &node.records;
     if records.applied == 0 {
         return Err(OpError::failed("the metadata log is missing, empty or unreadable")
@@ -29,7 +28,7 @@ pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result
     let is_complete = records.losses.is_empty() && records.unknown_record.is_none();
     let exit = if is_complete { Exit::Ok } else { Exit::Findings };
     if json {
-        JsonReport::new(out).run(&inspection.run_line(context, "metadata show", Reading::Everything))?;
+        JsonReport::new(out).run(&host.run_line(context, "metadata show", Reading::Everything))?;
         write_lines(out, &node, is_complete)?;
         JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
         return Ok(exit);

@@ -22,8 +22,8 @@ impl PlanRun<'_> {
         if !is_applied && has_work(shown.plan) {
             return Ok(false);
         }
-        let context = shown.plan.evacuation().and_then(|_| request.salvage_context(self.context, shown.inspection));
-        self.sequel = context.map(|it| (it, shown.inspection.candidate.clone()));
+        let context = shown.plan.evacuation().and_then(|_| request.salvage_context(self.context, shown.host));
+        self.sequel = context.map(|it| (it, shown.host.candidate.clone()));
         let is_partial = shown.plan.partitions().any(|it| it.verdict.is_unresolved());
         if self.sequel.is_some() {
             summary.exit = if is_partial { Exit::Findings } else { Exit::Ok };

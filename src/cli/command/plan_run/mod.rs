@@ -17,7 +17,7 @@ use crate::cli::report::balance::end_without_moves;
 use crate::cli::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::cli::{confirm, output};
 use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
-use crate::host::{Candidate, Inspection};
+use crate::host::{Candidate, Host};
 use crate::ops::check::check_structure;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::{self, Refusal, Token};
@@ -55,7 +55,7 @@ pub(super) struct PlanRun<'a> {
 /// A plan with everything that is printed about it.
 #[derive(Clone, Copy)]
 pub(super) struct Shown<'a> {
-    pub(super) inspection: &'a Inspection,
+    pub(super) host: &'a Host,
     pub(super) plan: &'a RecoveryPlan,
     pub(super) hash: &'a str,
     pub(super) loss: &'a LossAccount,
@@ -91,10 +91,9 @@ impl<'a> PlanRun<'a> {
         if let Some(exit) = self.begin()? {
             return Ok(exit);
         }
-        let mut inspection = prepare::inspect(self.context, &self.request)?;
-        let completed = prepare::complete(self.context, &mut inspection, &self.request, self.purpose());
-        if let Err(error) = completed {
-            return self.refuse(&inspection, None, error.into());
+        let host = prepare::open_host(self.context, &self.request)?;
+        if let Err(error) = prepare::check_before_planning(&host, &self.request, self.purpose()) {
+            return self.refuse(&host, None, error.into());
         }
         let reading = match self.request {
             Request::Salvage(..) => Reading::Everything,
@@ -103,10 +102,10 @@ impl<'a> PlanRun<'a> {
             }
             _ => Reading::AsBoot,
         };
-        let line = inspection.run_line(self.context, self.request.command(), reading);
+        let line = host.run_line(self.context, self.request.command(), reading);
         self.with_report(|report| Ok(report.run(&line)?))?;
-        super::cleanup::report_live_ways(self, &inspection)?;
-        self.plan_and_show(&inspection)
+        super::cleanup::report_live_ways(self, &host)?;
+        self.plan_and_show(&host)
     }
 
     /// Checks whether the ways of a running broker are printed in place of the plan.
@@ -129,15 +128,15 @@ impl<'a> PlanRun<'a> {
         let stored = find_plan(context, &hash.0)?;
         check_stored(context, &self.request, &stored)?;
         let shown = Shown {
-            inspection: &inspect_broker_of(context, &stored.plan)?,
+            host: &inspect_broker_of(context, &stored.plan)?,
             plan: &stored.plan,
             hash: &stored.hash,
             loss: &PlanStore::new(&context.state_dir()?.value).loss_of(&stored),
         };
         if let Err(error) = check_best(context, &self.request, &stored, &mut ScanProgress(|_| Ok(()))) {
-            return self.refuse(shown.inspection, None, error.into()).map(Some);
+            return self.refuse(shown.host, None, error.into()).map(Some);
         }
-        self.print_run(shown.inspection, shown.plan)?;
+        self.print_run(shown.host, shown.plan)?;
         self.print_plan(shown)?;
         self.apply(shown, &stored).map(Some)
     }
@@ -147,36 +146,31 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Plans the request, prints the plan, and applies it if `--apply` was given.
-    pub(super) fn plan_and_show(&mut self, inspection: &Inspection) -> Result<Exit, OpError> {
+    pub(super) fn plan_and_show(&mut self, host: &Host) -> Result<Exit, OpError> {
         let (context, request, purpose) = (self.context, self.request.clone(), self.purpose());
-        let mut printer = Printer::new(self, inspection);
-        let mut planner = Planner { context, inspection, purpose, earlier: None, observer: &mut printer };
-        inspection.take_snapshot();
+        let mut printer = Printer::new(self, host);
+        let mut planner = Planner { context, host, purpose, earlier: None, observer: &mut printer };
         let prepared = planner.prepare(&request);
         match (prepared, printer.balance) {
             (Ok(Some(prepared)), _) if self.hides_plan() => {
                 write_next_step(self.out, &self.live_step.take().unwrap_or(NextStep::NOTHING))?;
-                Ok(if self.unfixed_problems > 0 {
-                    Exit::Findings
-                } else {
-                    exit_of_shown(inspection, prepared.kept.plan())
-                })
+                Ok(if self.unfixed_problems > 0 { Exit::Findings } else { exit_of_shown(host, prepared.kept.plan()) })
             }
-            (Ok(Some(prepared)), _) => self.show(inspection, &prepared),
+            (Ok(Some(prepared)), _) => self.show(host, &prepared),
             (Ok(None), Some(report)) => Ok(end_without_moves(self.out, &report, self.json)?),
             (Ok(None), None) => Ok(Exit::Ok),
-            (Err(error), _) => self.refuse(inspection, None, error.into()),
+            (Err(error), _) => self.refuse(host, None, error.into()),
         }
     }
 
     /// Prints a plan, and applies it if `--apply` was given.
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
-    pub(super) fn show(&mut self, inspection: &Inspection, prepared: &Prepared) -> Result<Exit, OpError> {
+    pub(super) fn show(&mut self, host: &Host, prepared: &Prepared) -> Result<Exit, OpError> {
         let (kept, plan) = (&prepared.kept, prepared.kept.plan());
-        let shown = Shown { inspection, plan, hash: kept.hash(), loss: &prepared.loss };
+        let shown = Shown { host, plan, hash: kept.hash(), loss: &prepared.loss };
         self.print_plan(shown)?;
         // With open decisions, the next step is that command.
-        if start_warning(plan, &inspection.holders()).is_none() {
+        if start_warning(plan, &host.holders()).is_none() {
             self.with_text(shown, |text| text.faster_command())?;
         }
         let exit = match kept {
@@ -186,9 +180,9 @@ impl<'a> PlanRun<'a> {
             }
             PreparedPlan::Stored(_) if self.answers.apply => {
                 self.print_partitions(plan, |_, log| PartitionState::without_job(log))?;
-                exit_without_job(inspection, plan)
+                exit_without_job(host, plan)
             }
-            _ => exit_of_shown(inspection, plan),
+            _ => exit_of_shown(host, plan),
         };
         let is_stored = matches!(kept, PreparedPlan::Stored(_));
         let next = match self.open_decisions(shown, false)? {
@@ -207,7 +201,7 @@ impl<'a> PlanRun<'a> {
     /// Asks the gate about a plan that is only shown. Prints the command that applies it, or the refusal.
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
     fn offer(&mut self, shown: Shown<'_>, is_stored: bool) -> Result<NextStep, OpError> {
-        match gate::check_plan(self.context, shown.inspection, shown.plan, false) {
+        match gate::check_plan(self.context, shown.host, shown.plan, false) {
             Ok(()) if is_stored => {
                 let better = self.better_step.take();
                 self.with_text(shown, |text| text.how_to_apply(better.as_ref()))?;
@@ -223,7 +217,7 @@ impl<'a> PlanRun<'a> {
                 Ok(NextStep::NOTHING)
             }
             Err(refusal) => {
-                let next = self.after_refusal(shown.inspection, &refusal);
+                let next = self.after_refusal(shown.host, &refusal);
                 if self.better_step.as_ref() != Some(&next) {
                     self.note_better_step()?;
                 }
@@ -236,7 +230,7 @@ impl<'a> PlanRun<'a> {
     /// If the plan leaves decisions open, prints their options and returns the step that makes them.
     fn open_decisions(&mut self, shown: Shown<'_>, is_applied: bool) -> Result<Option<NextStep>, OpError> {
         let (Request::Recover(recovery), Some(warning)) =
-            (&self.request, start_warning(shown.plan, &shown.inspection.holders()))
+            (&self.request, start_warning(shown.plan, &shown.host.holders()))
         else {
             return Ok(None);
         };
@@ -246,11 +240,9 @@ impl<'a> PlanRun<'a> {
         };
         let decided = recovery.decisions.iter().filter(|(it, _)| !is_applied && !is_open(it));
         let base = Recovery { decisions: decided.cloned().collect(), ..recovery.clone() };
-        // The gate has dropped the snapshot before a job, and the trials must share what they read.
-        shown.inspection.take_snapshot();
         let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
         let mut progress = ScanProgress(|_| Ok(()));
-        let mut advisor = Advisor::new(self.context, shown.inspection, scan, &mut progress);
+        let mut advisor = Advisor::new(self.context, shown.host, scan, &mut progress);
         let next = advisor.repair(base).map_or(NextStep::NOTHING, |it| it.shown);
         // The text of a plan that is only shown has opened with the warning.
         let repeats_warning = self.json || self.answers.apply;
@@ -266,21 +258,21 @@ impl<'a> PlanRun<'a> {
         Ok(Some(next))
     }
 
-    fn after_refusal(&self, inspection: &Inspection, refusal: &Refusal) -> NextStep {
+    fn after_refusal(&self, host: &Host, refusal: &Refusal) -> NextStep {
         if let Some(step) = &self.live_step {
             return step.clone();
         }
         let mut progress = ScanProgress(|_| Ok(()));
-        let mut advisor = Advisor::new(self.context, inspection, None, &mut progress);
+        let mut advisor = Advisor::new(self.context, host, None, &mut progress);
         advisor.after_refusal(&self.request, refusal).shown
     }
 
     /// Reports a refusal with the step that leads on from it. Any other error is passed on.
-    fn refuse(&mut self, inspection: &Inspection, shown: Option<Shown<'_>>, refusal: Refusal) -> Result<Exit, OpError> {
+    fn refuse(&mut self, host: &Host, shown: Option<Shown<'_>>, refusal: Refusal) -> Result<Exit, OpError> {
         if refusal.error.exit != Exit::Refused {
             return Err(refusal.error);
         }
-        let next = self.after_refusal(inspection, &refusal);
+        let next = self.after_refusal(host, &refusal);
         let mut error = refusal.error;
         if self.json {
             let summary = Summary {
@@ -306,7 +298,7 @@ impl<'a> PlanRun<'a> {
     /// Asks the gate, and then the operator.
     fn confirm(&mut self, shown: Shown<'_>) -> Result<(Token, Confirmed), Refusal> {
         let (context, answers) = (self.context, self.answers);
-        let pass = || gate::pass(context, shown.inspection, (shown.plan, shown.hash), answers.yes_to_all);
+        let pass = || gate::pass(context, shown.host, (shown.plan, shown.hash), answers.yes_to_all);
         let token = pass()?;
         if answers.yes_to_all {
             return Ok((token, Confirmed::YesToAll));
@@ -322,16 +314,17 @@ impl<'a> PlanRun<'a> {
     fn apply(&mut self, shown: Shown<'_>, stored: &StoredPlan) -> Result<Exit, OpError> {
         let (token, confirmed) = match self.confirm(shown) {
             Ok(passed) => passed,
-            Err(refusal) => return self.refuse(shown.inspection, Some(shown), refusal),
+            Err(refusal) => return self.refuse(&shown.host.refreshed(), Some(shown), refusal),
         };
         self.out.flush()?;
         let (context, plan) = (self.context, shown.plan);
         let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
+        let shown = Shown { host: &shown.host.refreshed(), ..shown };
         self.print_partitions(plan, |dir, log| applied.reached(dir, log))?;
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
         if matches!(self.request, Request::Cleanup { .. }) && !plan.is_outside_only() {
-            super::cleanup::warn_if_still_full(self, shown.inspection)?;
+            super::cleanup::warn_if_still_full(self, shown.host)?;
         }
         self.out.flush()?;
         if let Some(error) = self.failure(stored, &applied) {
@@ -341,7 +334,7 @@ impl<'a> PlanRun<'a> {
             stored: true,
             // The job does not know about log dirs that could not be inspected.
             exit: match applied.exit {
-                Exit::Ok if !shown.inspection.broken.is_empty() || loses_records(plan) => Exit::Findings,
+                Exit::Ok if !shown.host.broken.is_empty() || loses_records(plan) => Exit::Findings,
                 exit => exit,
             },
             job: Some(applied.job),
@@ -366,7 +359,7 @@ impl<'a> PlanRun<'a> {
     fn end(&mut self, shown: Shown<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
         summary.advice = Advice::of(next, Some(shown.loss));
-        summary.advice.skipped_bytes = shown.inspection.skipped_by_plans().try_into().ok();
+        summary.advice.skipped_bytes = shown.host.skipped_by_plans().try_into().ok();
         if self.end_evacuation(shown, &mut summary)? {
             return Ok(summary.exit);
         }
@@ -382,7 +375,7 @@ impl<'a> PlanRun<'a> {
 
     /// Ends `preflight --fix` with the verdict on the files as they are now.
     fn add_verdict(&mut self, shown: Shown<'_>, summary: &mut Summary) -> Result<(), OpError> {
-        let result = check_structure(self.context, shown.inspection)?;
+        let result = check_structure(shown.host)?;
         let next = result.next_step().clone();
         let is_blocked = result.assessment.verdict == StartVerdict::DoNotStart;
         if is_blocked && summary.exit == Exit::Ok {

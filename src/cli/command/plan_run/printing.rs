@@ -9,7 +9,7 @@ use crate::cli::report::{
     Detail, JsonReport, Line, PartitionState, Parts, ProgressLine, Report, with_report, write_plan,
 };
 use crate::engine::Reading;
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::log::Severity;
 use crate::observe::UnitCommands;
 use crate::ops::OpError;
@@ -24,12 +24,8 @@ use crate::settings::state_dir_warning;
 
 impl PlanRun<'_> {
     /// Prints the `run` line for a plan that exists already.
-    pub(in crate::cli::command) fn print_run(
-        &mut self,
-        inspection: &Inspection,
-        plan: &RecoveryPlan,
-    ) -> Result<(), OpError> {
-        let mut run = inspection.run_line(self.context, self.request.command(), Reading::AsBoot);
+    pub(in crate::cli::command) fn print_run(&mut self, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+        let mut run = host.run_line(self.context, self.request.command(), Reading::AsBoot);
         run.kafka_version = plan.kafka_version.to_string();
         run.version_source.clone_from(&plan.version_source);
         run.now = plan.now.rfc3339();
@@ -38,7 +34,7 @@ impl PlanRun<'_> {
 
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
     pub(super) fn print_plan(&mut self, shown: Shown<'_>) -> Result<(), OpError> {
-        let Shown { inspection, plan, .. } = shown;
+        let Shown { host, plan, .. } = shown;
         // These two start with their own answer.
         let has_answer = matches!(self.request, Request::Cleanup { .. })
             || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
@@ -47,7 +43,7 @@ impl PlanRun<'_> {
             self.with_text(shown, |text| text.headline(is_preview))?;
         }
         let parts = if self.answers.apply && self.json { Parts::Steps } else { Parts::All(Detail::Steps) };
-        let mut findings = inspection.findings();
+        let mut findings = host.findings();
         // The notes about the version and the topic settings do not affect an undo, a move or a metadata repair.
         if !self.json && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_))) {
             findings.retain(|(_, finding)| finding.severity > Severity::Routine);
@@ -61,8 +57,8 @@ impl PlanRun<'_> {
         if !self.json {
             self.with_text(shown, |text| text.review())?;
         }
-        self.print_skipped(inspection.skipped_by_plans())?;
-        let unit = inspection.candidate.unit.as_ref();
+        self.print_skipped(host.skipped_by_plans())?;
+        let unit = host.candidate.unit.as_ref();
         if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker && !is_unattended()) {
             let hold = UnitCommands::of(unit).hold;
             self.note(&format!("Warning: systemd could start the broker during the apply. Prevent that: {hold}"))?;
@@ -104,7 +100,7 @@ impl PlanRun<'_> {
         write(&mut PlanText {
             context: self.context,
             request: &self.request,
-            inspection: shown.inspection,
+            host: shown.host,
             plan: shown.plan,
             hash: shown.hash,
             loss: shown.loss,

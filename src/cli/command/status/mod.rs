@@ -14,7 +14,8 @@ use crate::cli::args::StatusArgs;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{Advice, RunLine};
 use crate::engine::Reading;
-use crate::host::{Inspection, ReadWhileRunning, find_candidates};
+use crate::host::HostAccess;
+use crate::host::{Host, find_candidates};
 use crate::ops::status::textfile::write_metrics;
 use crate::ops::status::{LogEnds, inspect};
 use crate::ops::{Context, Exit, OpError};
@@ -37,22 +38,22 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
         return merge::merge(input, args.json, out);
     }
     let candidate = only_candidate_with_notes(find_candidates(context)?)?;
-    let mut inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
+    let host = Host::open_in_any_state(context, candidate, HostAccess::STATUS)?;
     let log_ends = if args.json { LogEnds::Read } else { LogEnds::Skip };
     // A timer that only writes the metrics must not start a trial plan.
     let mut progress = CheckProgress { wants_step: args.prometheus.is_none() || args.json };
-    let report = inspect(context, &mut inspection, log_ends, &mut progress)?;
+    let report = inspect(context, &host, log_ends, &mut progress)?;
     if let Some(path) = &args.prometheus {
-        write_metrics(context, &inspection, &report, path)?;
+        write_metrics(context, &host, &report, path)?;
     }
-    let run = inspection.run_line(context, "status", Reading::Structure);
+    let run = host.run_line(context, "status", Reading::Structure);
     let next = report.host.next_step();
     if args.json {
         let line =
             StatusLine { kind: "status", run: &run, status: &report.status, advice: Advice::of_report(&report.host) };
         write_json_line(out, &line)?;
     } else {
-        text::write_status(out, &inspection, &report, &run)?;
+        text::write_status(out, &host, &report, &run)?;
         write_next_step(out, next)?;
     }
     Ok(report.exit)

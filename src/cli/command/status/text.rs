@@ -10,19 +10,14 @@ use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
 use crate::engine::Reading;
-use crate::host::{Inspection, Presence};
+use crate::host::{Host, Presence};
 use crate::ops::status::StatusReport;
 use crate::present::findings::{Occasion, printable};
 use crate::present::status::{ShutdownState, Status, StatusLogDir};
 use crate::present::text::{bytes, count};
 
 /// Prints the verdict, the broker's state, its log dirs, the problems and the known loss.
-pub(super) fn write_status(
-    out: &mut dyn Write,
-    inspection: &Inspection,
-    report: &StatusReport,
-    run: &RunLine,
-) -> io::Result<()> {
+pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusReport, run: &RunLine) -> io::Result<()> {
     let status = &report.status;
     if let Some((style, text)) = headline(&report.host) {
         write_answer(out, style, &text)?;
@@ -32,7 +27,7 @@ pub(super) fn write_status(
     }
     write_filled_volume(out, &report.host)?;
     write_last_stop(out, report.host.last_stop.as_ref())?;
-    write_log_dirs(out, &status.dirs, &inspection.presence, Reading::Structure)?;
+    write_log_dirs(out, &status.dirs, &host.presence, Reading::Structure)?;
     write_diagnoses(out, &report.host)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {

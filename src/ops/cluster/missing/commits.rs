@@ -5,10 +5,11 @@
 use std::collections::HashMap;
 
 use super::old_disk::{Age, OldDirs};
-use super::{Host, MissingRecords, Replica};
+use super::{MissingRecords, Replica};
 use crate::engine::{CommitReach, read_accepted_losses};
 use crate::format::file_name::HIGH_WATERMARK_CHECKPOINT;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::cluster::missing::Holder;
 use crate::ops::offline::account::commits_within;
 use crate::ops::offline::cluster_losses;
 use crate::plan::RecoveryPlan;
@@ -17,7 +18,7 @@ use crate::plan::preflight::{Problem, StartupEffect};
 use crate::terms::Offset;
 
 pub(super) fn report(
-    host: &Host<'_>,
+    broker: &Holder<'_>,
     replicas: &[Replica<'_>],
     plan: &RecoveryPlan,
     old: &OldDirs<'_>,
@@ -32,7 +33,7 @@ pub(super) fn report(
         .iter()
         .filter(|it| {
             // A replica outside the ISR may only lag.
-            host.is_last_in_sync(it) || it.isr.is_empty() && old.contains_key(it.dir.path.as_path())
+            broker.is_last_in_sync(it) || it.isr.is_empty() && old.contains_key(it.dir.path.as_path())
         })
         .filter_map(|it| {
             let log = *whole.get(&it.log.dir_name)?;
@@ -45,16 +46,16 @@ pub(super) fn report(
     }
     // Reading the commits from the disk is too slow without a suspicion.
     let commits = if old.is_empty() {
-        cluster_losses::commits(host.context, host.inspection, &partitions).unwrap_or_default()
+        cluster_losses::commits(broker.context, broker.host, &partitions).unwrap_or_default()
     } else {
-        commits_within(host.context, host.inspection, &partitions, CommitReach::Recent).0
+        commits_within(broker.context, broker.host, &partitions, CommitReach::Recent).0
     };
-    let acceptances = host.facts.dirs.iter().filter_map(|dir| {
+    let acceptances = broker.facts.dirs.iter().filter_map(|dir| {
         let stamp = dir.entry(ACCEPTED_LOSSES).and(dir.entry(HIGH_WATERMARK_CHECKPOINT))?.mtime_ns;
-        Some((&dir.path, (read_accepted_losses(host.inspection.disk(), &dir.path), stamp)))
+        Some((&dir.path, (read_accepted_losses(broker.host.disk(), &dir.path), stamp)))
     });
     let acceptances: HashMap<_, _> = acceptances.collect();
-    let holders = host.inspection.holders();
+    let holders = broker.host.holders();
     for (replica, log, end) in exposed {
         let age = old.get(replica.dir.path.as_path());
         let groups = commits.committed.get(replica.partition).into_iter().flatten();
@@ -69,7 +70,7 @@ pub(super) fn report(
             let mut problem = problem(replica, end, group, *committed);
             if entry.accepted {
                 problem.finding.accept();
-            } else if age.is_some() && host.is_last_in_sync(replica) {
+            } else if age.is_some() && broker.is_last_in_sync(replica) {
                 problem.finding.severity = Severity::Loss;
             }
             if is_dense(log) {

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use tokio::time::timeout;
 
-use super::{Host, MissingRecords, Replica, TIMEOUT};
+use super::{MissingRecords, Replica, TIMEOUT};
 use crate::client::OffsetSpec;
 use crate::disk::{RealStorage, Storage};
 use crate::engine::{last_timed_offset, read_epochs};
@@ -16,6 +16,7 @@ use crate::format::file_name::{
     FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT, leading_offset, segment_file_name,
 };
 use crate::log::{FindingCode, Severity};
+use crate::ops::cluster::missing::Holder;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
 use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
@@ -37,43 +38,43 @@ struct Head<'a> {
     written_before: i64,
 }
 
-pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
-    let (config, starts) = (host.config(), host.checkpoints(LOG_START_CHECKPOINT));
-    let is_down = host.inspection.presence.is_down();
+pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
+    let (config, starts) = (broker.config(), broker.checkpoints(LOG_START_CHECKPOINT));
+    let is_down = broker.host.presence.is_down();
     let heads = replicas
         .iter()
         // Under a running leader, the other replicas have deleted the records already.
-        .filter(|it| is_down || it.assigned.len() > 1 && it.leader != Some(host.id))
+        .filter(|it| is_down || it.assigned.len() > 1 && it.leader != Some(broker.id))
         .filter_map(|it| {
             let start = starts.get(it.dir.path.as_path()).and_then(|all| all.get(it.partition));
-            Head::of(host, it, start.unwrap_or_default(), &config)
+            Head::of(broker, it, start.unwrap_or_default(), &config)
         });
     let heads: Vec<_> = heads.collect();
-    let first_kept = first_kept(host, &heads).unwrap_or_default();
+    let first_kept = first_kept(broker, &heads).unwrap_or_default();
     for head in &heads {
         let is_kept = match (head.kept_since, first_kept.get(head.replica.partition)) {
             (None, _) => true,
             (_, Some(answer)) => answer.is_some_and(|it| it < head.end),
             (Some(since), None) => head.is_removed && head.written_before >= since,
         };
-        if is_kept && (is_down || head.is_removed && host.image().is_some() && head.is_settled()) {
+        if is_kept && (is_down || head.is_removed && broker.image().is_some() && head.is_settled()) {
             found.replace_gap(head.replica, head.first);
-            found.problems.push(head.problem(host));
+            found.problems.push(head.problem(broker));
             found.losses.extend(head.losses().filter(|_| is_down));
         }
     }
 }
 
 /// Asks the leaders for their first offsets that are within `retention.ms`.
-fn first_kept(host: &Host<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicPartition, Option<Offset>>> {
+fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicPartition, Option<Offset>>> {
     let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for head in heads {
         if let Some(key) = head.leader.zip(head.kept_since) {
             requests.entry(key).or_default().push(head.replica.partition.clone());
         }
     }
-    let cluster = host.inspection.cluster().filter(|_| !requests.is_empty())?;
-    cluster.ask_again(host.context, |client| async move {
+    let cluster = broker.host.cluster().filter(|_| !requests.is_empty())?;
+    cluster.ask_again(broker.context, |client| async move {
         let ask = async {
             let mut kept = BTreeMap::new();
             for ((leader, since), partitions) in requests {
@@ -89,10 +90,15 @@ fn first_kept(host: &Host<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicParti
 
 impl<'a> Head<'a> {
     /// The offsets below the `checkpointed` log start were deleted on purpose.
-    fn of(host: &Host<'_>, replica: &'a Replica<'a>, checkpointed: Offset, config: &EffectiveConfig) -> Option<Self> {
+    fn of(
+        broker: &Holder<'_>,
+        replica: &'a Replica<'a>,
+        checkpointed: Offset,
+        config: &EffectiveConfig,
+    ) -> Option<Self> {
         let segment = *replica.log.segments().first()?;
         let end = segment.base_offset;
-        let leader = host.inspection.cluster().and_then(|it| it.leaders.get(replica.partition));
+        let leader = broker.host.cluster().and_then(|it| it.leaders.get(replica.partition));
         let recorded = super::epochs(replica.log).first().map(|it| it.start_offset);
         let first = leader.map(|it| it.local_start).or(recorded)?.max(checkpointed);
         if first >= end {
@@ -100,15 +106,15 @@ impl<'a> Head<'a> {
         }
         let is_removed = recorded.is_some_and(|it| it < end);
         let (settings, invalid) = config.of(&replica.partition.topic);
-        let is_known = invalid.is_none() && config.has_server_properties() && host.image().is_some();
+        let is_known = invalid.is_none() && config.has_server_properties() && broker.image().is_some();
         let policy = settings.cleanup_policy.value;
         // A follower also deletes segments to restart at its leader's log start, and a running broker's files move.
         let only_compacts = is_known
             && policy.compacts()
             && !policy.deletes()
             && (leader.is_some() || replica.assigned.len() == 1)
-            && host.inspection.presence.is_down();
-        if is_kafka_at_work(host, replica, first, end, only_compacts) {
+            && broker.host.presence.is_down();
+        if is_kafka_at_work(broker, replica, first, end, only_compacts) {
             return None;
         }
         let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
@@ -123,7 +129,7 @@ impl<'a> Head<'a> {
             end,
             leader: leader.map(|it| it.leader),
             is_removed,
-            kept_since: limit(settings.retention_ms.value).map(|it| host.facts.now.0.saturating_sub(it).max(0)),
+            kept_since: limit(settings.retention_ms.value).map(|it| broker.facts.now.0.saturating_sub(it).max(0)),
             written_before: segment.mtime_ns / 1_000_000,
         })
     }
@@ -134,18 +140,18 @@ impl<'a> Head<'a> {
         is_still_removed(&self.replica.dir.path.join(&log.dir_name), self.end, was_listed)
     }
 
-    fn problem(&self, host: &Host<'_>) -> Problem {
+    fn problem(&self, broker: &Holder<'_>) -> Problem {
         let (first, last) = (self.first, self.end.plus(-1));
         let holder = self.leader.map_or_else(String::new, |id| format!(", which the leader, broker {id}, has"));
         let (rule, effect, next) = if self.replica.assigned.len() > 1 {
             let effect = "Kafka does not fetch them again. Once this broker leads, the other replicas delete them too";
-            (REMOVED_HEAD, effect, host.refetch_advice(self.replica))
+            (REMOVED_HEAD, effect, broker.refetch_advice(self.replica))
         } else {
             let next = "Restore the segments from a backup if there is one.";
             ("removed_only_head", "Kafka did not delete them, and there is no other replica", next.to_owned())
         };
         let text = format!("The oldest segments are missing: offsets {first} to {last}{holder}. {effect}.");
-        let is_certain = self.is_removed && self.leader.is_some() && host.inspection.presence.is_down();
+        let is_certain = self.is_removed && self.leader.is_some() && broker.host.presence.is_down();
         let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, text)
             .severity(if is_certain { Severity::Loss } else { Severity::Warning })
             .dir(&self.replica.dir.path)
@@ -182,12 +188,17 @@ fn is_still_removed(dir: &Path, end: Offset, was_listed: impl Fn(&str) -> bool) 
 ///
 /// The cleaner works from the oldest segment on and keeps its base offset. So once it has replaced the segment at
 /// `end`, the earlier `.deleted` files of a log that `only_compacts` explain no gap.
-fn is_kafka_at_work(host: &Host<'_>, replica: &Replica<'_>, first: Offset, end: Offset, only_compacts: bool) -> bool {
+fn is_kafka_at_work(
+    broker: &Holder<'_>,
+    replica: &Replica<'_>,
+    first: Offset,
+    end: Offset,
+    only_compacts: bool,
+) -> bool {
     let end = segment_file_name(end, FileKind::Log);
     let dir = replica.dir.path.join(&replica.log.dir_name);
     // The log start offset can be in the middle of a segment.
-    let reaches_first =
-        |base| base >= first || last_indexed_of_deleted(host.inspection.disk(), &dir, base) >= Some(first);
+    let reaches_first = |base| base >= first || last_indexed_of_deleted(broker.host.disk(), &dir, base) >= Some(first);
     let (entries, replaced) = (&replica.log.entries, format!("{end}.deleted"));
     let is_cleaned = only_compacts && replica.log.segments().len() > 1 && entries.iter().any(|it| it.name == replaced);
     entries.iter().take_while(|it| it.name < end).any(|it| {

@@ -2,17 +2,18 @@
 
 use tokio::time::{Instant, timeout_at};
 
-use super::{Host, MissingRecords, REMOVED_MIDDLE, Replica, TIMEOUT};
+use super::{MissingRecords, REMOVED_MIDDLE, Replica, TIMEOUT};
 use crate::format::file_name::CLEANER_CHECKPOINT;
 use crate::format::record_batch::BatchHeader;
 use crate::log::{FindingCode, OffsetGap, Severity};
+use crate::ops::cluster::missing::Holder;
 use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, StartupEffect};
 
-pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
-    let (config, cleaned) = (host.config(), host.checkpoints(CLEANER_CHECKPOINT));
+pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
+    let (config, cleaned) = (broker.config(), broker.checkpoints(CLEANER_CHECKPOINT));
     let mut gaps = Vec::new();
-    for replica in replicas.iter().filter(|it| !it.log.gaps.gaps.is_empty() && !host.is_last_in_sync(it)) {
+    for replica in replicas.iter().filter(|it| !it.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(it)) {
         // Each replica compacts by itself, so the leader can still have what this one has rightly removed.
         let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|it| it.get(replica.partition));
         let emptied = replica.log.emptied_segments();
@@ -22,7 +23,7 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
             });
         gaps.extend(inner.map(|gap| (replica, *gap)));
     }
-    let mut answers = ask_leaders(host, &gaps).unwrap_or_default().into_iter();
+    let mut answers = ask_leaders(broker, &gaps).unwrap_or_default().into_iter();
     for (replica, gap) in gaps {
         let answer = answers.next().flatten();
         if answer == Some(false) {
@@ -48,15 +49,15 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
         }
         let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, "");
         (problem.rule, problem.finding) = (REMOVED_MIDDLE, finding);
-        found.problems.push(problem.dir(&replica.dir.path).partition(name).next(host.refetch_advice(replica)));
+        found.problems.push(problem.dir(&replica.dir.path).partition(name).next(broker.refetch_advice(replica)));
         found.replace_gap(replica, gap.after);
     }
 }
 
 /// Returns for each gap whether the leader has records in it, or `None` without an answer. It fetches one batch for each.
-fn ask_leaders(host: &Host<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<Option<bool>>> {
-    let cluster = host.inspection.cluster().filter(|_| !gaps.is_empty())?;
-    cluster.ask_again(host.context, |client| async move {
+fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<Option<bool>>> {
+    let cluster = broker.host.cluster().filter(|_| !gaps.is_empty())?;
+    cluster.ask_again(broker.context, |client| async move {
         let (deadline, mut answers) = (Instant::now() + TIMEOUT, Vec::new());
         for (replica, gap) in gaps {
             let ask = async {

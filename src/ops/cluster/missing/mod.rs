@@ -14,7 +14,8 @@ use crate::cluster::MetadataImage;
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::Network;
+use crate::host::{Host, HostAccess};
 use crate::log::FindingCode;
 use crate::ops::Context;
 use crate::ops::offline::repeated_options;
@@ -47,10 +48,10 @@ pub(crate) struct MissingRecords {
 }
 
 /// The broker of this host.
-struct Host<'a> {
+struct Holder<'a> {
     id: i32,
     context: &'a Context,
-    inspection: &'a Inspection,
+    host: &'a Host,
     facts: &'a StartupFacts,
 }
 
@@ -69,14 +70,14 @@ impl MissingRecords {
     /// `plan` predicts the broker's startup. Unless it has read the log ends, no commit is compared with them.
     pub(crate) fn find(
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         facts: &StartupFacts,
         plan: Option<&RecoveryPlan>,
         last_stop: Option<&LastStop>,
     ) -> Self {
-        let mut found = Self::for_verdict(context, inspection, facts, plan, last_stop);
+        let mut found = Self::for_verdict(context, host, facts, plan, last_stop);
         if let Some(plan) = plan.filter(|_| std::mem::take(&mut found.awaits_commits)) {
-            let late = Self::by_commits(context, inspection, facts, plan);
+            let late = Self::by_commits(context, host, facts, plan);
             found.problems.extend(late.problems);
             found.losses.extend(late.losses);
         }
@@ -86,72 +87,63 @@ impl MissingRecords {
     /// Works like [`Self::find`], but reads the commits only if they can forbid the start.
     pub(crate) fn for_verdict(
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         facts: &StartupFacts,
         plan: Option<&RecoveryPlan>,
         last_stop: Option<&LastStop>,
     ) -> Self {
-        if !inspection.presence.is_down() {
-            return Self::while_running(context, inspection, facts).unwrap_or_default();
+        if !host.presence.is_down() {
+            return Self::while_running(context, host, facts).unwrap_or_default();
         }
-        Self::search(context, inspection, facts, |host, replicas, found| {
-            head::report(host, replicas, found);
-            middle::report(host, replicas, found);
-            let old = old_disk::report(host, replicas, last_stop, found);
+        Self::search(context, host, facts, |broker, replicas, found| {
+            head::report(broker, replicas, found);
+            middle::report(broker, replicas, found);
+            let old = old_disk::report(broker, replicas, last_stop, found);
             if old.is_empty() {
                 let dirs = facts.dirs.iter();
-                found.problems.extend(dirs.filter_map(|dir| own_writes::problem(host, dir, replicas, plan?)));
-                found.awaits_commits = inspection.has_cluster_answer();
+                found.problems.extend(dirs.filter_map(|dir| own_writes::problem(broker, dir, replicas, plan?)));
+                found.awaits_commits = host.has_cluster_answer();
             } else if let Some(plan) = plan {
-                commits::report(host, replicas, plan, &old, found);
+                commits::report(broker, replicas, plan, &old, found);
             }
         })
     }
 
     /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
-    fn while_running(context: &Context, inspection: &Inspection, facts: &StartupFacts) -> Option<Self> {
+    fn while_running(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Self> {
         facts.dirs.iter().flat_map(LogDirFacts::logs).find(|log| head::is_suspect(log))?;
-        let search = |it: &Inspection| {
-            Self::search(context, it, facts, |host, replicas, found| {
-                head::report(host, replicas, found);
+        let search = |it: &Host| {
+            Self::search(context, it, facts, |broker, replicas, found| {
+                head::report(broker, replicas, found);
             })
         };
-        if inspection.topics.image.is_some() {
-            return Some(search(inspection));
+        if host.topics().image.is_some() {
+            return Some(search(host));
         }
-        let mut read =
-            Inspection::of_any_state(context, inspection.candidate.clone(), ReadWhileRunning::StructureOnly).ok()?;
-        read.read_metadata(context).ok()?;
-        if inspection.has_cluster_answer() {
-            read.ask_cluster(context);
-        }
+        let network = if host.has_cluster_answer() { Network::Peers } else { Network::ZooKeeper };
+        let read = host.reopen(HostAccess { network, ..HostAccess::METADATA }).ok()?;
         Some(search(&read))
     }
 
     /// Warns of the commits beyond a log end, where no log dir is known to be old.
-    pub(crate) fn by_commits(
-        context: &Context,
-        inspection: &Inspection,
-        facts: &StartupFacts,
-        plan: &RecoveryPlan,
-    ) -> Self {
-        Self::search(context, inspection, facts, |host, replicas, found| {
-            commits::report(host, replicas, plan, &old_disk::OldDirs::default(), found);
+    pub(crate) fn by_commits(context: &Context, host: &Host, facts: &StartupFacts, plan: &RecoveryPlan) -> Self {
+        Self::search(context, host, facts, |broker, replicas, found| {
+            commits::report(broker, replicas, plan, &old_disk::OldDirs::default(), found);
         })
     }
 
     /// Returns the log ends that old log dirs have lost. No recovery brings them back.
     pub(crate) fn of_old_dirs(
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         facts: &StartupFacts,
         plan: &RecoveryPlan,
     ) -> Vec<LossEntry> {
-        let found = Self::search(context, inspection, facts, |host, replicas, found| {
-            let last_stop = problems_and_last_stop(context, inspection, facts).1;
-            let old = old_disk::report(host, replicas, last_stop.as_ref(), found);
+        let found = Self::search(context, host, facts, |broker, replicas, found| {
+            let last_stop = problems_and_last_stop(context, host, facts).1;
+            let old = old_disk::report(broker, replicas, last_stop.as_ref(), found);
             if !old.is_empty() {
-                commits::report(host, replicas, plan, &old, found);
+                commits::report(broker, replicas, plan, &old, found);
             }
         });
         found.losses
@@ -179,31 +171,29 @@ impl MissingRecords {
 
     fn search(
         context: &Context,
-        inspection: &Inspection,
+        host: &Host,
         facts: &StartupFacts,
-        report: impl for<'a> FnOnce(&Host<'a>, &[Replica<'a>], &mut Self),
+        report: impl for<'a> FnOnce(&Holder<'a>, &[Replica<'a>], &mut Self),
     ) -> Self {
         let mut found = Self::default();
-        let Some(id) =
-            inspection.node_id().filter(|_| inspection.presence.is_down() || inspection.presence.is_running())
-        else {
+        let Some(id) = host.node_id().filter(|_| host.presence.is_down() || host.presence.is_running()) else {
             return found;
         };
-        let host = Host { id, context, inspection, facts };
+        let broker = Holder { id, context, host, facts };
         let logs = (facts.dirs.iter()).flat_map(|dir| dir.logs().map(move |log| (dir, log)));
-        let replicas: Vec<_> = logs.filter_map(|(dir, log)| host.replica(dir, log)).collect();
-        report(&host, &replicas, &mut found);
+        let replicas: Vec<_> = logs.filter_map(|(dir, log)| broker.replica(dir, log)).collect();
+        report(&broker, &replicas, &mut found);
         found
     }
 }
 
-impl<'a> Host<'a> {
+impl<'a> Holder<'a> {
     /// Returns `None` for a dir that the metadata does not assign to this broker.
     fn replica(&self, dir: &'a LogDirFacts, log: &'a PartitionFacts) -> Option<Replica<'a>> {
         let DirName::Normal(partition) = &log.parsed else {
             return None;
         };
-        let (topic_id, assigned, isr, leader, leader_epoch) = if let Some(cluster) = self.inspection.cluster() {
+        let (topic_id, assigned, isr, leader, leader_epoch) = if let Some(cluster) = self.host.cluster() {
             let it = cluster.metadata.partitions.get(partition)?;
             let id = cluster.metadata.topic_ids.get(&partition.topic).copied();
             (id, &*it.replicas, &*it.isr, it.leader, it.leader_epoch)
@@ -227,15 +217,14 @@ impl<'a> Host<'a> {
     }
 
     fn image(&self) -> Option<&'a MetadataImage> {
-        let topics = &self.inspection.topics;
-        let is_usable = self.inspection.presence.is_running() && topics.damage.is_none();
+        let topics = self.host.topics();
+        let is_usable = self.host.presence.is_running() && topics.damage.is_none();
         self.facts.image.as_deref().or(topics.image.as_deref().filter(|_| is_usable))
     }
 
     fn config(&self) -> EffectiveConfig {
-        let Inspection { candidate, topics, .. } = self.inspection;
-        EffectiveConfig::new(candidate, topics, Some(self.id), self.facts.version)
-            .without(self.inspection.config_edits(self.context))
+        EffectiveConfig::new(&self.host.candidate, self.host.topics(), Some(self.id), self.facts.version)
+            .without(self.host.config_edits())
     }
 
     /// Returns the checkpoint file `name` of each log dir.
@@ -250,8 +239,8 @@ impl<'a> Host<'a> {
     /// Returns how a replica gets back the records that Kafka does not fetch again.
     fn refetch_advice(&self, replica: &Replica<'_>) -> String {
         let (options, partition) = (repeated_options(self.context), replica.partition);
-        match self.inspection.cluster() {
-            _ if self.inspection.presence.is_running() => {
+        match self.host.cluster() {
+            _ if self.host.presence.is_running() => {
                 format!("Stop the broker before it becomes leader, then run krescue{options} preflight.")
             }
             Some(it) if it.proof(partition).is_some() => format!(

@@ -7,12 +7,13 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::{Host, MissingRecords, OLD_DISK, Replica};
+use super::{MissingRecords, OLD_DISK, Replica};
 use crate::cluster::BrokerImage;
 use crate::engine::read_broker_epoch;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::format::meta_properties::MetaProperties;
 use crate::log::{FindingCode, Severity};
+use crate::ops::cluster::missing::Holder;
 use crate::ops::metadata::committed_image;
 use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
 use crate::present::startup::last_stop::LastStop;
@@ -37,19 +38,19 @@ pub(super) enum Age {
 pub(super) type OldDirs<'a> = BTreeMap<&'a Path, Age>;
 
 pub(super) fn report<'a>(
-    host: &Host<'a>,
+    broker: &Holder<'a>,
     replicas: &[Replica<'_>],
     last_stop: Option<&LastStop>,
     found: &mut MissingRecords,
 ) -> OldDirs<'a> {
-    let stored = host.facts.image.as_ref().and_then(|it| it.broker(host.id));
+    let stored = broker.facts.image.as_ref().and_then(|it| it.broker(broker.id));
     // This fetches the whole metadata log, so it only confirms a suspicion.
     let current = LazyCell::new(|| {
-        host.inspection.cluster()?;
-        committed_image(host.context, host.inspection)?.broker(host.id).cloned()
+        broker.host.cluster()?;
+        committed_image(broker.context, broker.host)?.broker(broker.id).cloned()
     });
-    let dirs = host.facts.dirs.iter().filter(|dir| dir.logs().next().is_some());
-    let marked = |dir: &LogDirFacts| dir.is_clean().then(|| read_broker_epoch(host.inspection.disk(), &dir.path))?;
+    let dirs = broker.facts.dirs.iter().filter(|dir| dir.logs().next().is_some());
+    let marked = |dir: &LogDirFacts| dir.is_clean().then(|| read_broker_epoch(broker.host.disk(), &dir.path))?;
     let dirs: Vec<_> = dirs.map(|dir| (dir, marked(dir))).collect();
     let has_served = |run: &BrokerImage| !run.fenced || dirs.iter().any(|it| it.1 == Some(run.broker_epoch));
     let mut old = OldDirs::new();
@@ -57,16 +58,17 @@ pub(super) fn report<'a>(
         let held: Vec<_> = replicas.iter().filter(|it| it.dir.path == dir.path).collect();
         let before = |run: &BrokerImage| {
             let (on_disk, last) = (marked.or(stored.map(|it| it.broker_epoch))?, run.broker_epoch);
-            (on_disk < last && was_online(host, dir, Some(run))).then_some(Age::EarlierRun { on_disk, last })
+            (on_disk < last && was_online(broker, dir, Some(run))).then_some(Age::EarlierRun { on_disk, last })
         };
-        let age = if has_led_since(host, &held, marked.is_some()) {
+        let age = if has_led_since(broker, &held, marked.is_some()) {
             stored.and_then(before).or_else(|| before(current.as_ref()?))
         } else {
             stored.filter(|it| has_served(it)).and_then(before)
         };
-        let by_time = || unwritten(host, dir, last_stop?).filter(|_| !held.is_empty() && was_online(host, dir, stored));
+        let by_time =
+            || unwritten(broker, dir, last_stop?).filter(|_| !held.is_empty() && was_online(broker, dir, stored));
         if let Some(age) = age.or_else(by_time) {
-            found.problems.push(problem(host, dir, &held, age));
+            found.problems.push(problem(broker, dir, &held, age));
             old.insert(&dir.path, age);
         }
     }
@@ -74,19 +76,19 @@ pub(super) fn report<'a>(
 }
 
 /// Checks whether the broker used `dir` until the end of `run`. The controller drops a failed dir from the registration.
-fn was_online(host: &Host<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>) -> bool {
+fn was_online(broker: &Holder<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>) -> bool {
     let id = (dir.meta.bytes()).and_then(|it| MetaProperties::parse(it).ok()?.directory_id);
     match run.filter(|it| !it.log_dirs.is_empty()).zip(id) {
         Some((run, id)) => run.log_dirs.contains(&id),
-        None => host.inspection.candidate.has_configured_log_dirs() && host.facts.exits_on_failure_of(&dir.path),
+        None => broker.host.candidate.has_configured_log_dirs() && broker.facts.exits_on_failure_of(&dir.path),
     }
 }
 
 /// Checks whether the partitions that only this broker can lead all had a leader that their files do not show.
-fn has_led_since(host: &Host<'_>, held: &[&Replica<'_>], is_marked: bool) -> bool {
+fn has_led_since(broker: &Holder<'_>, held: &[&Replica<'_>], is_marked: bool) -> bool {
     // A recovery drops an epoch without records, so without Kafka's marker the local metadata has to be old too.
-    let image = host.facts.image.as_ref().filter(|_| !is_marked);
-    let lags = held.iter().filter(|it| host.is_last_in_sync(it)).filter_map(|it| {
+    let image = broker.facts.image.as_ref().filter(|_| !is_marked);
+    let lags = held.iter().filter(|it| broker.is_last_in_sync(it)).filter_map(|it| {
         let stored = image.and_then(|image| image.partition(it.partition));
         // An epoch without a leader is the one that the stop began.
         let led = stored.map(|it| it.leader_epoch.0.saturating_sub(it.leader.is_none().into()));
@@ -96,13 +98,13 @@ fn has_led_since(host: &Host<'_>, held: &[&Replica<'_>], is_marked: bool) -> boo
     lags.min() >= Some(EPOCHS_TO_NEXT_STOP)
 }
 
-fn unwritten(host: &Host<'_>, dir: &LogDirFacts, stop: &LastStop) -> Option<Age> {
+fn unwritten(broker: &Holder<'_>, dir: &LogDirFacts, stop: &LastStop) -> Option<Age> {
     let (until, marker) = (stop.served_until?, dir.entry(CLEAN_SHUTDOWN_MARKER));
     // A later marker without an epoch can be from a recovery.
     let marker = marker.filter(|it| it.len > 0 || it.mtime_ns / 1_000_000 < until.0);
     let checkpoint = dir.entry(HIGH_WATERMARK_CHECKPOINT)?;
     let since = Timestamp(checkpoint.mtime_ns.max(marker.map_or(0, |it| it.mtime_ns)) / 1_000_000);
-    let properties = &host.inspection.candidate.broker.properties;
+    let properties = &broker.host.candidate.broker.properties;
     let interval = properties.get("replica.high.watermark.checkpoint.interval.ms");
     let interval = interval.and_then(|it| it.trim().parse().ok()).unwrap_or(0);
     // Kafka writes the marker after the signal that stops it.
@@ -114,7 +116,7 @@ fn unwritten(host: &Host<'_>, dir: &LogDirFacts, stop: &LastStop) -> Option<Age>
     (until.0.saturating_sub(since.0) > slack).then_some(Age::Unwritten { since, until })
 }
 
-fn problem(host: &Host<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: Age) -> Problem {
+fn problem(broker: &Holder<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: Age) -> Problem {
     let evidence = match age {
         Age::EarlierRun { on_disk, last } => {
             format!("Its files are from broker epoch {on_disk}, and that run had epoch {last}")
@@ -123,7 +125,7 @@ fn problem(host: &Host<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: Age) 
             format!("Kafka last wrote to it at {}, and ran until {}", since.utc_text(), until.utc_text())
         }
     };
-    let cluster = host.inspection.cluster();
+    let cluster = broker.host.cluster();
     let is_refetched = cluster.is_some_and(|cluster| held.iter().all(|it| cluster.proof(it.partition).is_some()));
     let (effect, next) = if is_refetched {
         ("Kafka will fetch the newer records from the leaders", "")

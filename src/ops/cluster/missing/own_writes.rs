@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, HashMap};
 
 use tokio::time::{Instant, timeout_at};
 
-use super::{Host, Replica, TIMEOUT};
+use super::{Replica, TIMEOUT};
 use crate::client::EpochRequest;
 use crate::client::OffsetSpec;
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::cluster::missing::Holder;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
 use crate::present::leaders::names;
@@ -20,12 +21,12 @@ const LAST_WRITE_MS: i64 = 2_000;
 
 /// Returns a warning if `dir` also has partitions that no leader refills.
 pub(super) fn problem(
-    host: &Host<'_>,
+    broker: &Holder<'_>,
     dir: &LogDirFacts,
     replicas: &[Replica<'_>],
     plan: &RecoveryPlan,
 ) -> Option<Problem> {
-    let (cluster, image) = (host.inspection.cluster()?, host.facts.image.as_ref()?);
+    let (cluster, image) = (broker.host.cluster()?, broker.facts.image.as_ref()?);
     let exposed = dir.logs().filter(|log| {
         !log.parsed.is_cluster_metadata()
             && matches!(&log.parsed, DirName::Normal(it) if !cluster.leaders.contains_key(it))
@@ -36,7 +37,7 @@ pub(super) fn problem(
     let ends: HashMap<_, _> = whole.filter_map(|it| Some((it.topic_partition.as_ref()?, it.log_end_offset?))).collect();
     let led =
         replicas.iter().filter(|it| it.dir.path == dir.path && ends.contains_key(it.partition)).filter_map(|it| {
-            let stored = image.partition(it.partition).filter(|it| it.leader == Some(host.id))?;
+            let stored = image.partition(it.partition).filter(|it| it.leader == Some(broker.id))?;
             let written = it.log.segments().last()?.mtime_ns / 1_000_000;
             let request = EpochRequest { partition: it.partition.clone(), epoch: stored.leader_epoch };
             let leader = cluster.leaders.get(it.partition)?.leader;
@@ -47,7 +48,7 @@ pub(super) fn problem(
         requests.entry(leader).or_default().push(request);
     }
     requests.first_key_value()?;
-    let (partition, ours, theirs) = cluster.ask_again(host.context, |client| async move {
+    let (partition, ours, theirs) = cluster.ask_again(broker.context, |client| async move {
         let deadline = Instant::now() + TIMEOUT;
         for (leader, asked) in requests {
             let answers = timeout_at(deadline, client.epoch_ends(leader, &asked)).await.ok()?.unwrap_or_default();

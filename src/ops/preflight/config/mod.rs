@@ -10,7 +10,7 @@ use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{Finding, FindingCode, Severity};
 
 use crate::host::ports::has_role;
-use crate::host::{Inspection, Presence, VersionBasis};
+use crate::host::{Host, Presence, VersionBasis};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
 use crate::settings::{
@@ -35,11 +35,11 @@ const FIRST_LEVELS: [(i16, KafkaVersion); 7] = [
 ];
 
 /// Adds the problems of the broker's configuration to `problems`, which stay sorted by severity.
-pub(crate) fn check_config(inspection: &Inspection, facts: &StartupFacts, problems: &mut Vec<Problem>) {
-    replace_problems_of_mounts(inspection, problems);
-    protect_nested_log_dirs(inspection, problems);
-    problems.extend(kraft_files_in_zookeeper_mode(inspection, facts));
-    if let Some(edit) = other_log_dirs_in_use(inspection) {
+pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec<Problem>) {
+    replace_problems_of_mounts(host, problems);
+    protect_nested_log_dirs(host, problems);
+    problems.extend(kraft_files_in_zookeeper_mode(host, facts));
+    if let Some(edit) = other_log_dirs_in_use(host) {
         let absent = problems.iter_mut().filter(|it| it.finding.code == FindingCode::LogDir);
         for problem in absent {
             problem.finding.next =
@@ -48,22 +48,22 @@ pub(crate) fn check_config(inspection: &Inspection, facts: &StartupFacts, proble
         problems.push(edit);
     }
     // With --log-dirs the operator may have left a log dir out on purpose.
-    if inspection.candidate.has_configured_log_dirs()
-        && (has_role(&inspection.candidate.broker, "broker") || inspection.topics.is_zookeeper)
+    if host.candidate.has_configured_log_dirs()
+        && (has_role(&host.candidate.broker, "broker") || host.topics().is_zookeeper)
     {
         problems.extend(missing_partitions::missing_partitions(facts));
     }
     // Kafka reads its configuration first, so these come first among equals.
-    problems.splice(..0, setting_problems(inspection));
+    problems.splice(..0, setting_problems(host));
     problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
 }
 
 /// Reports a broker whose `log.dirs` lost a dir after it started.
-pub(crate) fn other_log_dirs_in_use(inspection: &Inspection) -> Option<Problem> {
-    let used = dropped_log_dirs(&inspection.candidate, &inspection.presence);
+pub(crate) fn other_log_dirs_in_use(host: &Host) -> Option<Problem> {
+    let used = dropped_log_dirs(&host.candidate, &host.presence);
     used.first()?;
     let used = used.iter().map(|it| it.display().to_string()).collect::<Vec<_>>().join(",");
-    let path = inspection.candidate.broker.path.as_ref()?.display();
+    let path = host.candidate.broker.path.as_ref()?.display();
     let text = format!("The running broker uses {used}, which log.dirs no longer names.");
     let next = format!(
         "Unless you are moving that data, revert the edit in {path}. To inspect the data, pass --log-dirs {}",
@@ -73,15 +73,15 @@ pub(crate) fn other_log_dirs_in_use(inspection: &Inspection) -> Option<Problem> 
     Some(Problem { rule: RULE, ..problem.severity(Severity::Warning).next(next) })
 }
 
-fn setting_problems(inspection: &Inspection) -> Vec<Problem> {
-    let broker = &inspection.candidate.broker;
+fn setting_problems(host: &Host) -> Vec<Problem> {
+    let broker = &host.candidate.broker;
     let Some(path) = &broker.path else {
         let text = "The broker's configuration was not checked: no server.properties is known.";
         return vec![unchecked(text).next("Name the file with --config FILE.")];
     };
     // The file is read again: the operator may have corrected it since the dashboard opened. A pipe can be read only once.
     let check = if path.is_file() || !path.exists() {
-        let launch = &inspection.launch;
+        let launch = &host.launch;
         ConfigCheck::read(path, launch.overrides.clone(), launch.jar_dirs.clone())
     } else {
         Ok(ConfigCheck::of_settings(broker.properties.clone()))
@@ -94,12 +94,12 @@ fn setting_problems(inspection: &Inspection) -> Vec<Problem> {
             return vec![problem.severity(Severity::Warning)];
         }
     };
-    let issues = match inspection.version.basis {
-        VersionBasis::Given | VersionBasis::Detected => check.issues(inspection.version.version),
-        VersionBasis::Assumed => check.issues_between(oldest_possible(inspection), inspection.version.version),
+    let issues = match host.version.basis {
+        VersionBasis::Given | VersionBasis::Detected => check.issues(host.version.version),
+        VersionBasis::Assumed => check.issues_between(oldest_possible(host), host.version.version),
     };
     let problems = issues.into_iter();
-    problems.map(|issue| problem_of(inspection, path, issue)).collect()
+    problems.map(|issue| problem_of(host, path, issue)).collect()
 }
 
 fn unchecked(text: &str) -> Problem {
@@ -107,13 +107,13 @@ fn unchecked(text: &str) -> Problem {
 }
 
 /// Returns the oldest release that can read the node's metadata.
-fn oldest_possible(inspection: &Inspection) -> KafkaVersion {
-    let level = inspection.topics.metadata_version.unwrap_or_default();
+fn oldest_possible(host: &Host) -> KafkaVersion {
+    let level = host.topics().metadata_version.unwrap_or_default();
     let found = FIRST_LEVELS.iter().find(|(first, _)| level >= *first);
     found.map_or(KafkaVersion::OLDEST_KNOWN, |(_, release)| *release)
 }
 
-fn problem_of(inspection: &Inspection, path: &Path, issue: ConfigIssue) -> Problem {
+fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
     let (text, line) = match issue.origin {
         ConfigOrigin::Line(line) => (issue.text, Some(line)),
         ConfigOrigin::Nowhere => (issue.text, None),
@@ -123,8 +123,8 @@ fn problem_of(inspection: &Inspection, path: &Path, issue: ConfigIssue) -> Probl
         }
     };
     // A running broker has accepted what krescue cannot judge.
-    let is_running = matches!(inspection.presence, Presence::Running { .. });
-    let is_release_known = inspection.version.basis != VersionBasis::Assumed;
+    let is_running = matches!(host.presence, Presence::Running { .. });
+    let is_release_known = host.version.basis != VersionBasis::Assumed;
     let problem =
         |at_boot, text: String| Problem { rule: RULE, ..Problem::new(FindingCode::ConfigInvalid, at_boot, text) };
     let problem = match issue.kind {
@@ -174,16 +174,16 @@ pub(crate) fn refuse_mount_points(dirs: &[PathBuf], flag: &'static str) -> Resul
 }
 
 /// Replaces all problems of a directory that is not the log dir. Their advice and fixes would move or format the broker's data.
-fn replace_problems_of_mounts(inspection: &Inspection, problems: &mut Vec<Problem>) {
-    for error in &inspection.broken {
+fn replace_problems_of_mounts(host: &Host, problems: &mut Vec<Problem>) {
+    for error in host.broken.iter() {
         let Some((mount, mut finding)) = subfolder_finding(error) else {
             continue;
         };
         if let SettingsError::LogDirInSubfolder { inside, .. } = error
-            && inspection.launch.is_in_container()
-            && inspection.candidate.has_configured_log_dirs()
+            && host.launch.is_in_container()
+            && host.candidate.has_configured_log_dirs()
         {
-            let (broker, view) = (&inspection.candidate.broker, inspection.launch.view());
+            let (broker, view) = (&host.candidate.broker, host.launch.view());
             let dirs = broker
                 .log_dirs
                 .value
@@ -201,7 +201,7 @@ fn replace_problems_of_mounts(inspection: &Inspection, problems: &mut Vec<Proble
 }
 
 /// Changes the advice for an unexpected folder that is a log dir itself, as after someone formatted the mount point.
-fn protect_nested_log_dirs(inspection: &Inspection, problems: &mut [Problem]) {
+fn protect_nested_log_dirs(host: &Host, problems: &mut [Problem]) {
     for problem in problems {
         let (Some(dir), Some(name)) = (&problem.dir, &problem.finding.file) else {
             continue;
@@ -210,16 +210,16 @@ fn protect_nested_log_dirs(inspection: &Inspection, problems: &mut [Problem]) {
         if problem.finding.code == FindingCode::ForeignName && inner.join(META_PROPERTIES).is_file() {
             problem.finding.next = format!(
                 "{} has a meta.properties of its own and may hold the broker's data. If so, name it as the log dir instead of {}.",
-                inspection.launch.as_seen_by_broker(&inner).display(),
-                inspection.launch.as_seen_by_broker(dir).display()
+                host.launch.as_seen_by_broker(&inner).display(),
+                host.launch.as_seen_by_broker(dir).display()
             );
         }
     }
 }
 
 /// Reports each `meta.properties` of version 1, with which a broker in ZooKeeper mode starts only during a migration.
-fn kraft_files_in_zookeeper_mode(inspection: &Inspection, facts: &StartupFacts) -> Vec<Problem> {
-    let broker = &inspection.candidate.broker;
+fn kraft_files_in_zookeeper_mode(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
+    let broker = &host.candidate.broker;
     let migration = broker.properties.get("zookeeper.metadata.migration.enable");
     if !broker.uses_zookeeper() || migration.is_some_and(|on| on.eq_ignore_ascii_case("true")) {
         return Vec::new();

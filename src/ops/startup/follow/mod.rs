@@ -4,6 +4,7 @@ mod outcome;
 mod verdict;
 
 use self::verdict::VerdictWatch;
+use crate::ops::startup::broker::Broker;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -12,7 +13,6 @@ use super::first_pass::FirstPassWatch;
 use super::last_stop::FailureWatch;
 use super::probe::{StartupProbe, starting_process};
 use super::setup::{CannotWatch, NoLog, WatchSetup, dirs_to_load, metrics_agents, start_watch};
-use crate::host::Broker;
 use crate::host::ports::client_ports;
 use crate::host::{Candidate, Presence, presence_of};
 use crate::observe::server_log::{Boot, BootEnd, BootPhase, LogSource};
@@ -99,7 +99,7 @@ pub(crate) fn follow_startup(
         // A log file may be old or come from another host. Then it is the only source.
         Some(path) => {
             let broker = Broker::find(context).ok();
-            candidate = broker.as_ref().map(|it| it.inspection.candidate.clone());
+            candidate = broker.as_ref().map(|it| it.host.candidate.clone());
             let log = LogSource::file(path)
                 .map_err(|error| cannot_read(&format!("the server log {}", path.display()), &error))?;
             (broker.filter(|broker| broker.logs_to(path)), Ok(log))
@@ -109,17 +109,17 @@ pub(crate) fn follow_startup(
             (Some(broker), log)
         }
     };
-    let inspection = broker.as_ref().map(|broker| &broker.inspection);
+    let host = broker.as_ref().map(|broker| &broker.host);
     let process = broker.as_ref().and_then(|broker| broker.process);
-    if let Some(inspection) = inspection {
-        verdict.attach(context, inspection);
+    if let Some(host) = host {
+        verdict.attach(context, host);
     }
-    let dirs = match inspection.map(|inspection| dirs_to_load(context, inspection)) {
+    let dirs = match host.map(|host| dirs_to_load(context, host)) {
         // A log that was given explicitly is still watched, without byte counts.
         Some(Err(_)) if request.log.is_some() => None,
         dirs => dirs.transpose()?,
     };
-    let ports = inspection.map_or_else(Vec::new, |it| client_ports(&it.candidate.broker));
+    let ports = host.map_or_else(Vec::new, |it| client_ports(&it.candidate.broker));
     let watch = start_watch(WatchSetup {
         process,
         log,
@@ -132,7 +132,7 @@ pub(crate) fn follow_startup(
         },
     });
     let mut watch = watch.map_err(cannot_watch)?;
-    watch.strays = inspection.and_then(super::strays::filter);
+    watch.strays = host.and_then(super::strays::filter);
     if request.log.is_none() {
         watch.follow_process_log(ports);
     }
@@ -142,20 +142,20 @@ pub(crate) fn follow_startup(
     let recorder = request.record.map(|file| begin_recording(context, file, broker.as_ref()));
     let mut follower = Follower {
         context,
-        candidate: inspection.map(|inspection| inspection.candidate.clone()).or(candidate),
+        candidate: host.map(|host| host.candidate.clone()).or(candidate),
         saw_locks_released: false,
         was_up: request.log.is_some()
             && origin == Origin::Own
             && process.is_some()
-            && inspection.is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting))),
+            && host.is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting))),
         verdict,
         until_in_sync: request.until_in_sync,
         watch,
         interval: PollInterval::default(),
         listener,
         recorder: recorder.transpose()?,
-        catch_up: inspection.and_then(CatchUpWatch::find),
-        first_pass: inspection.map(|inspection| FirstPassWatch::start(context, &inspection.candidate)),
+        catch_up: host.and_then(CatchUpWatch::find),
+        first_pass: host.map(|host| FirstPassWatch::start(context, &host.candidate)),
     };
     follower.run()
 }
@@ -197,13 +197,13 @@ fn wait_for_log(
 ) -> Result<(Broker, Result<LogSource, NoLog>), OpError> {
     let mut broker = Broker::find(context)?;
     let mut log = broker.try_open_log();
-    let mut failures = FailureWatch::start(&broker.inspection);
+    let mut failures = FailureWatch::start(&broker.host);
     if log.is_none() {
-        if let Some(report) = broker.check_if_stopped(context) {
+        if let Some(report) = broker.check_if_stopped() {
             if let Some(stop) = &report.last_stop {
                 listener(Update::LastStop(stop))?;
             }
-            if let Some(step) = stop_first(&broker.inspection, &report) {
+            if let Some(step) = stop_first(&broker.host, &report) {
                 listener(Update::Verdict { text: &report.assessment.headline(), stop: step.text().as_deref() })?;
             }
         }
@@ -213,13 +213,13 @@ fn wait_for_log(
         if let Some(log) = log {
             return Ok((broker, log));
         }
-        verdict.attach(context, &broker.inspection);
+        verdict.attach(context, &broker.host);
         verdict.poll(context, None, true, &mut *listener)?;
         std::thread::sleep(SEARCH_INTERVAL);
         broker.refresh();
         log = broker.try_open_log();
-        if broker.inspection.presence.is_down()
-            && let Some(file) = failures.poll(&broker.inspection)
+        if broker.host.presence.is_down()
+            && let Some(file) = failures.poll(&broker.host)
         {
             log = Some(LogSource::file(&file).map_err(|error| NoLog::Unreadable { file, error }));
         }
@@ -229,7 +229,7 @@ fn wait_for_log(
 /// Creates a recording that starts with the facts about the broker.
 fn begin_recording(context: &Context, file: &Path, broker: Option<&Broker>) -> Result<Recorder, OpError> {
     let now = clock::now();
-    let log_dirs = broker.map_or(&[][..], |broker| broker.inspection.log_dirs.as_slice());
+    let log_dirs = broker.map_or(&[][..], |broker| broker.host.log_dirs.as_slice());
     let mut recorder = Recorder::create(file, &context.host, now, log_dirs)?;
     if let Some(broker) = broker {
         for fact in broker.facts(context)? {

@@ -1,7 +1,8 @@
 //! Draws up the outcome of a watch that has ended.
 
 use super::Follower;
-use crate::host::{Inspection, ReadWhileRunning};
+use crate::host::Host;
+use crate::host::HostAccess;
 use crate::observe::BootReport;
 use crate::observe::KernelKill;
 use crate::observe::server_log::BootProblem;
@@ -55,10 +56,9 @@ impl Follower<'_, '_> {
     /// Diagnoses the broker if it runs on this host, and else its log.
     fn diagnoses(&mut self) -> Vec<Diagnosis> {
         let local = self.candidate.clone().filter(|_| self.watch.is_ours() && self.watch.is_running());
-        let local =
-            local.and_then(|it| Inspection::of_any_state(self.context, it, ReadWhileRunning::StructureOnly).ok());
-        match local.inspect(Inspection::take_snapshot) {
-            Some(inspection) => diagnose(self.context, &inspection),
+        let local = local.and_then(|it| Host::open_in_any_state(self.context, it, HostAccess::FILES).ok());
+        match local {
+            Some(host) => diagnose(self.context, &host),
             None => self.watch.symptoms().map(|it| diagnose_log(self.context, it)).unwrap_or_default(),
         }
     }

@@ -4,7 +4,7 @@ use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
 use super::{Listener, Update};
-use crate::host::Inspection;
+use crate::host::Host;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, History};
 use crate::ops::check::StartupChecker;
@@ -28,13 +28,13 @@ pub(super) struct VerdictWatch {
 
 impl VerdictWatch {
     /// Begins to check the broker's process, unless it is the one that is checked already.
-    pub(super) fn attach(&mut self, context: &Context, inspection: &Inspection) {
-        let pid = starting_process(inspection).ok().map(|it| it.pid);
+    pub(super) fn attach(&mut self, context: &Context, host: &Host) {
+        let pid = starting_process(host).ok().map(|it| it.pid);
         if std::mem::replace(&mut self.pid, pid) != pid {
             self.checker = pid.map(|_| {
                 let (sender, checks) = mpsc::channel();
                 (
-                    StartupChecker::start(context, inspection, None, move |it| {
+                    StartupChecker::start(context, host, None, move |it| {
                         drop(sender.send(it));
                     }),
                     checks,

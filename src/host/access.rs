@@ -1,0 +1,90 @@
+//! What a [`Host`](super::Host) may read. Each kind of command has one entry here.
+
+use super::ports::Ports;
+
+/// Which files may be read beyond their names and sizes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Batches {
+    /// No batch of a partition is read, apart from the headers before a suspected gap.
+    Never,
+    /// The batches that a rule or a trial plan needs are read, as far as the broker's state allows.
+    AsNeeded,
+}
+
+/// Whether the metadata log may be read while a broker is using it. That of a stopped broker is always read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WhileRunning {
+    Skip,
+    Read,
+}
+
+/// Who may be asked over the network. Each level includes those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Network {
+    Nobody,
+    ZooKeeper,
+    /// The other brokers, while this one is stopped.
+    PeersIfStopped,
+    /// The other brokers, also while this one has an offline log dir, and the `--bootstrap` servers at any time.
+    Peers,
+}
+
+/// The limits of what a host reads on first use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct HostAccess {
+    pub(crate) batches: Batches,
+    pub(crate) metadata: WhileRunning,
+    pub(crate) network: Network,
+    /// How the listeners of a stopped broker are checked.
+    pub(crate) listeners: Ports,
+    /// How the controllers of a stopped broker are checked.
+    pub(crate) controllers: Ports,
+}
+
+impl HostAccess {
+    /// The files of this host, and no network.
+    pub(crate) const FILES: Self = Self {
+        batches: Batches::AsNeeded,
+        metadata: WhileRunning::Skip,
+        network: Network::Nobody,
+        listeners: Ports::Leave,
+        controllers: Ports::Leave,
+    };
+
+    /// The files of this host, with the metadata log of a running broker.
+    pub(crate) const ALL_FILES: Self = Self { metadata: WhileRunning::Read, ..Self::FILES };
+
+    /// The files and the cluster metadata, wherever that is kept.
+    pub(crate) const METADATA: Self = Self { network: Network::ZooKeeper, ..Self::ALL_FILES };
+
+    /// A check that runs by itself. It binds no port, because a broker that starts at that moment would fail on it.
+    pub(crate) const POLL: Self = Self { listeners: Ports::Look, ..Self::FILES };
+
+    /// The check of a stopped broker that the dashboard runs by itself. It binds no port either.
+    #[cfg(feature = "tui")]
+    pub(crate) const DASHBOARD: Self = Self { network: Network::PeersIfStopped, controllers: Ports::Try, ..Self::POLL };
+
+    /// Names, sizes and small files, which are cheap enough for a timer.
+    pub(crate) const STATUS: Self = Self { batches: Batches::Never, ..Self::POLL };
+
+    /// A check that a person has requested.
+    pub(crate) const PREFLIGHT: Self =
+        Self { network: Network::PeersIfStopped, listeners: Ports::Try, controllers: Ports::Try, ..Self::FILES };
+
+    /// A requested check that does not scan the partitions, and so needs no proof of their copies.
+    pub(crate) const PREFLIGHT_STRUCTURE: Self = Self { network: Network::ZooKeeper, ..Self::PREFLIGHT };
+
+    /// A requested check of the metadata log, which asks no broker.
+    pub(crate) const NODE_CHECK: Self = Self { listeners: Ports::Try, controllers: Ports::Try, ..Self::ALL_FILES };
+
+    /// A plan, whose loss account names the copies on other brokers.
+    pub(crate) const PLAN: Self = Self { network: Network::Peers, ..Self::FILES };
+
+    /// A plan that needs the topic settings even while the broker is running, as one that frees space does.
+    pub(crate) const PLAN_WITH_METADATA: Self = Self { metadata: WhileRunning::Read, ..Self::PLAN };
+
+    /// Returns this access with at most the given network.
+    pub(crate) fn limited_to(self, network: Network) -> Self {
+        Self { network: self.network.min(network), ..self }
+    }
+}

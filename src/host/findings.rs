@@ -1,0 +1,64 @@
+//! What opening a host has found: unusable log dirs, an untested release, and sources that could not be read.
+
+use std::path::PathBuf;
+
+use super::Host;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::settings::SettingsError;
+
+impl Host {
+    /// Returns the findings of opening the host, each with its log dir if it has one.
+    pub(crate) fn findings(&self) -> Vec<(Option<PathBuf>, Finding)> {
+        let broken = self.broken.iter().map(|error| {
+            if let Some((dir, finding)) = crate::ops::preflight::config::subfolder_finding(error) {
+                return (Some(dir), finding);
+            }
+            let (dir, text) = broken_dir(error);
+            let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text).next(
+                "Mount or repair the log dir, or remove it from log.dirs. The other log dirs \
+                     are still inspected.",
+            );
+            (dir, self.unknown_if_denied(finding))
+        });
+        let release = (!self.version.version.is_compared()).then(|| {
+            let text = format!(
+                "Kafka {} ({}) is outside the versions that recovery was tested with (2.8 to \
+                 4.4). Its startup may behave differently.",
+                self.version.version, self.version.source
+            );
+            let finding = Finding::new(FindingCode::ReleaseNotCompared, Severity::Routine, text)
+                .next("recover --apply is refused for this version.");
+            (None, finding)
+        });
+        let topics = self.topics().findings.iter().cloned().map(|finding| (None, finding));
+        let silence = self.cluster_error().cloned().map(|finding| (None, finding));
+        broken.chain(release).chain(topics).chain(silence).collect()
+    }
+}
+
+/// Returns the log dir that an error is about, and the error's text.
+pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, String) {
+    let dir = match error {
+        SettingsError::LogDirMissing { path, .. }
+        | SettingsError::LogDirDangling { path, .. }
+        | SettingsError::LogDirNoDirectory { path, .. }
+        | SettingsError::LogDirUnreadable { path, .. }
+        | SettingsError::LogDirInSubfolder { path, .. }
+        | SettingsError::LogDirIsPartition { path, .. } => Some(path.clone()),
+        _ => None,
+    };
+    let text = match std::error::Error::source(error) {
+        Some(cause) => format!("{error}: {cause}"),
+        None => error.to_string(),
+    };
+    let text = match crate::ops::preflight::config::subfolder_advice(error) {
+        Some(advice) => format!("{text}. {advice}"),
+        None => text,
+    };
+    (dir, text)
+}
+
+/// Checks whether any finding is more than a harmless note.
+pub(crate) fn has_problems<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> bool {
+    findings.into_iter().any(|finding| finding.severity > Severity::Routine)
+}

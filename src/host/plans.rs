@@ -1,0 +1,162 @@
+//! Starts the plans and scans of a host, and finds its jobs.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use super::Host;
+use super::reads::lock;
+use crate::engine::{
+    AcknowledgedCut, EngineError, JobSummary, PlanHandle, PlanSources, PlanSpec, PlanUse, Reading, SavedFolders,
+    ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
+};
+use crate::ops::Context;
+use crate::ops::context::story;
+use crate::ops::startup::last_stop::stopped_with_disk_error;
+use crate::ops::volumes::usage::has_disk_errors;
+use crate::settings::check_state_dir;
+use crate::terms::{KafkaVersion, Timestamp};
+
+const DAY_MS: i64 = 86_400_000;
+/// The first release with `producer.id.expiration.ms`.
+const OWN_PRODUCER_EXPIRY: KafkaVersion = KafkaVersion::new(3, 4, 0);
+
+impl Host {
+    /// Returns the time that plans are made with.
+    ///
+    /// This is `--now` if given. Otherwise it is the time of an apply that was interrupted within the last day, so that
+    /// a second run has the same result, or else the current time.
+    pub(crate) fn now(&self, context: &Context) -> Timestamp {
+        let interrupted = || {
+            let state_dir = context.settings.state_dir.as_ref()?;
+            interrupted_clock(&state_dir.value, &self.log_dirs)
+                .filter(|clock| (0..DAY_MS).contains(&context.now.0.saturating_sub(clock.0)))
+        };
+        let given = context.now_given.then_some(context.now);
+        given.or_else(interrupted).unwrap_or(context.now)
+    }
+
+    /// Returns a plan spec with everything that is known about the host. The caller adds the command's options.
+    pub(crate) fn spec(&self, context: &Context) -> PlanSpec {
+        let now = self.now(context);
+        let mut spec = PlanSpec::new(self.log_dirs.clone(), self.version.version, now);
+        spec.version_source.clone_from(&self.version.source);
+        spec.producer_id_expiration_ms = self.producer_expiry_ms();
+        spec.uses_zookeeper = self.topics().is_zookeeper || self.candidate.broker.uses_zookeeper();
+        spec.topic_configs = self.topics().lookup();
+        let properties = &self.candidate.broker.properties;
+        let tiering = properties.get("remote.log.storage.system.enable");
+        if tiering.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")) {
+            spec.tiered_topics = self.topics().tiered_lookup();
+        }
+        spec.replicas = self.replicas();
+        spec.salvage.acknowledged = AcknowledgedCut::Ask;
+        spec.salvage.other_replicas = Some(Arc::new(self.holders()));
+        let state_dir = context.settings.state_dir.as_ref();
+        spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());
+        spec.records_damage = context.forbidden().is_none();
+        spec.threads = context.settings.threads.as_ref().map(|threads| threads.value);
+        spec.beside = self.presence.beside(context);
+        spec
+    }
+
+    /// Returns how long the broker remembers an idle producer. Older releases use the limit for transactional ids.
+    fn producer_expiry_ms(&self) -> i64 {
+        let broker = &self.candidate.broker;
+        if self.version.version >= OWN_PRODUCER_EXPIRY {
+            return broker.producer_id_expiration_ms.value;
+        }
+        let set = broker.properties.get("transactional.id.expiration.ms");
+        set.and_then(|ms| ms.trim().parse().ok()).unwrap_or(7 * DAY_MS)
+    }
+
+    /// Returns the spec of a plan that reads names, sizes and checkpoints, but no batch.
+    pub(crate) fn structure_spec(&self, context: &Context) -> PlanSpec {
+        let mut spec = self.spec(context);
+        spec.reading = Reading::Structure;
+        spec
+    }
+
+    /// Returns what a plan reads through.
+    pub(crate) fn plan_sources(&self, usage: PlanUse) -> PlanSources {
+        PlanSources {
+            foreign_dirs: Vec::new(),
+            storage: Arc::new(self.disk().clone()),
+            cache: self.reads.scans.clone().unwrap_or_default(),
+            earlier: None,
+            stored: None,
+            usage,
+            bytes_per_second: None,
+            recreated: (self.topics().image.iter()).flat_map(|it| it.recreated_topics()).collect(),
+        }
+    }
+
+    /// Returns the stored scans for one plan, unless this session may not write to the state dir.
+    pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<ScanStore> {
+        let dir = context.settings.state_dir.as_ref()?;
+        let is_usable = context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
+        let mut store = is_usable.then(|| ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it)))?;
+        let is_in_doubt = || {
+            let mut saved = self.log_dirs.iter().map(|it| SavedFolders::find(&dir.value, it));
+            saved.any(|it| !it.is_empty()) && stopped_with_disk_error(self)
+        };
+        if self.reads.ignores_saved_scans.load(Ordering::Relaxed)
+            || spec.reading == Reading::AsBoot && *self.reads.doubts_saved_scans.get_or_init(is_in_doubt)
+        {
+            store.ignore_saved();
+        }
+        Some(store)
+    }
+
+    /// Makes every later scan read the bytes that only `prescan` has read.
+    #[cfg(feature = "tui")]
+    pub(crate) fn ignore_saved_scans(&self) {
+        self.reads.ignores_saved_scans.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the bytes that the plans of this host did not read, because `prescan` had.
+    pub(crate) fn skipped_by_plans(&self) -> u64 {
+        self.skipped_by_plans.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn on_planned_with(&self, store: &ScanStore) {
+        self.skipped_by_plans.fetch_max(store.stored().skipped_bytes, Ordering::Relaxed);
+    }
+
+    /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.
+    pub(crate) fn start_check(&self, context: &Context, spec: PlanSpec) -> Result<PlanHandle, EngineError> {
+        let mut sources = self.plan_sources(PlanUse::Report);
+        sources.stored = self.scan_store(context, &spec).map(Arc::new);
+        sources.bytes_per_second = story::take_scan_rate();
+        lock(&self.reads.checked_with).clone_from(&sources.stored);
+        start_plan_from(spec, sources)
+    }
+
+    /// Returns the part of the latest check's scan that a recovery need not repeat.
+    pub(crate) fn stored_scan(&self) -> StoredScan {
+        lock(&self.reads.checked_with).as_deref().map(ScanStore::stored).unwrap_or_default()
+    }
+
+    /// Starts a plan that is only reported, and never stored. It uses no stored scan.
+    pub(crate) fn start_plan(&self, spec: PlanSpec) -> Result<PlanHandle, EngineError> {
+        start_plan_from(spec, self.plan_sources(PlanUse::Report))
+    }
+
+    /// Returns the newest job that locked one of these log dirs.
+    pub(crate) fn last_job(&self, context: &Context) -> Option<JobSummary> {
+        self.jobs(context).next()
+    }
+
+    /// Returns the jobs that locked one of these log dirs, the newest first.
+    pub(crate) fn jobs(&self, context: &Context) -> impl Iterator<Item = JobSummary> {
+        let jobs = context.settings.state_dir.as_ref().and_then(|it| list_jobs(&it.value).ok());
+        let is_ours = |dir: &PathBuf| self.log_dirs.contains(dir);
+        jobs.into_iter().flatten().rev().filter(move |job| job.spec.also_locked.iter().any(is_ours))
+    }
+}
+
+/// Returns the state dir if it is writable. The engine spills file contents there that do not fit in memory.
+pub(crate) fn overflow_dir(context: &Context) -> Option<PathBuf> {
+    let dir = &context.settings.state_dir.as_ref()?.value;
+    crate::settings::is_writable(dir).then(|| dir.clone())
+}
