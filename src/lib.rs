@@ -106,6 +106,7 @@
 extern crate self as krescue;
 
 pub mod app;
+mod check;
 pub mod cli;
 pub mod client;
 pub mod cluster;

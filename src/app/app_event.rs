@@ -14,14 +14,14 @@ use super::state::forms::{AdminCheck, BrokerResults, ClusterChange, ClusterRevie
 use super::state::free_space::FreeFacts;
 use super::state::lifecycle::Lifecycle;
 use super::{Effect, Event};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::startup::StartupCheck;
+use crate::check::report::HostReport;
 use crate::plan::cleanup::BackupPlace;
 use crate::plan::volumes::Pressure;
 use crate::plan::{ClusterRequest, LivePlan};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::crash_cost::CrashCost;
-use crate::present::health::diagnosis::Diagnosis;
-use crate::present::health::startup::StartupCheck;
-use crate::present::host_report::HostReport;
 use crate::present::mirror::failover::ChecklistRequest;
 use crate::terms::KafkaVersion;
 

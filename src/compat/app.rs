@@ -59,8 +59,8 @@ pub mod words {
 }
 
 pub mod crash_loop {
-    pub use crate::present::startup::crash_loop::*;
-    pub use crate::present::startup::crash_loop::{
+    pub use crate::check::crash_loop::*;
+    pub use crate::check::crash_loop::{
         Forecast as Foresight, ForecastInput as Prospect, forecast as foresee, forecast_report as foresee_report,
     };
 }

@@ -1,4 +1,11 @@
 //! The released paths of items that have moved or were renamed.
+#![expect(missing_docs, reason = "the items are documented at their new paths")]
+
+pub(crate) mod startup {
+    pub mod crash_loop {
+        pub use crate::check::crash_loop::*;
+    }
+}
 
 mod methods {
     use crate::present::facts::Presence;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::clock::now;
 use crate::app::state::advice::{Advice, FullDir, Offer, Refused};
+use crate::check::step::{NextStep, StepKind};
 use crate::host::{Host, Presence};
 use crate::ops::check::Checked;
 use crate::ops::leaders::startup::election_for;
@@ -11,7 +12,6 @@ use crate::ops::next_step::Step;
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::Request;
 use crate::ops::{ErrorCode, OpError};
-use crate::present::next_step::{NextStep, StepKind};
 use crate::present::text::sentence;
 
 /// A step that the screen names, with the arguments that identify it.

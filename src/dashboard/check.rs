@@ -15,6 +15,7 @@ use super::inspect::Message;
 use super::planning::Task;
 use crate::app::Event;
 use crate::app::state::advice::Advice;
+use crate::check::report::HostReport;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
 use crate::host::HostAccess;
 use crate::host::{Host, Network, presence_of};
@@ -24,7 +25,6 @@ use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::StartupFacts;
-use crate::present::host_report::HostReport;
 
 /// How often the thread reports its progress, and looks whether it was cancelled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::health::diagnosis::{Diagnosis, Harm};
 use super::leaders::names;
 use super::text::{bytes, plural, topic_list};
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 
 /// The dashboard's key for `quarantine save`.
 pub(crate) const SAVE_KEY: char = 'Z';

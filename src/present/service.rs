@@ -3,9 +3,9 @@
 use std::fmt;
 
 use super::confirm::Phrase;
-use super::health::Label;
-use super::host_report::StartRisk;
 use super::start_verdict::StartVerdict;
+use crate::check::health::Label;
+use crate::check::report::StartRisk;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::terms::shell;

@@ -7,10 +7,10 @@ use super::account;
 use super::startup::last_stop::LAST_STOP;
 use super::startup::unit_failure::UNIT_RULE;
 use super::text::{bytes, capitalized, count, plural};
+pub(crate) use crate::check::verdict::{CONFIG_UNCHECKED, Impact, StartVerdict, is_unreadable};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
-pub(crate) use crate::plan::preflight::verdict::{CONFIG_UNCHECKED, Impact, StartVerdict, is_unreadable};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::terms::Order;
 

@@ -4,12 +4,12 @@ use super::event_loop::{EventLoop, folder};
 use super::namespace::inside;
 use crate::app::operation::Operation;
 use crate::app::{Effect, Event};
+use crate::check::report::Stage;
 use crate::dashboard::input::Input;
 use crate::dashboard::inspect::Message;
 use crate::engine::JobEvent;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PlanKind;
-use crate::present::host_report::Stage;
 use crate::settings::{Flags, Settings};
 
 #[test]

@@ -7,10 +7,10 @@ use super::event_loop::EventLoop;
 use super::session::{SIZES, Session};
 use crate::app::state::Pending;
 use crate::app::{AppEvent, Effect, Event, PaneId, PlanRequest, Scope, State};
+use crate::check::report::Stage;
 use crate::dashboard::check::CheckMessage;
 use crate::dashboard::inspect::Message;
 use crate::plan::OnLoss;
-use crate::present::host_report::Stage;
 use crate::terms::Timestamp;
 
 /// 2026-11-30 14:02:31 UTC.

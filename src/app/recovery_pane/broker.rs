@@ -3,6 +3,7 @@
 use super::progress::{age, current_startup, elapsed};
 use super::{Note, severity_urgency};
 use crate::app::state::{Boot, FinishedJob, State, WorkKind, World};
+use crate::check::crash_loop::while_down;
 use crate::engine::JobOutcome;
 use crate::observe::History;
 use crate::observe::server_log::BootEnd;
@@ -14,7 +15,6 @@ use crate::present::confirm::PlanSummary;
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::metadata::recorded_quorum;
 use crate::present::recovery::hand_over;
-use crate::present::startup::crash_loop::while_down;
 use crate::present::startup::kill_risks::kill_risks;
 use crate::present::startup::{remedy, status};
 use crate::present::text;

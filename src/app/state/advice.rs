@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
+use crate::check::step::StepKind;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
-use crate::present::next_step::StepKind;
 use crate::present::offline::options::PartitionRepairs;
 use crate::terms::Timestamp;
 

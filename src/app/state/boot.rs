@@ -1,12 +1,12 @@
 //! The startup of a broker, as the dashboard follows it.
 
+use crate::check::crash_loop;
+use crate::check::crash_loop::Forecast;
 use crate::engine::LogState;
 use crate::log::Severity;
 pub use crate::observe::DirReport as BootDir;
 use crate::observe::server_log::{BootEnd, BootPhase, BootProblem};
 use crate::observe::{BootReport, History, WorkReport};
-use crate::present::startup::crash_loop;
-use crate::present::startup::crash_loop::Forecast;
 use crate::present::startup::status::TroubleText;
 use crate::terms::Timestamp;
 

@@ -12,10 +12,10 @@ use crate::app::volume_pane::pressure;
 use crate::observe::CatchUp;
 use crate::present::admin::report::readable_description;
 
+use crate::check::health::cluster::{ClusterHealth, Membership};
+use crate::check::health::{Activity, ClusterAnswer, DirHealth, Health, HealthFacts, HealthStep, Startup};
 use crate::plan::volumes::{DirState, VolumeRow};
 use crate::present::facts::Presence;
-use crate::present::health::cluster::{ClusterHealth, Membership};
-use crate::present::health::{Activity, ClusterAnswer, DirHealth, Health, HealthFacts, HealthStep, Startup};
 use crate::present::text::{age, clock, recent_age};
 use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;

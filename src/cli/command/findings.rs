@@ -3,6 +3,8 @@
 use std::collections::HashMap;
 use std::io::{self, Write};
 
+use crate::check::report::HostReport;
+use crate::check::step::NextStep;
 use crate::cli::output::Fold;
 use crate::cli::output::{self, Style};
 use crate::cli::report::{Report as _, RunLine, TextReport, write_lines};
@@ -12,8 +14,6 @@ use crate::plan::loss::LossAccount;
 use crate::plan::preflight::Problem;
 use crate::present::account;
 use crate::present::findings::{Layout, Occasion, Row, printable, sections};
-use crate::present::host_report::HostReport;
-use crate::present::next_step::NextStep;
 use crate::present::pressure::filled_text;
 use crate::present::start_verdict::{Impact, StartVerdict};
 use crate::present::startup::last_stop::LastStop;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use super::findings::{write_answer, write_next_step};
+use crate::check::step::NextStep;
 use crate::cli::args::GroupsArgs;
 use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::output::{self, Align, Style, Table};
@@ -18,7 +19,6 @@ use crate::ops::leaders::next_step::after_groups;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::ClusterRequest;
 use crate::present::groups::GroupReport;
-use crate::present::next_step::NextStep;
 use crate::present::text::{count, offset, sentence};
 use crate::terms::{Order, shell};
 

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use super::cleanup::ends_deleted_topic;
 use super::findings::write_next_step;
+use crate::check::step::NextStep;
 use crate::cli::apply::Applied;
 use crate::cli::output::{self, danger, good, heading, name_some, next, next_command, paragraph, warning};
 use crate::cli::report::{MAX_NAMES, PartitionState, write_review};
@@ -18,7 +19,6 @@ use crate::plan::{HandOver, RecoveryPlan};
 use crate::present::account;
 use crate::present::command_line::short_hash;
 use crate::present::loss::partitions;
-use crate::present::next_step::NextStep;
 use crate::present::offline::decision::start_warning;
 use crate::present::offline::effect::reread_bytes;
 use crate::present::offline::review::PlanReview;

@@ -9,6 +9,7 @@ use super::findings::{
     write_provenance,
 };
 use super::plan_run::PlanRun;
+use crate::check::report::{HostReport, Stage, StartRisk};
 use crate::cli::args::{FailOn, PreflightArgs};
 use crate::cli::output::Style;
 use crate::cli::output::flush_keeping;
@@ -29,7 +30,6 @@ use crate::ops::service;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Layout, Occasion, printable};
-use crate::present::host_report::{HostReport, Stage, StartRisk};
 use crate::present::service::ServiceAction;
 use crate::present::start_verdict::{LOG_RULE, StartVerdict};
 use crate::present::text::plural;

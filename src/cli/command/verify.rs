@@ -6,6 +6,8 @@ use std::io::Write;
 use super::findings::{headline, layout, worst_style, write_answer, write_findings, write_next_step, write_provenance};
 use super::plan_run::PlanRun;
 use super::preflight::CheckProgress;
+use crate::check::report::HostReport;
+use crate::check::step::{NextStep, StepKind};
 use crate::cli::args::VerifyArgs;
 use crate::cli::output::{self, Style};
 use crate::cli::planning::follow;
@@ -25,8 +27,6 @@ use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Occasion, code_name};
-use crate::present::host_report::HostReport;
-use crate::present::next_step::{NextStep, StepKind};
 use crate::present::start_verdict::StartVerdict;
 use crate::terms::shell;
 

@@ -10,15 +10,15 @@ use super::live::{
     ReplicaLine, ReplicasSummaryLine,
 };
 
+use crate::check::health::Health;
+use crate::check::health::diagnosis::{Diagnosis, DiagnosisFields};
+use crate::check::report::HostReport;
+use crate::check::step::{NextFields, NextStep};
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::StartupEffect;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
-use crate::present::health::Health;
-use crate::present::health::diagnosis::{Diagnosis, DiagnosisFields};
-use crate::present::host_report::HostReport;
-use crate::present::next_step::{NextFields, NextStep};
 use crate::present::start_verdict::{Assessment, StartVerdict};
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;

@@ -3,11 +3,11 @@
 use serde::Serialize;
 
 use super::Advice;
+use crate::check::step::{NextFields, NextStep};
 use crate::client::Quorum;
 use crate::observe::cluster::{Cause, ClusterSample, InSyncIn, ReplicaRow};
 use crate::ops::Exit;
 use crate::plan::{Class, GroupBelow, LiveAction, LivePlan, MirrorBelow, TruncationCause};
-use crate::present::next_step::{NextFields, NextStep};
 use crate::present::replicas;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport, ReplicaTotals};

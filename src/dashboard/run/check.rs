@@ -12,6 +12,7 @@ use crate::app::state::Pending;
 use crate::app::verdict::CheckStage;
 use crate::app::volume_pane::pressure;
 use crate::app::{AppEvent, Event, PlanRequest};
+use crate::check::report::Stage;
 use crate::dashboard::advice::Offered;
 use crate::dashboard::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
 use crate::dashboard::clock::now;
@@ -24,7 +25,6 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::DirState;
 use crate::present::facts::LogDirFacts;
-use crate::present::host_report::Stage;
 use crate::present::start_verdict::LOG_RULE;
 
 /// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use crate::app::AppEvent;
+use crate::check::health::diagnosis::Diagnosis;
 use crate::dashboard::inspect::with_current_time;
 use crate::host::Host;
 use crate::host::HostAccess;
 use crate::ops::diagnosis::diagnose;
-use crate::present::health::diagnosis::Diagnosis;
 
 /// The pause between two runs is this many times as long as the last run, within the two limits.
 const PAUSE_PER_RUN: u32 = 50;

@@ -2,11 +2,11 @@
 
 use super::facts::topic_values;
 use super::next_step::{step, trial};
+use crate::check::step::NextStep;
 use crate::client::Client;
 use crate::ops::Context;
 use crate::plan::AdminRequest;
 use crate::plan::cleanup::Inflow;
-use crate::present::next_step::NextStep;
 use crate::present::text::bytes;
 
 const SLOW_PRODUCERS: &str = "slow_producers";

@@ -3,12 +3,12 @@
 use super::account::AdminPlan;
 use super::gate::Gate;
 use super::plan::plan_request;
+use crate::check::step::{NextStep, StepKind};
 use crate::client::Client;
 use crate::engine::Confirmed;
 use crate::ops::Context;
 use crate::ops::offline::{global_arguments, writable_state_dir};
 use crate::plan::{AdminRequest, LiveAction, LivePlan};
-use crate::present::next_step::{NextStep, StepKind};
 
 /// Returns the step that runs the subcommand `arguments`. The caller has asked the gate about its plan.
 pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: Option<&str>) -> NextStep {

@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::check::health::startup::Hazard;
+use crate::check::report::HostReport;
 use crate::disk::{Storage as _, files, unless_hung};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
@@ -17,8 +19,6 @@ use crate::host::Presence;
 use crate::log::Finding;
 use crate::plan::loss::{Cause, Copies, LossEntry};
 use crate::plan::preflight::{METADATA_LOG_DIR, Problem};
-use crate::present::health::startup::Hazard;
-use crate::present::host_report::HostReport;
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE};
 use crate::terms::{Offset, limits};
 

@@ -1,10 +1,10 @@
 //! The exit code of a check. It depends only on problems that the report shows.
 
 use super::Depth;
+use crate::check::report::{BrokerState, HostReport};
 use crate::host::has_problems;
 use crate::ops::Exit;
 use crate::plan::preflight::Problem;
-use crate::present::host_report::{BrokerState, HostReport};
 use crate::present::start_verdict::{StartVerdict, is_unreadable};
 
 /// The results that make a check exit with [`Exit::Findings`].

@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use crate::check::health::startup::StartupCheck;
+use crate::check::health::{Activity, DirHealth, Health, HealthFacts, Startup};
+use crate::check::report::HostReport;
 use crate::engine::LiveStore;
 use crate::host::Host;
 use crate::observe::{CatchUp, History, ProcessIdentity};
@@ -14,9 +17,6 @@ use crate::ops::startup::probe::StartupProbe;
 use crate::plan::preflight::LogDirFacts;
 use crate::plan::volumes::DirState;
 use crate::present::admin::report::readable_description;
-use crate::present::health::startup::StartupCheck;
-use crate::present::health::{Activity, DirHealth, Health, HealthFacts, Startup};
-use crate::present::host_report::HostReport;
 use crate::present::start_verdict::known_damage;
 use crate::present::text::age;
 use crate::terms::Timestamp;

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use crate::check::verdict::is_refetched;
 use crate::engine::Reading;
 use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
 use crate::host::encoding::hidden_settings;
@@ -14,7 +15,6 @@ use crate::ops::preflight::failing_disk;
 use crate::ops::scan::host_problems;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
-use crate::plan::preflight::verdict::is_refetched;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::start_verdict::{
     BATCHES_UNREAD, CONFIG_UNCHECKED, Impact, LOG_RULE, PartitionFindings, host_problem, partition_problems,

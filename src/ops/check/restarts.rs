@@ -2,6 +2,11 @@
 
 use std::process::{Command, Stdio};
 
+use crate::check::crash_loop::recovery_killer;
+use crate::check::health::STOP_BROKER;
+use crate::check::health::startup::stop_now;
+use crate::check::report::HostReport;
+use crate::check::step::NextStep;
 use crate::host::Host;
 use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
@@ -11,12 +16,7 @@ use crate::ops::next_step::{Advisor, Proposal};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::service::stop_line;
 use crate::plan::preflight::Problem;
-use crate::present::health::STOP_BROKER;
-use crate::present::health::startup::stop_now;
-use crate::present::host_report::HostReport;
-use crate::present::next_step::NextStep;
 use crate::present::start_verdict::StartVerdict;
-use crate::present::startup::crash_loop::recovery_killer;
 use crate::present::startup::last_stop::{LAST_STOP, LastStop};
 use crate::present::text::capitalized;
 

@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
+use crate::check::report::{HostReport, StartRisk};
 use crate::engine::read_follower_logs;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::host::Host;
 use crate::ops::cluster::missing::MissingRecords;
 use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts, dir_reads};
-use crate::present::host_report::{HostReport, StartRisk};
 use crate::present::start_verdict::{Impact, UNFINISHED_JOB, is_unreadable};
 use crate::terms::{Offset, TopicPartition};
 

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 
 use super::bans::Bans;
 use super::check_rules;
+use crate::check::health::startup::{Hazard, StartupCheck};
 use crate::host::Host;
 use crate::host::{Candidate, HostAccess};
 use crate::log::FindingCode;
 use crate::ops::Context;
 use crate::ops::service::stop_line;
 use crate::plan::preflight::{LogDirFacts, Problem};
-use crate::present::health::startup::{Hazard, StartupCheck};
 use crate::present::start_verdict::{Assessment, Impact, is_unreadable};
 use crate::present::text::{finding_sentence, first_sentence, sentence};
 

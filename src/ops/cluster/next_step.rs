@@ -1,5 +1,6 @@
 //! Chooses the next step after a sample of replicas.
 
+use crate::check::step::NextStep;
 use crate::client::{Client, OffsetSpec};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
@@ -13,7 +14,6 @@ use crate::ops::leaders::route::Route;
 use crate::ops::{Context, leaders};
 use crate::plan::AdminRequest;
 use crate::plan::DeletionTimes;
-use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact};
 

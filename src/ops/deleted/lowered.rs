@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{command_for, copies};
+use crate::check::health::diagnosis::Diagnosis;
 use crate::cluster::MetadataImage;
 use crate::disk::DeletedSegment;
 use crate::disk::Storage as _;
@@ -12,7 +13,6 @@ use crate::ops::Context;
 use crate::ops::clock;
 use crate::ops::retention::EffectiveConfig;
 use crate::present::deleted::{Copies, lowered_retention};
-use crate::present::health::diagnosis::Diagnosis;
 
 /// A limit that is older than this, in ms, is the topic's routine.
 const RECENT_MS: i64 = 3_600_000;

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use super::Context;
 use super::offline::location_options;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::cluster::MetadataImage;
 use crate::disk::{DeletedSegment, LogDirListing, Storage};
 use crate::engine::Save;
@@ -19,7 +20,6 @@ use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::deleted::{Copies, DeletedTopics, RemovedSegments};
-use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::terms::{Uuid, shell};
 
 fn save_command(context: &Context, topic: Option<&str>) -> String {

@@ -3,12 +3,12 @@
 use std::time::UNIX_EPOCH;
 
 use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::host::config_edits::broker_settings;
 use crate::observe::process_usage::cleaner_threads;
 use crate::observe::server_log::CleanerLog;
 use crate::ops::offline::repeated_options;
 use crate::ops::retention::host_logs::cleaner_log;
-use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::text::{topic_list, with_period};
 use crate::terms::{TopicPartition, shell};
 

@@ -1,10 +1,10 @@
 //! Diagnoses a `server.properties` that differs from what the broker runs with.
 
 use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::format::config_table::Type;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::host::config_edits::{ConfigEdit, ConfigEdits};
-use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::text::topic_list;
 
 const EDITED: &str = "The configuration was edited after the broker started";

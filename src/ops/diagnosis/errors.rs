@@ -1,8 +1,8 @@
 //! Reports the errors in the log of a running broker, with the steps of their signatures.
 
 use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::observe::server_log::{CauseKind, Level, LoggedError, Symptoms};
-use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::startup::remedy::remedy;
 use crate::present::text::{sentence, with_period};
 

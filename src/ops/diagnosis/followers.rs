@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::{FollowerCause, RunningFacts};
+use crate::check::health::diagnosis::Diagnosis;
 use crate::host::HostAccess;
 use crate::host::{Host, find_candidates, only_candidate};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{FailedFetches, Symptoms};
 use crate::ops::Context;
 use crate::plan::preflight::{Problem, StartupEffect, min_isr_of};
-use crate::present::health::diagnosis::Diagnosis;
-use crate::present::health::replication;
 use crate::present::replicas::report::ReplicaReport;
+use crate::present::replication;
 use crate::present::text::plural;
 use crate::terms::Recurrence;
 

@@ -18,6 +18,7 @@ use std::time::Duration;
 
 pub(crate) use self::followers::{flapping_before_stop, flapping_in_sample};
 pub(crate) use self::outage::FROZEN;
+use crate::check::health::diagnosis::Diagnosis;
 use crate::cluster::{MetadataImage, PartitionImage};
 use crate::host::Host;
 use crate::observe::server_log::Symptoms;
@@ -25,7 +26,6 @@ use crate::observe::{ProcessIdentity, server_log_of};
 use crate::ops::cluster::connection::{BlockingClient, live_client_with};
 use crate::ops::deleted::diagnose_deleted;
 use crate::ops::{Context, clock};
-use crate::present::health::diagnosis::Diagnosis;
 use crate::terms::{Order, Timestamp, shell};
 
 /// How long one rule may wait for the cluster.

@@ -1,9 +1,9 @@
 //! Diagnoses a broker that is at its limit of open files, or close to it.
 
 use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::observe::process_usage::{OpenFiles, open_sockets};
 use crate::observe::server_log::CauseKind;
-use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::text::count;
 
 /// The lowest limit that Kafka's documentation recommends.

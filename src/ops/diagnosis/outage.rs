@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::format::quantity::short_list;
 use crate::observe::ProcessIdentity;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::startup::probe::{StartupProbe, starting_process};
-use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::leaders::brokers;
 use crate::present::text::plural;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{FollowerCause, RunningFacts, tool_connection};
+use crate::check::step::NextStep;
 use crate::observe::cluster::configs::{
     FOLLOWER_RATE, LEADER_RATE, THROTTLED_FOLLOWERS, THROTTLED_LEADERS, lists_replica,
 };
@@ -12,9 +13,8 @@ use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::replicas::inspect_replicas;
 use crate::ops::cluster::sampler::ReplicaScope;
-use crate::present::health::replication::{alter_topics, perhaps_throttled, throttled};
-use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
+use crate::present::replication::{alter_topics, perhaps_throttled, throttled};
 
 /// Waiting is the better step if the throttle costs fewer seconds than this.
 const MIN_SECONDS: u64 = 120;

@@ -1,6 +1,7 @@
 //! Diagnoses hanging transactions in the partitions that this broker leads.
 
 use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::client::Client;
 use crate::observe::process_usage::OpenFiles;
 use crate::ops::admin::abort::export_first;
@@ -8,7 +9,6 @@ use crate::ops::admin::next_step::{step, trial};
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::{Context, clock};
 use crate::plan::{AdminRequest, abort_arguments};
-use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::text::{offset, plural};
 use crate::present::transactions::{TransactionRow, TransactionState};
 

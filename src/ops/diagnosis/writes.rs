@@ -1,12 +1,12 @@
 //! Finds partitions that refuse writes because their ISR is smaller than `min.insync.replicas`.
 
 use super::{FollowerCause, RunningFacts, tool_connection};
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::cluster::PartitionImage;
 use crate::observe::server_log::{RefusedWrites, Symptoms};
 use crate::ops::Context;
 use crate::plan::preflight::min_isr_of;
-use crate::present::health::diagnosis::{Diagnosis, Harm};
-use crate::present::health::replication::{Shortfall, alter_topics, writes_refused};
+use crate::present::replication::{Shortfall, alter_topics, writes_refused};
 use crate::terms::TopicPartition;
 
 /// Producers retry at least this often, in ms, so a refusal that the metadata does not confirm is over by then.

@@ -1,6 +1,7 @@
 //! The route of a [`ClusterRequest`]: plan, store, gate, apply and audit.
 
 use super::{elect, keep, reassignments, reset};
+use crate::check::step::NextStep;
 use crate::client::{Client, ClusterMetadata};
 use crate::engine::{AuditAction, ClusterStore, Confirmed, audit_change};
 use crate::ops::admin::account::AdminPlan;
@@ -15,7 +16,6 @@ use crate::ops::{Context, OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, ClusterPlan, ClusterRequest};
 use crate::present::leaders;
-use crate::present::next_step::NextStep;
 use crate::terms::shell;
 
 /// A running cluster, as seen from this host.

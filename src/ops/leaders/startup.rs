@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use super::logs::{Replicas, removed_replicas, replica_logs};
 use super::route::Route;
+use crate::check::step::NextStep;
 use crate::client::ClusterMetadata;
 use crate::cluster::MetadataImage;
 use crate::disk::Storage;
@@ -26,7 +27,6 @@ use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState, has_
 use crate::plan::preflight::{DirState, Problem, StartupEffect, StartupFacts};
 use crate::plan::{ClusterRequest, FollowerLog, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::leaders::{self, OUTRANKED};
-use crate::present::next_step::NextStep;
 use crate::terms::{Offset, TopicPartition};
 
 /// The rule that reports acknowledged records which only this replica has, and which it truncates to follow the leader.

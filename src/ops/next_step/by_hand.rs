@@ -1,10 +1,10 @@
 //! The cases in which the operator can do better than every repair option.
 
+use crate::check::step::NextStep;
 use crate::format::file_name::LOG_START_CHECKPOINT;
 use crate::log::FindingCode;
 use crate::plan::{LossReason, OnLoss, PartitionPlan, Verdict};
 use crate::present::findings::code_name;
-use crate::present::next_step::NextStep;
 use crate::present::offline::decision::option_name;
 use crate::present::offline::options::PartitionRepairs;
 use crate::terms::shell;

@@ -2,11 +2,11 @@
 
 use super::host::Situation;
 use super::{Advisor, Proposal};
+use crate::check::step::faster_recovery;
 use crate::log::FindingCode;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::PartitionPlan;
 use crate::present::findings::code_name;
-use crate::present::next_step::faster_recovery;
 use crate::present::start_verdict::UNFINISHED_JOB;
 
 /// Kafka reads less than this in about the time that an operator needs to confirm a plan.

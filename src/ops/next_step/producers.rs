@@ -4,9 +4,9 @@ use super::{Advisor, Proposal, Situation};
 use crate::ops::admin::flood::{is_slowed, limit_topic, slow_producers};
 use crate::ops::cleanup::{inflow_on, space_needs};
 
+use crate::check::step::{NextStep, StepKind};
 use crate::plan::cleanup::Inflow;
 use crate::present::cleanup::lasting::producers;
-use crate::present::next_step::{NextStep, StepKind};
 use crate::present::start_verdict::{BATCHES_UNREAD, REFILLS};
 
 impl Advisor<'_> {

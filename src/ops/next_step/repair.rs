@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Advisor, Proposal, Step, by_hand};
+use crate::check::step::NextStep;
 use crate::format::file_name::DirName;
 use crate::host::cluster::peers;
 use crate::log::FindingCode;
@@ -17,7 +18,6 @@ use crate::plan::{EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan,
 use crate::present::findings::code_name;
 use crate::present::leaders::export_command;
 use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
-use crate::present::next_step::NextStep;
 use crate::present::offline::compare::damaged;
 use crate::present::offline::has_steps;
 use crate::present::offline::options::PartitionRepairs;

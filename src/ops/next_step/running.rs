@@ -5,6 +5,7 @@ use std::path::Path;
 use super::host::{outside, remedy, shortage};
 use super::remedy::Remedy;
 use super::{Advisor, Proposal, Situation};
+use crate::check::step::NextStep;
 use crate::client::Client;
 use crate::host::HostAccess;
 use crate::host::Presence;
@@ -21,7 +22,6 @@ use crate::plan::volumes::{Cause, Pressure};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
 use crate::present::findings::code_name;
-use crate::present::next_step::NextStep;
 use crate::present::text::sentence;
 use crate::terms::shell;
 

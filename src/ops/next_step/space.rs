@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Advisor, Proposal};
+use crate::check::step::NextStep;
 use crate::disk::Volume;
 use crate::engine::StoredPlan;
 use crate::log::FindingCode;
@@ -21,7 +22,6 @@ use crate::present::cleanup::list::files_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
 use crate::present::findings::code_name;
-use crate::present::next_step::NextStep;
 use crate::present::text::{bytes, plural, with_period};
 use crate::terms::Order;
 use crate::terms::shell;

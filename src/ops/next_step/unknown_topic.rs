@@ -4,10 +4,10 @@ use std::path::Path;
 
 use super::space::request;
 use super::{Advisor, Proposal};
+use crate::check::step::{NextStep, StepKind};
 use crate::ops::cleanup::CleanupInspection;
 use crate::plan::cleanup::{Choices, Marks};
 use crate::present::cleanup::request::CleanupAsk;
-use crate::present::next_step::{NextStep, StepKind};
 use crate::terms::shell;
 
 /// The code of the step that asks whether such a topic may lose records.

@@ -4,6 +4,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use super::setup::{NoLog, PROC, list_log_dirs, open_server_log};
+use crate::check::report::HostReport;
 use crate::host::HostAccess;
 use crate::host::{Host, Presence, presence_of};
 use crate::observe::server_log::LogSource;
@@ -11,7 +12,6 @@ use crate::observe::{ProcessIdentity, log_file_of};
 use crate::ops::check::check_rules;
 use crate::ops::listing::{broker_facts, listed_facts};
 use crate::ops::{Context, OpError, clock};
-use crate::present::host_report::HostReport;
 use crate::present::recording::Fact;
 
 /// A broker of this host.

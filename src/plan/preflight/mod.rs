@@ -30,7 +30,6 @@ mod stop;
 mod stray;
 #[cfg(test)]
 mod testing;
-pub(crate) mod verdict;
 mod volumes;
 
 pub(crate) use broker_view::BrokerView;

@@ -1,6 +1,5 @@
 //! Describes a broker's startup: its phases, why it ended, and what to do.
 
-pub mod crash_loop;
 pub mod kill_risks;
 pub(crate) mod last_stop;
 pub(crate) mod outcome;
@@ -9,3 +8,6 @@ pub mod remedy;
 pub mod status;
 pub(crate) mod summary;
 pub(crate) mod unit_failure;
+
+#[doc(hidden)]
+pub use crate::compat::present::startup::*;

@@ -1,10 +1,10 @@
 //! The result of watching a startup.
 
 use super::status::ended_by;
+use crate::check::health::diagnosis::Diagnosis;
 use crate::observe::KernelKill;
 use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, LineTime, is_hang};
 use crate::plan::preflight::Problem;
-use crate::present::health::diagnosis::Diagnosis;
 use crate::present::text::plural;
 
 /// What happened to a broker after it started.

@@ -31,7 +31,7 @@ pub(crate) struct Status {
     pub(crate) verdict_text: Option<String>,
     /// The verdict in any state of the broker, for the metrics.
     #[serde(skip)]
-    pub(crate) label: super::health::Label,
+    pub(crate) label: crate::check::health::Label,
     /// The damage that earlier scans found and that is still on disk.
     pub(crate) damaged: Vec<KnownDamage>,
     pub(crate) logs: Option<u64>,

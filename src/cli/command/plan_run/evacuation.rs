@@ -1,13 +1,13 @@
 //! The end of a plan run that evacuates a log dir.
 
 use super::{PlanRun, Shown};
+use crate::check::step::NextStep;
 use crate::cli::command::findings::write_next_step;
 use crate::cli::report::{Advice, Summary};
 use crate::log::FindingCode;
 use crate::ops::offline::request::Request;
 use crate::ops::{Exit, OpError};
 use crate::present::findings::code_name;
-use crate::present::next_step::NextStep;
 use crate::present::offline::has_work;
 
 impl PlanRun<'_> {

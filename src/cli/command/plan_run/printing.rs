@@ -3,6 +3,8 @@
 use std::io::{self, Write};
 
 use super::{PlanRun, Shown};
+use crate::check::report::skipped_text;
+use crate::check::step::NextStep;
 use crate::cli::command::plan_text::PlanText;
 use crate::cli::output;
 use crate::cli::report::{
@@ -17,8 +19,6 @@ use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::Request;
 use crate::ops::service::is_unattended;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
-use crate::present::host_report::skipped_text;
-use crate::present::next_step::NextStep;
 use crate::present::offline::has_work;
 use crate::settings::state_dir_warning;
 

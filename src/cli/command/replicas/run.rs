@@ -4,6 +4,7 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use super::text::write_report;
+use crate::check::step::NextStep;
 use crate::cli::args::{ReassignmentArgs, ReplicasArgs};
 use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::output;
@@ -18,7 +19,6 @@ use crate::ops::cluster::sampler::ReplicaScope;
 use crate::ops::diagnosis::flapping_in_sample;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::ClusterRequest;
-use crate::present::next_step::NextStep;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport};
 use crate::present::text::duration;
 

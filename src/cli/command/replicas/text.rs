@@ -2,11 +2,11 @@
 
 use std::io::{self, Write};
 
+use crate::check::step::NextStep;
 use crate::cli::command::findings::write_next_step;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::observe::cluster::ReplicaRow;
 use crate::ops::cluster::next_step::HIDDEN_TOPICS;
-use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{self, UNKNOWN};
 use crate::present::text::{count, offset, plural, sentence};

@@ -2,6 +2,8 @@
 
 use std::io::{self, Write};
 
+use crate::check::crash_loop::{Forecast, forecast_report};
+use crate::check::health::diagnosis::Harm;
 use crate::cli::report::{
     BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine, JsonReport, Line, Report as _,
     time,
@@ -11,8 +13,6 @@ use crate::observe::server_log::{BootEvent, BootProblem};
 use crate::observe::{BootReport, BootSource, History, TimeEstimate};
 use crate::ops::startup::follow::Update;
 use crate::ops::{Exit, clock};
-use crate::present::health::diagnosis::Harm;
-use crate::present::startup::crash_loop::{Forecast, forecast_report};
 use crate::present::startup::kill_risks::kill_risks;
 use crate::present::startup::outcome::Outcome;
 use crate::present::startup::status::TroubleText;

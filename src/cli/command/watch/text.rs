@@ -6,6 +6,7 @@ use std::io::{self, Write};
 
 use jiff::tz::TimeZone;
 
+use crate::check::crash_loop::{Forecast, forecast_report};
 use crate::cli::output::{self, Style, dim};
 use crate::cli::report::{Report as _, TextReport};
 use crate::observe::server_log::{BootPhase, BootProblem};
@@ -13,7 +14,6 @@ use crate::observe::{BootReport, History};
 use crate::ops::Exit;
 use crate::ops::startup::follow::{PIPE_HINT, Update};
 use crate::present::findings::printable;
-use crate::present::startup::crash_loop::{Forecast, forecast_report};
 use crate::present::startup::kill_risks::kill_risks;
 use crate::present::startup::outcome::Outcome;
 use crate::present::startup::status::{self, TroubleText};

@@ -1,6 +1,7 @@
 //! Draws up the outcome of a watch that has ended.
 
 use super::Follower;
+use crate::check::health::diagnosis::Diagnosis;
 use crate::host::Host;
 use crate::host::HostAccess;
 use crate::observe::BootReport;
@@ -10,7 +11,6 @@ use crate::observe::server_log::{Boot, BootEnd, LineTime};
 use crate::ops::diagnosis::{diagnose, diagnose_log};
 use crate::ops::startup::causes::causes;
 use crate::ops::{ErrorCode, Exit, OpError};
-use crate::present::health::diagnosis::Diagnosis;
 use crate::present::startup::outcome::{AfterStart, Evidence, Outcome, is_outage};
 use crate::present::startup::remedy;
 

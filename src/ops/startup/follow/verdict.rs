@@ -4,6 +4,8 @@ use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
 use super::{Listener, Update};
+use crate::check::health::startup::StartupCheck;
+use crate::check::health::{Activity, Health, HealthFacts, HealthStep, Label, Startup};
 use crate::host::Host;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, History};
@@ -11,8 +13,6 @@ use crate::ops::check::StartupChecker;
 use crate::ops::offline::repeated_options;
 use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, OpError};
-use crate::present::health::startup::StartupCheck;
-use crate::present::health::{Activity, Health, HealthFacts, HealthStep, Label, Startup};
 
 /// How long the first verdict waits for the check.
 const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(1);

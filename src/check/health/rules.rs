@@ -4,13 +4,13 @@ use super::cluster::{ClusterHealth, Membership, partitions_are};
 use super::diagnosis::Harm;
 use super::startup::{is_overcome, may_recover, registration_remedy, stop_now};
 use super::{Activity, ClusterAnswer, Health, HealthFacts, HealthStep, Label, Startup};
+use crate::check::crash_loop::{forecast_report, is_kill_ahead, recovery_killer, without_label};
 use crate::observe::BootReport;
 use crate::observe::cluster::{Cause, InSyncIn};
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::pressure::{filling_text, with_cause};
 use crate::present::replicas;
-use crate::present::startup::crash_loop::{forecast_report, is_kill_ahead, recovery_killer, without_label};
 use crate::present::text::{bytes, clock, count, first_sentence, percent, plural, progress, sentence};
 use crate::present::urgency::Urgency;
 

@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 
-use super::Problem;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
 use crate::plan::loss::{Cause, Copies, LossAccount};
+use crate::plan::preflight::Problem;
 
 /// The rule that reports a configuration which could not be checked.
 pub(crate) const CONFIG_UNCHECKED: &str = "config_unchecked";

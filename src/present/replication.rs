@@ -1,6 +1,6 @@
 //! Words the causes that keep replicas out of sync or make a partition refuse writes.
 
-use super::diagnosis::{Diagnosis, Harm};
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::format::quantity::short_list;
 use crate::observe::server_log::{ConnectFailure, FailedFetches};
 use crate::present::text::{capitalized, duration, plural, rate, sentence};

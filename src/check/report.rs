@@ -2,16 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
-use super::health::diagnosis::Diagnosis;
-use super::health::{Health, Label};
-use super::next_step::NextStep;
-use super::start_verdict::{Assessment, Impact, StartVerdict};
-use super::startup::last_stop::LastStop;
-use super::text::{bytes, plural};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::{Health, Label};
+use crate::check::step::NextStep;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::Pressure;
+use crate::present::start_verdict::{Assessment, Impact, StartVerdict};
+use crate::present::startup::last_stop::LastStop;
+use crate::present::text::{bytes, plural};
 
 /// Says how much the saved scan spared, if anything. `full_scan` says how to read it.
 pub(crate) fn skipped_text(skipped_bytes: u64, full_scan: &str) -> Option<String> {

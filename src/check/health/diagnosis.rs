@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::present::next_step::{NextFields, NextStep};
+use crate::check::step::{NextFields, NextStep};
 
 /// What a cause does, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]

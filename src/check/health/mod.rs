@@ -2,7 +2,6 @@
 
 pub(crate) mod cluster;
 pub(crate) mod diagnosis;
-pub(crate) mod replication;
 mod rules;
 pub(crate) mod startup;
 
@@ -11,14 +10,14 @@ use jiff::tz::TimeZone;
 use self::cluster::ClusterHealth;
 use self::diagnosis::Diagnosis;
 use self::startup::StartupCheck;
-use super::start_verdict::StartVerdict;
+use crate::present::start_verdict::StartVerdict;
 
-use super::text::capitalized;
-use super::urgency::Urgency;
 use crate::observe::cluster::{InSyncIn, ReplicaRow};
 use crate::observe::server_log::BootProblem;
 use crate::observe::{BootReport, CatchUp, History};
 use crate::plan::volumes::{DirState, Pressure};
+use crate::present::text::capitalized;
+use crate::present::urgency::Urgency;
 
 /// The `next_code` of the step that stops a startup, or a supervisor's restarts.
 pub(crate) const STOP_BROKER: &str = "stop_broker";

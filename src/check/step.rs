@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::text::{bytes, duration, sentence};
+use crate::present::text::{bytes, duration, sentence};
 use crate::terms::shell;
 
 /// What the operator does next.
