@@ -1,6 +1,7 @@
 //! Reads consumer groups, their members and their committed offsets (`ListGroups`, `DescribeGroups`, `FindCoordinator`,
 //! `OffsetFetch`).
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kafka_protocol::messages::offset_fetch_request::{
@@ -33,6 +34,17 @@ pub struct ListedGroup {
     pub protocol_type: String,
     /// Kafka's name of the group state, such as `Empty`. `None` before Kafka 2.6.
     pub state: Option<String>,
+}
+
+/// The groups of several brokers. A broker that fails does not hide the groups of the others.
+#[derive(Debug, Default)]
+pub(crate) struct GroupListing {
+    /// Each group with the id of its coordinator. The groups of one coordinator are adjacent.
+    pub(crate) groups: Vec<(i32, ListedGroup)>,
+    /// The brokers that did not list their groups.
+    pub(crate) failures: Vec<(i32, ClientError)>,
+    /// Why the brokers may have left out groups without an error.
+    pub(crate) hidden: Option<String>,
 }
 
 /// A group's committed offset for one partition.
@@ -78,6 +90,40 @@ impl Client {
                 state: (version >= 4).then(|| group.group_state.to_string()),
             })
             .collect())
+    }
+
+    /// Lists the groups of all known brokers.
+    pub(crate) async fn all_groups(&self) -> GroupListing {
+        let hidden = self.groups_may_be_hidden().await;
+        GroupListing { hidden, ..self.groups_of(self.brokers()).await }
+    }
+
+    /// Returns those of the groups `ids` that have members. Only their coordinators need to answer.
+    pub(crate) async fn groups_with_members(&self, ids: &[&str]) -> Result<BTreeSet<String>, ClientError> {
+        self.metadata(Some(&[])).await?;
+        let mut coordinators = BTreeSet::new();
+        for id in ids {
+            coordinators.insert(self.coordinator(id).await?);
+        }
+        let listing = self.groups_of(coordinators).await;
+        if let Some((_, error)) = listing.failures.into_iter().next() {
+            return Err(error);
+        }
+        // Older brokers report no state, but they reject a commit for a group with members.
+        let has_members = |group: &ListedGroup| !matches!(group.state.as_deref(), None | Some("Empty" | "Dead" | ""));
+        let groups = listing.groups.into_iter().map(|(_, group)| group);
+        Ok(groups.filter(|group| has_members(group) && ids.contains(&&*group.id)).map(|group| group.id).collect())
+    }
+
+    async fn groups_of(&self, brokers: impl IntoIterator<Item = i32>) -> GroupListing {
+        let mut listing = GroupListing::default();
+        for broker in brokers {
+            match self.groups(broker).await {
+                Ok(groups) => listing.groups.extend(groups.into_iter().map(|group| (broker, group))),
+                Err(error) => listing.failures.push((broker, error)),
+            }
+        }
+        listing
     }
 
     /// Returns the client ids of a classic group's members, from its coordinator `id`.

@@ -13,35 +13,25 @@ use crate::terms::Offset;
 ///
 /// Never fails: a broker's refusal becomes a finding.
 pub(super) async fn read_groups(client: &Client, facts: &mut ClusterFacts) -> Result<(), ClientError> {
-    let mut groups = BTreeMap::new();
-    let mut whole = true;
-    if let Some(reason) = client.groups_may_be_hidden().await {
-        whole = false;
+    let listing = client.all_groups().await;
+    let is_whole = listing.hidden.is_none() && listing.failures.is_empty();
+    if let Some(reason) = listing.hidden {
         add_finding(facts, "groups", reason);
     }
-    for broker in client.brokers() {
-        let listed = match client.groups(broker).await {
-            Ok(listed) => listed,
-            Err(error) => {
-                whole = false;
-                let text = format!("cannot list its groups: {}", error.in_one_line());
-                add_finding(facts, format!("broker {broker}"), text);
-                continue;
+    for (broker, error) in listing.failures {
+        add_finding(facts, format!("broker {broker}"), format!("cannot list its groups: {}", error.in_one_line()));
+    }
+    let mut groups = BTreeMap::new();
+    for (broker, group) in listing.groups {
+        match read_group(client, broker, &group).await {
+            Ok(read) => {
+                groups.insert(group.id, read);
             }
-        };
-        for group in listed {
-            match read_group(client, broker, &group).await {
-                Ok(read) => {
-                    groups.insert(group.id, read);
-                }
-                Err(error) => {
-                    add_finding(facts, format!("group {}", group.id), error.in_one_line());
-                }
-            }
+            Err(error) => add_finding(facts, format!("group {}", group.id), error.in_one_line()),
         }
     }
     // An empty result of an incomplete listing does not prove that there are no groups.
-    if whole || !groups.is_empty() {
+    if is_whole || !groups.is_empty() {
         facts.live_groups = Some(groups);
     }
     Ok(())

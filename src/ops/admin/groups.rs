@@ -1,6 +1,6 @@
 //! Sets the committed offsets of consumer groups on the running cluster, and reads them back.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::apply::ApplyResult;
 use crate::client::{Client, ClientError, Committed};
@@ -13,8 +13,10 @@ pub(crate) async fn first_difference(
     client: &Client,
     positions: &[GroupPosition],
 ) -> Result<Option<String>, ClientError> {
-    let active = active_groups(client, positions).await?;
-    for (group, changes) in by_group(positions) {
+    let groups = by_group(positions);
+    let ids: Vec<&str> = groups.keys().copied().collect();
+    let active = client.groups_with_members(&ids).await?;
+    for (group, changes) in groups {
         if active.contains(group) {
             return Ok(Some(format!("group {group} (it has members now)")));
         }
@@ -26,25 +28,6 @@ pub(crate) async fn first_difference(
         }
     }
     Ok(None)
-}
-
-/// Returns the groups that have members, on the coordinators of `positions`. No other broker needs to answer.
-async fn active_groups(client: &Client, positions: &[GroupPosition]) -> Result<BTreeSet<String>, ClientError> {
-    client.metadata(Some(&[])).await?;
-    let (mut coordinators, mut active) = (BTreeSet::new(), BTreeSet::new());
-    for group in by_group(positions).into_keys() {
-        coordinators.insert(client.coordinator(group).await?);
-    }
-    for broker in coordinators {
-        let groups = client.groups(broker).await?.into_iter();
-        let busy = groups.filter(|group| {
-            let state = group.state.as_deref();
-            // Older brokers report no state, but they reject a commit for a group with members.
-            state.is_some_and(|state| !matches!(state, "Empty" | "Dead" | ""))
-        });
-        active.extend(busy.map(|group| group.id));
-    }
-    Ok(active)
 }
 
 /// Sets each group's offsets and reads them back. A failure for one group does not stop the others.

@@ -102,27 +102,22 @@ pub(crate) async fn all_commits(
     let leaderless = metadata.partitions.iter();
     let leaderless = leaderless.filter(|(_, known)| known.leader.is_none());
     found.unread.extend(leaderless.map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")));
-    found.unread.extend(client.groups_may_be_hidden().await);
+    let mut listing = client.all_groups().await;
+    found.unread.extend(listing.hidden);
     // A request for all commits of a group silently leaves out the topics that the client may not describe.
     if partitions.is_none() && client.topics_may_be_hidden().await? {
         let text = "ACLs may hide topics and the commits in them: this client needs Describe on all topics";
         found.unread.push(text.to_owned());
     }
-    for broker in client.brokers() {
-        let mut groups = match client.groups(broker).await {
-            Ok(groups) => groups,
-            Err(error) => {
-                found.unread.push(error.in_one_line());
-                continue;
-            }
-        };
-        groups.retain(|it| named.is_empty() || named.contains(&it.id));
-        if groups.len() > MAX_GROUPS {
+    found.unread.extend(listing.failures.iter().map(|(_, error)| error.in_one_line()));
+    listing.groups.retain(|(_, group)| named.is_empty() || named.contains(&group.id));
+    for groups in listing.groups.chunk_by(|a, b| a.0 == b.0) {
+        if let Some((broker, _)) = groups.get(MAX_GROUPS) {
             let more = groups.len() - MAX_GROUPS;
             let text = format!("broker {broker} has {more} more groups that were not checked");
             found.unread.push(text);
         }
-        for group in groups.into_iter().take(MAX_GROUPS) {
+        for (broker, group) in groups.iter().take(MAX_GROUPS) {
             if group.protocol_type == SHARE_PROTOCOL {
                 let text = format!(
                     "the position of share group {} is unknown (kafka-share-groups.sh shows and resets it)",
@@ -131,8 +126,8 @@ pub(crate) async fn all_commits(
                 found.share_groups.push(text);
                 continue;
             }
-            match client.commits(broker, &group.id, partitions).await {
-                Ok(commits) => found.groups.push((group, commits)),
+            match client.commits(*broker, &group.id, partitions).await {
+                Ok(commits) => found.groups.push((group.clone(), commits)),
                 Err(error) => found.unread.push(error.in_one_line()),
             }
         }
