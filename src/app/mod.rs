@@ -10,6 +10,7 @@ pub mod command;
 pub mod effect;
 pub mod event;
 mod failover_actions;
+pub(crate) mod kit;
 pub mod lines;
 pub(crate) mod live_actions;
 pub(crate) mod menu;

@@ -1,9 +1,9 @@
 //! Entry points for fuzzers into the private parsers. Each returns whether its input was accepted.
 
+use super::http::Response;
 use super::jaas::LoginModule;
 use super::keystore::Store;
 use super::keystore::certificate::Certificate;
-use super::sasl::http::Response;
 
 /// Opens a JKS, PKCS12 or PEM store, decrypts its keys and parses its certificates.
 pub fn key_store(bytes: &[u8], password: Option<&str>) -> bool {

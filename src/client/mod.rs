@@ -17,6 +17,7 @@ mod error;
 mod frame;
 #[doc(hidden)]
 pub mod fuzzing;
+pub(crate) mod http;
 mod jaas;
 mod keys;
 mod keystore;

@@ -1,7 +1,6 @@
 //! SASL authentication of a new connection.
 
 mod gssapi;
-pub(super) mod http;
 mod kerberos;
 mod oauth;
 mod retry;

@@ -14,10 +14,10 @@ use tokio::sync::Mutex;
 use tokio_rustls::rustls;
 
 use super::Exchange;
-use super::http::{Url, form_encoded};
 use super::retry::{Failure, Retry};
 use super::settings::{Jaas, USE_KAFKAS_TOOLS};
 use crate::client::error::ClientError;
+use crate::client::http::{Url, form_encoded};
 use crate::client::keys::{Keys, read_file, shown};
 use crate::client::secret::Secret;
 use crate::client::tls::{read_settings, rustls_config};

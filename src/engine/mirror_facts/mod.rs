@@ -6,7 +6,6 @@
 mod batches;
 mod copies;
 mod groups;
-mod log_end;
 mod read;
 mod records;
 mod uncopied;
@@ -15,6 +14,5 @@ pub(super) use batches::{each_batch, segments_in};
 pub use copies::read_copies;
 pub use groups::read_group_commits;
 pub(crate) use groups::{CommitReach, read_commits};
-pub(super) use log_end::log_end;
 pub use read::{FactsRequest, read_cluster_facts, read_copied_facts};
 pub use uncopied::read_uncopied;

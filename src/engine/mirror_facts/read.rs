@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
-use super::log_end::log_end;
 use super::records::RecordReader;
 use crate::cluster::{ConfigKey, MetadataImage, PartitionImage, TopicImage};
 use crate::disk::{
@@ -12,6 +11,7 @@ use crate::disk::{
     lock_state,
 };
 use crate::engine::read::dir_facts::read_whole;
+use crate::engine::read::log_end::log_end;
 use crate::engine::read_metadata_dir;
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES,

@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use super::batches::segments_in;
-use super::log_end::log_end;
 use crate::disk::{ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
+use crate::engine::read::log_end::log_end;
 use crate::engine::segments::last_written_time;
 use crate::mirror::{ClusterFacts, DetailRequest, UncopiedFact};
 use crate::terms::{Offset, Timestamp};

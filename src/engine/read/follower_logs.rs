@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::{DirFacts, read_whole};
+use super::log_end::log_end;
 use crate::disk::{DiskError, EntryKind, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
-use crate::engine::mirror_facts::log_end;
 use crate::engine::planning::discover::same_dirs;
 use crate::format::clean_shutdown::parse_broker_epoch;
 use crate::format::file_name::{

@@ -9,7 +9,7 @@ use super::source::{SourceFile, all_files};
 
 /// The modules that parse what Kafka, Java, the system or another tool wrote.
 const FOREIGN_TEXT: &[&str] = &[
-    "app/state/table/filter.rs",
+    "app/kit/filter.rs",
     "format/text/hosts.rs",
     "mirror/connect_file",
     "observe/boot/threads.rs",

@@ -2,7 +2,6 @@
 
 mod column;
 pub(crate) mod digest;
-mod filter;
 pub(crate) mod progress;
 pub(crate) mod status;
 
@@ -11,9 +10,9 @@ use std::collections::BTreeSet;
 
 pub use self::column::{Direction, LogColumn};
 use self::digest::{Digest, Entry, with_findings};
-pub use self::filter::Filter;
 use self::status::Status;
 use super::logs::{LogId, LogRow, Logs};
+pub use crate::app::kit::Filter;
 use crate::terms::Order;
 
 /// Fewer healthy partitions than this are listed, not folded.
