@@ -135,7 +135,7 @@ pub(super) fn fold_files<E>(
 }
 
 /// Calls `f` for each batch from position `start` and returns the end of the last one. A torn tail is not an error.
-pub(crate) fn for_each_batch<E>(
+pub(super) fn for_each_batch<E>(
     start: u64,
     mut read: impl FnMut(u64, usize) -> Result<Vec<u8>, E>,
     mut f: impl FnMut(&Batch<'_>),

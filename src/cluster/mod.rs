@@ -34,7 +34,6 @@ pub use image::{BrokerImage, MetadataImage, TopicImage};
 pub use log_config::{
     CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, InvalidConfig, LogConfig, LogConfigValue, ReportedConfig,
 };
-pub(crate) use metadata_dir::for_each_batch;
 pub use metadata_dir::{FoldedDir, fold_dir};
 pub use misplaced::{misplaced_broker_keys, misplaced_keys};
 pub use node_metadata::{Bootstrap, NodeMetadata, VotersSource, features};

@@ -136,6 +136,12 @@ impl<'a> SegmentBytes<'a> {
         Ok(self.buffer.bytes().get(place..place + self.filled).unwrap_or_default())
     }
 
+    /// Prepares for another pass from the start of the file, after which the page cache is restored too.
+    pub(crate) fn rewind(&mut self) {
+        self.evict_before(self.start + self.filled as u64, true);
+        (self.start, self.filled, self.dropped) = (0, 0, 0);
+    }
+
     /// Returns the end of the hole at `position`, or `position` if no hole is known there.
     pub(crate) fn hole_end(&self, position: u64) -> u64 {
         let data = self.file.next_data(position);

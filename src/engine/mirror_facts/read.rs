@@ -216,9 +216,9 @@ impl Dir<'_> {
         if let Some(topic) = topic {
             self.content(&mut log, path, partition, topic, &segments, &txn_indexes)?;
         } else if let Some((base, name)) = segments.last() {
-            let end = log_end(self.storage, path, *base, name, self.manner, self.buffer)?;
-            log.log_end_offset = end.log_end_offset;
-            log.newest_timestamp = end.newest_timestamp;
+            let end = log_end(self.storage, &path.join(name), *base, self.manner, self.buffer)?;
+            log.log_end_offset = end.next_offset;
+            log.newest_timestamp = end.newest_timestamp();
         }
         // If the log start offset is past the end, the log is empty at that offset.
         log.log_end_offset = log.log_end_offset.max(log.log_start_offset);

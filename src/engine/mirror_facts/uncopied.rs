@@ -44,8 +44,8 @@ fn segment_of(storage: &dyn Storage, dir: &Path, offset: Offset) -> Option<(Time
         let counter = std::sync::atomic::AtomicU64::new(0);
         let manner = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
         let mut buffer = WindowBuffer::default();
-        let end = log_end(storage, dir, *base, name, manner, &mut buffer).ok()?;
-        end.newest_timestamp
+        let end = log_end(storage, &dir.join(name), *base, manner, &mut buffer).ok()?;
+        end.newest_timestamp()
     };
     let is_last = at >= bases.len();
     let indexed = in_index();

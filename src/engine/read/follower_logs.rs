@@ -132,7 +132,7 @@ fn read_log(
     let first = bases.keys().next().copied().unwrap_or(Offset::ZERO);
     let log_start = log_start.unwrap_or(first).max(first);
     let log_end = match bases.last_key_value() {
-        Some((base, name)) => log_end(storage, dir, *base, name, manner, buffer)?.log_end_offset,
+        Some((base, name)) => log_end(storage, &dir.join(name), *base, manner, buffer)?.next_offset,
         None => log_start,
     };
     let Some(mut epochs) = epochs(storage, dir) else {

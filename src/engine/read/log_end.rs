@@ -1,108 +1,209 @@
-//! Finds a partition's log end offset by reading only the end of its last segment.
+//! Finds where a log ends without a recovery, by reading only the end of a segment.
+//!
+//! A corrupt batch ends the log, as it does in recovery.
 
 use std::path::Path;
 
 use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer};
+use crate::engine::segments::last_position_before;
 use crate::format::batch::frame;
-use crate::format::offset_index::ENTRY_LEN;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
 use crate::terms::{Offset, Timestamp, limits};
 
-/// The end of a log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::engine) struct LogEnd {
-    /// The offset after the last valid batch.
-    pub(in crate::engine) log_end_offset: Offset,
-    /// The largest timestamp of the last batch of the last segment.
-    pub(in crate::engine) newest_timestamp: Option<Timestamp>,
+/// A segment's `.log` file, and the batch from which it is read.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct SegmentTail<'a> {
+    pub(super) path: &'a Path,
+    pub(super) base_offset: Offset,
+    pub(super) len: u64,
+    /// The position of a batch. `None` stands for that of the last index entry.
+    pub(super) start: Option<u64>,
 }
 
-/// Finds the end of a segment, starting from its last index entry.
-///
-/// A corrupt batch ends the log, as it does in recovery.
+/// What the valid batches at the end of a segment show.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::engine) struct SegmentEnd {
+    /// The offset after the last valid batch, or the base offset if there is none.
+    pub(in crate::engine) next_offset: Offset,
+    /// The header of the last valid batch. A message of magic 0 or 1 has none.
+    pub(super) last_header: Option<BatchHeader>,
+    /// The highest producer id in the batches that were read, or -1.
+    pub(super) highest_producer_id: i64,
+    /// The position after the last valid batch.
+    pub(super) position: u64,
+}
+
+impl SegmentEnd {
+    /// Returns the largest timestamp of the last batch.
+    pub(in crate::engine) fn newest_timestamp(&self) -> Option<Timestamp> {
+        self.last_header.map(|header| header.max_timestamp).filter(|timestamp| timestamp.0 >= 0)
+    }
+}
+
+/// Finds the end of the log whose last segment is the file at `path`.
 pub(in crate::engine) fn log_end(
     storage: &dyn Storage,
-    dir: &Path,
-    base: Offset,
-    name: &str,
-    manner: ReadOptions<'_>,
+    path: &Path,
+    base_offset: Offset,
+    options: ReadOptions<'_>,
     buffer: &mut WindowBuffer,
-) -> Result<LogEnd, DiskError> {
-    let path = dir.join(name);
-    let len = storage.stat(&path)?.len;
-    let index = dir.join(name.replace(".log", ".index"));
-    // A missing or corrupt index only makes the search slower.
-    let start = last_entry(storage, &index, len).unwrap_or(0);
-    let found = walk(storage, &path, base, len, start, manner, buffer)?;
-    let found = match found {
-        None if start > 0 => walk(storage, &path, base, len, 0, manner, buffer)?,
-        found => found,
-    };
-    Ok(found.unwrap_or(LogEnd { log_end_offset: base, newest_timestamp: None }))
+) -> Result<SegmentEnd, DiskError> {
+    let len = storage.stat(path)?.len;
+    SegmentTail { path, base_offset, len, start: None }.read(storage, options, buffer)
 }
 
-/// Returns the position of the last index entry that is inside a segment of `len` bytes.
-fn last_entry(storage: &dyn Storage, index: &Path, len: u64) -> Option<u64> {
-    let file = storage.open(index).ok()?;
-    let entries = file.file_len().ok()? / ENTRY_LEN as u64;
-    // The entries ascend. In an active segment's index, zeros follow them.
-    let position_of = |entry: u64| {
-        let mut bytes = [0; ENTRY_LEN];
-        let read = file.fill(&mut bytes, entry * ENTRY_LEN as u64).ok()?;
-        let position = bytes.last_chunk::<4>().filter(|_| read == ENTRY_LEN)?;
-        Some(u64::from(u32::from_be_bytes(*position)))
-    };
-    let (mut low, mut high) = (0, entries);
-    while low < high {
-        let middle = low + (high - low) / 2;
-        match position_of(middle)? {
-            0 => high = middle,
-            position if position >= len => high = middle,
-            _ => low = middle + 1,
+impl SegmentTail<'_> {
+    /// Reads up to the first batch that is not valid.
+    pub(super) fn read(
+        self,
+        storage: &dyn Storage,
+        options: ReadOptions<'_>,
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentEnd, DiskError> {
+        // A missing or corrupt index only makes the search slower.
+        let start = self.start.or_else(|| self.last_indexed_position(storage)).unwrap_or(0);
+        let mut bytes = SegmentBytes::new(storage.open(self.path)?, self.path, self.len, buffer, options);
+        let end = self.walk(&mut bytes, start)?;
+        let is_index_wrong = self.start.is_none() && start > 0 && end.position == start;
+        if is_index_wrong {
+            bytes.rewind();
+            return self.walk(&mut bytes, 0);
+        }
+        Ok(end)
+    }
+
+    fn last_indexed_position(self, storage: &dyn Storage) -> Option<u64> {
+        let index = storage.open(&self.path.with_extension("index")).ok()?;
+        let position = last_position_before(index.as_ref(), index.opened_len().ok()?, self.len).ok()?;
+        Some(position.0)
+    }
+
+    fn walk(self, bytes: &mut SegmentBytes<'_>, start: u64) -> Result<SegmentEnd, DiskError> {
+        let mut end =
+            SegmentEnd { next_offset: self.base_offset, last_header: None, highest_producer_id: -1, position: start };
+        let mut window: &[u8] = &[];
+        loop {
+            let remaining = self.len.saturating_sub(end.position);
+            match next_batch(window, remaining) {
+                NextBatch::Needs(count) => {
+                    window = bytes.window(end.position, count)?;
+                    let has_shrunk = window.len() < count;
+                    if has_shrunk {
+                        return Ok(end);
+                    }
+                }
+                NextBatch::Valid { size, next_offset, header }
+                    if end.position > start || next_offset > self.base_offset =>
+                {
+                    let producer_id = header.map_or(-1, |header| header.producer_id.0);
+                    end.highest_producer_id = end.highest_producer_id.max(producer_id);
+                    (end.next_offset, end.last_header) = (next_offset, header);
+                    end.position += size as u64;
+                    window = window.get(size..).unwrap_or_default();
+                }
+                NextBatch::Valid { .. } | NextBatch::Invalid => return Ok(end),
+            }
         }
     }
-    position_of(low.checked_sub(1)?)
 }
 
-/// Walks the batches from `start`; `None` if no valid batch starts there.
-fn walk(
-    storage: &dyn Storage,
-    path: &Path,
-    base: Offset,
-    len: u64,
-    start: u64,
-    manner: ReadOptions<'_>,
-    buffer: &mut WindowBuffer,
-) -> Result<Option<LogEnd>, DiskError> {
-    let file = storage.open(path)?;
-    let mut bytes = SegmentBytes::new(file, path, len, buffer, manner);
-    let mut position = start;
-    let mut end: Option<LogEnd> = None;
-    loop {
-        let head = bytes.window(position, HEADER_LEN)?;
-        let Ok(framed) = frame(head, len - position) else {
-            return Ok(end);
-        };
-        let next = if framed.is_legacy() {
-            let next_offset = framed.offset.plus(1);
-            (next_offset, None)
-        } else {
-            let Some(header) = BatchHeader::decode(head) else {
-                return Ok(end);
-            };
-            if framed.size <= limits::WHOLE_BATCH.bytes() {
-                let size = usize::try_from(framed.size).unwrap_or(usize::MAX);
-                let batch = bytes.window(position, size)?;
-                if !batch.get(..size).is_some_and(crc_matches) {
-                    return Ok(end);
-                }
-            }
-            (header.next_offset(), Some(header.max_timestamp))
-        };
-        if next.0 <= base && end.is_none() {
-            return Ok(None);
+/// What the bytes at a position hold.
+enum NextBatch {
+    Valid {
+        size: usize,
+        next_offset: Offset,
+        header: Option<BatchHeader>,
+    },
+    /// It takes this many bytes to tell. The file has them.
+    Needs(usize),
+    Invalid,
+}
+
+/// Checks the batch at the start of `bytes`. The file has `remaining` bytes from there.
+fn next_batch(bytes: &[u8], remaining: u64) -> NextBatch {
+    let header_len = usize::try_from(remaining).map_or(HEADER_LEN, |remaining| remaining.min(HEADER_LEN));
+    if bytes.len() < header_len {
+        return NextBatch::Needs(header_len);
+    }
+    let Ok(framed) = frame(bytes, remaining) else {
+        return NextBatch::Invalid;
+    };
+    let size = usize::try_from(framed.size).unwrap_or(usize::MAX);
+    if framed.is_legacy() {
+        return NextBatch::Valid { size, next_offset: framed.offset.plus(1), header: None };
+    }
+    let Some(header) = BatchHeader::decode(bytes) else {
+        return NextBatch::Invalid;
+    };
+    if size <= limits::WHOLE_BATCH.len() {
+        match bytes.get(..size) {
+            None => return NextBatch::Needs(size),
+            Some(batch) if !crc_matches(batch) => return NextBatch::Invalid,
+            Some(_) => {}
         }
-        end = Some(LogEnd { log_end_offset: next.0, newest_timestamp: next.1.filter(|at| at.0 >= 0) });
-        position += framed.size;
+    }
+    NextBatch::Valid { size, next_offset: header.next_offset(), header: Some(header) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicU64;
+
+    use super::*;
+    use crate::disk::{ReadRateLimiter, RealStorage};
+    use crate::format::offset_index::{self, OffsetEntry};
+    use crate::format::record_batch::tests::case_batch;
+
+    const BATCH: u64 = 1151;
+
+    /// Returns `count` batches of ten offsets each, from offset 100 on.
+    fn batches(count: i64) -> Vec<u8> {
+        (0..count).flat_map(|number| case_batch(100 + 10 * number, 5000)).collect()
+    }
+
+    fn index_at(positions: &[u64]) -> Vec<u8> {
+        let entry = |position: &u64| OffsetEntry { relative_offset: 9, position: i32::try_from(*position).unwrap() };
+        offset_index::encode(&positions.iter().map(entry).collect::<Vec<_>>())
+    }
+
+    /// Returns the log end offset, and the bytes of the segment that were read to find it.
+    fn end_of(segment: &[u8], index: &[u8]) -> (i64, u64) {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("00000000000000000100.log");
+        std::fs::write(&path, segment).unwrap();
+        std::fs::write(path.with_extension("index"), index).unwrap();
+        let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
+        let options = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
+        let end = log_end(&RealStorage, &path, Offset(100), options, &mut WindowBuffer::default()).unwrap();
+        (end.next_offset.0, counter.into_inner())
+    }
+
+    #[test]
+    fn only_the_bytes_from_the_last_index_entry_in_the_segment_are_read() {
+        let trimmed = index_at(&[4 * BATCH, 8 * BATCH]);
+        let preallocated = [trimmed.clone(), vec![0; 8000]].concat();
+        let past_the_end = index_at(&[4 * BATCH, 8 * BATCH, 12 * BATCH]);
+        for index in [trimmed, preallocated, past_the_end] {
+            assert_eq!(end_of(&batches(10), &index), (200, 2 * BATCH));
+        }
+    }
+
+    #[test]
+    fn a_segment_of_several_windows_without_index_entries_is_read_once() {
+        assert_eq!(end_of(&batches(1000), &[]), (10_100, 1000 * BATCH));
+    }
+
+    #[test]
+    fn an_index_entry_that_points_to_no_batch_is_ignored() {
+        assert_eq!(end_of(&batches(10), &index_at(&[8 * BATCH + 100])).0, 200);
+    }
+
+    #[test]
+    fn a_torn_or_corrupt_batch_ends_the_log() {
+        let mut segment = batches(3);
+        assert_eq!(end_of(&segment[..segment.len() - 1], &[]).0, 120);
+        segment[1300] ^= 1;
+        assert_eq!(end_of(&segment, &[]).0, 110);
+        assert_eq!(end_of(&[], &[]), (100, 0));
     }
 }

@@ -140,7 +140,7 @@ fn names(storage: &dyn Storage, dir: &Path) -> Result<Vec<String>, DiskError> {
 }
 
 /// Returns a function that reads ranges of the files in `dir`. It keeps the latest file open.
-pub(super) fn reader(storage: &dyn Storage, dir: &Path) -> impl FnMut(&str, u64, usize) -> Result<Vec<u8>, DiskError> {
+fn reader(storage: &dyn Storage, dir: &Path) -> impl FnMut(&str, u64, usize) -> Result<Vec<u8>, DiskError> {
     let mut open: Option<(String, Box<dyn ReadAt>)> = None;
     move |name, position, count| {
         let path = dir.join(name);

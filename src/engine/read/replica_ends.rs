@@ -2,21 +2,18 @@
 
 use std::collections::HashMap;
 use std::path::Path;
+use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::read_whole;
-use super::metadata_dir::reader;
-use crate::cluster::for_each_batch;
-use crate::disk::{DiskError, Storage};
+use super::log_end::SegmentTail;
+use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
 use crate::engine::store::parallel::parallel_map;
 use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
-use crate::format::record_batch::Batch;
 use crate::format::{offset_index, producer_snapshot};
 use crate::plan::metadata::{LocalNode, ReplicaEnd};
 use crate::plan::preflight::{PartitionFacts, SegmentFacts};
 use crate::terms::limits;
-
-const INDEX_ENTRY_BYTES: u8 = 8;
 
 /// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
 pub(crate) fn read_replica_ends(
@@ -58,52 +55,40 @@ fn read_batches(
     let segments = log.segments();
     let trusted = if is_recovered { segments.len() } else { segments.len().saturating_sub(log.scanned().len()) };
     let (trusted, scanned) = segments.split_at(trusted);
-    let mut read = reader(storage, dir);
-    let mut walk = |segment: &SegmentFacts, start: u64, end: &mut ReplicaEnd| -> Result<bool, DiskError> {
-        let name = segment_file_name(segment.base_offset, FileKind::Log);
-        let visit = |batch: &Batch<'_>| {
-            let header = batch.header();
-            end.last_epoch = header.partition_leader_epoch.0;
-            end.end_offset = header.next_offset();
-            end.highest_producer_id = end.highest_producer_id.max(header.producer_id.0);
-        };
-        let walked = for_each_batch(start, |position, count| read(&name, position, count), visit)?;
+    let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
+    let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
+    let mut buffer = WindowBuffer::default();
+    let path_of = |segment: &SegmentFacts| dir.join(segment_file_name(segment.base_offset, FileKind::Log));
+    // Returns whether the batches are valid up to the end of the segment.
+    let mut read = |segment: &SegmentFacts, start: Option<u64>, end: &mut ReplicaEnd| -> Result<bool, DiskError> {
+        let tail = SegmentTail { path: &path_of(segment), base_offset: segment.base_offset, len: segment.bytes, start };
+        let found = tail.read(storage, options, &mut buffer)?;
+        if found.next_offset > segment.base_offset {
+            end.end_offset = found.next_offset;
+        }
+        end.last_epoch = found.last_header.map_or(end.last_epoch, |header| header.partition_leader_epoch.0);
         end.highest_epoch = end.highest_epoch.max(end.last_epoch);
-        Ok(walked == Ok(segment.bytes))
+        end.highest_producer_id = end.highest_producer_id.max(found.highest_producer_id);
+        Ok(found.position == segment.bytes)
     };
     if let Some(last) = trusted.iter().rfind(|segment| segment.bytes > 0) {
-        let start = last_indexed_position(storage, dir, last);
-        if !walk(last, start, end)? && start > 0 {
-            walk(last, 0, end)?;
-        }
+        let has_index = last.index.is_some_and(|len| len >= offset_index::ENTRY_LEN as u64);
+        read(last, if has_index { None } else { Some(0) }, end)?;
     }
     if let Some(last) = trusted.last() {
         end.end_offset = end.end_offset.max(last.base_offset);
     }
     for segment in scanned {
         end.end_offset = segment.base_offset;
-        let path = dir.join(segment_file_name(segment.base_offset, FileKind::Log));
+        let path = path_of(segment);
         let known = stored.and_then(|it| it.peek(&path, segment.base_offset)?.last_indexed_and_highest_producer());
         let (start, producer_id) = known.unwrap_or((0, -1));
         end.highest_producer_id = end.highest_producer_id.max(producer_id);
-        if segment.bytes > 0 && !walk(segment, start, end)? {
+        if segment.bytes > 0 && !read(segment, Some(start), end)? {
             break;
         }
     }
     Ok(())
-}
-
-/// Returns the position of the last batch in a segment's index, or 0 if the index does not tell.
-fn last_indexed_position(storage: &dyn Storage, dir: &Path, segment: &SegmentFacts) -> u64 {
-    let position = || {
-        let at = segment.index?.checked_sub(INDEX_ENTRY_BYTES.into())?;
-        let index = storage.open(&dir.join(segment_file_name(segment.base_offset, FileKind::Index))).ok()?;
-        let mut bytes = vec![0; INDEX_ENTRY_BYTES.into()];
-        index.fill(&mut bytes, at).ok()?;
-        let entry = offset_index::decode(&bytes).next()?;
-        u64::try_from(entry.position).ok().filter(|position| *position < segment.bytes)
-    };
-    position().unwrap_or(0)
 }
 
 /// Returns the highest producer id in the newest producer snapshot, or -1. Kafka discards a corrupt snapshot too.

@@ -27,11 +27,8 @@ pub(crate) fn last_timed_offset(file: &dyn ReadAt) -> Option<i32> {
 /// Returns the timestamp of a time index's last non-zero entry.
 pub(in crate::engine) fn last_written_time(file: &dyn ReadAt, len: u64) -> io::Result<Option<Timestamp>> {
     let slots = data_len(file, len) / time_index::ENTRY_LEN as u64;
-    let written = written(slots, |slot| Ok(time_entry(file, slot)?.is_some_and(|entry| entry != (Timestamp(0), 0))))?;
-    match written.checked_sub(1) {
-        Some(slot) => Ok(time_entry(file, slot)?.map(|(timestamp, _)| timestamp)),
-        None => Ok(None),
-    }
+    let last = last_written(slots, |slot| Ok(time_entry(file, slot)?.filter(|entry| *entry != (Timestamp(0), 0))))?;
+    Ok(last.map(|(timestamp, _)| timestamp))
 }
 
 /// Returns the position in an offset index's last non-zero entry, or 0 if there is none.
@@ -42,21 +39,13 @@ pub(super) fn last_written_position(file: &dyn ReadAt, len: u64) -> io::Result<P
 /// Returns the largest position below `limit` in an offset index, or 0 if there is none.
 pub(in crate::engine) fn last_position_before(file: &dyn ReadAt, len: u64, limit: u64) -> io::Result<Position> {
     let slots = data_len(file, len) / offset_index::ENTRY_LEN as u64;
-    let entry = |slot: u64| -> io::Result<(i32, i32)> {
+    let last = last_written(slots, |slot| {
         let mut bytes = [0; offset_index::ENTRY_LEN];
         file.fill(&mut bytes, slot * offset_index::ENTRY_LEN as u64)?;
-        let entry = offset_index::decode(&bytes).next();
-        Ok(entry.map_or((0, 0), |entry| (entry.relative_offset, entry.position)))
-    };
-    let written = written(slots, |slot| {
-        let entry = entry(slot)?;
-        Ok(entry != (0, 0) && i128::from(entry.1) < i128::from(limit))
+        let entry = offset_index::decode(&bytes).next().filter(|_| bytes != [0; offset_index::ENTRY_LEN]);
+        Ok(entry.map(|entry| entry.position).filter(|position| i128::from(*position) < i128::from(limit)))
     })?;
-    let position = match written.checked_sub(1) {
-        Some(slot) => u64::try_from(entry(slot)?.1).unwrap_or(0),
-        None => 0,
-    };
-    Ok(Position(position))
+    Ok(Position(last.and_then(|position| u64::try_from(position).ok()).unwrap_or(0)))
 }
 
 /// Returns the length of an index without its preallocated hole, in which a search would fill the page cache with zeros.
@@ -75,18 +64,18 @@ fn time_entry(file: &dyn ReadAt, slot: u64) -> io::Result<Option<(Timestamp, i32
     Ok(entry.map(|entry| (entry.timestamp, entry.relative_offset)))
 }
 
-/// Counts the used slots by binary search. They precede all unused ones.
-fn written(slots: u64, is_written: impl Fn(u64) -> io::Result<bool>) -> io::Result<u64> {
-    let (mut low, mut high) = (0, slots);
+/// Finds the entry in the last used slot by binary search. The used slots precede all unused ones.
+fn last_written<T>(slots: u64, entry: impl Fn(u64) -> io::Result<Option<T>>) -> io::Result<Option<T>> {
+    let (mut low, mut high, mut last) = (0, slots, None);
     while low < high {
-        let middle = low + (high - low) / 2;
-        if is_written(middle)? {
-            low = middle + 1;
-        } else {
-            high = middle;
+        // The last slot is tried first, because a trimmed index then takes one read.
+        let slot = if high == slots { high - 1 } else { low + (high - low) / 2 };
+        match entry(slot)? {
+            Some(found) => (low, last) = (slot + 1, Some(found)),
+            None => high = slot,
         }
     }
-    Ok(low)
+    Ok(last)
 }
 
 #[cfg(test)]
