@@ -1,23 +1,25 @@
-//! One HTTP POST of a form, for the token endpoint. Redirects are not followed, so credentials go to no other host.
+//! The HTTP client, for token endpoints and metrics agents. Each request has its own connection.
+//!
+//! Redirects are not followed, so credentials go to no other host. The caller limits the time.
 
 use std::fmt::{self, Write as _};
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use httparse::Status;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::rustls;
 
-use crate::client::address::Address;
-use crate::client::keys::shown;
-use crate::client::transport::Stream;
+use super::address::Address;
+use super::error::ClientError;
+use super::keys::shown;
+use super::transport::Stream;
+use crate::terms::limits::{self, Limit};
 
-/// The size limit of a response, in bytes.
-const MAX_RESPONSE_LEN: usize = crate::terms::limits::TOKEN_RESPONSE.len();
 const MAX_HEADERS: usize = 128;
 
 /// An `http` or `https` URL.
-pub(super) struct Url {
+pub(crate) struct Url {
     pub(super) is_tls: bool,
     /// The host and the optional port, as written.
     authority: String,
@@ -27,9 +29,24 @@ pub(super) struct Url {
 }
 
 /// The status and the body of a response.
-pub(in crate::client) struct Response {
-    pub(super) status: u16,
-    pub(super) body: Vec<u8>,
+pub(crate) struct Response {
+    pub(crate) status: u16,
+    pub(crate) body: Vec<u8>,
+}
+
+/// The reason why a request got no response.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum HttpError {
+    #[error("{}", .0.in_one_line())]
+    Connect(ClientError),
+    #[error("lost the connection: {0}")]
+    Lost(#[from] io::Error),
+    #[error("the response is not valid HTTP")]
+    NotHttp,
+    #[error("the response is incomplete")]
+    Incomplete,
+    #[error("the response is larger than {0}")]
+    TooLarge(Limit),
 }
 
 impl Url {
@@ -56,42 +73,66 @@ impl Url {
         })
     }
 
-    /// Sends `form` and returns the response.
+    /// Returns the `http` URL of `target`, which is a path with an optional query.
+    pub(crate) fn plain(address: Address, target: &str) -> Self {
+        Self { is_tls: false, authority: address.to_string(), address, target: target.to_owned() }
+    }
+
+    /// Requests a [plain](Self::plain) URL.
+    pub(crate) async fn get(&self) -> Result<Response, HttpError> {
+        let request = format!("{}Accept: */*\r\n\r\n", self.request_head("GET"));
+        self.exchange(None, &request, limits::RESPONSE).await
+    }
+
+    /// Sends `form` to a token endpoint.
     pub(super) async fn post(
         &self,
         tls: Option<&Arc<rustls::ClientConfig>>,
         authorization: &str,
         form: &str,
-    ) -> Result<Response, String> {
-        let stream = Stream::open(&self.address, tls).await;
-        let mut stream = stream.map_err(|error| error.in_one_line())?;
+    ) -> Result<Response, HttpError> {
         let request = format!(
-            "POST {} HTTP/1.1\r\nHost: {}\r\nAuthorization: {authorization}\r\nAccept: application/json\r\n\
-             Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {}\r\nUser-Agent: krescue\r\n\
-             Cache-Control: no-cache\r\nConnection: close\r\n\r\n{form}",
-            self.target,
-            self.authority,
+            "{}Authorization: {authorization}\r\nAccept: application/json\r\n\
+             Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {}\r\n\r\n{form}",
+            self.request_head("POST"),
             form.len()
         );
-        let lost = |error| format!("lost the connection: {error}");
-        stream.write_all(request.as_bytes()).await.map_err(lost)?;
-        stream.flush().await.map_err(lost)?;
+        self.exchange(tls, &request, limits::TOKEN_RESPONSE).await
+    }
+
+    /// Returns the request line and the headers that every request has.
+    fn request_head(&self, method: &str) -> String {
+        format!(
+            "{method} {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: krescue\r\nCache-Control: no-cache\r\nConnection: close\r\n",
+            self.target, self.authority
+        )
+    }
+
+    async fn exchange(
+        &self,
+        tls: Option<&Arc<rustls::ClientConfig>>,
+        request: &str,
+        limit: Limit,
+    ) -> Result<Response, HttpError> {
+        let mut stream = Stream::open(&self.address, tls).await.map_err(HttpError::Connect)?;
+        stream.write_all(request.as_bytes()).await?;
+        stream.flush().await?;
         let mut received = Vec::new();
-        while received.len() <= MAX_RESPONSE_LEN {
+        while received.len() <= limit.len() {
             received.reserve(16 << 10);
             let is_closed = match stream.read_buf(&mut received).await {
                 Ok(count) => count == 0,
                 // Many servers close without ending the TLS session.
                 Err(error) if error.kind() == ErrorKind::UnexpectedEof => true,
-                Err(error) => return Err(lost(error)),
+                Err(error) => return Err(error.into()),
             };
             match Response::parse(&received, is_closed)? {
                 Some(response) => return Ok(response),
-                None if is_closed => return Err("the response is incomplete".to_owned()),
+                None if is_closed => return Err(HttpError::Incomplete),
                 None => {}
             }
         }
-        Err(format!("the response is larger than {} MiB", MAX_RESPONSE_LEN >> 20))
+        Err(HttpError::TooLarge(limit))
     }
 }
 
@@ -106,13 +147,12 @@ impl fmt::Display for Url {
 
 impl Response {
     /// Parses the bytes that have arrived. Returns `None` if more are needed.
-    pub(in crate::client) fn parse(bytes: &[u8], is_closed: bool) -> Result<Option<Self>, String> {
-        let not_http = || "the response is not valid HTTP".to_owned();
+    pub(crate) fn parse(bytes: &[u8], is_closed: bool) -> Result<Option<Self>, HttpError> {
         let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
         let mut head = httparse::Response::new(&mut headers);
         let mut rest = bytes;
         let status = loop {
-            let Status::Complete(head_len) = head.parse(rest).map_err(|_| not_http())? else {
+            let Status::Complete(head_len) = head.parse(rest).map_err(|_| HttpError::NotHttp)? else {
                 return Ok(None);
             };
             rest = rest.get(head_len..).unwrap_or_default();
@@ -129,9 +169,9 @@ impl Response {
         let body = if matches!(status, 101 | 204 | 304) {
             Some(Vec::new())
         } else if header("transfer-encoding").is_some_and(|coding| coding == "chunked") {
-            join_chunks(rest).map_err(|_| not_http())?
+            join_chunks(rest).map_err(|_| HttpError::NotHttp)?
         } else if let Some(len) = header("content-length") {
-            let len: usize = len.parse().map_err(|_| not_http())?;
+            let len: usize = len.parse().map_err(|_| HttpError::NotHttp)?;
             rest.get(..len).map(<[u8]>::to_vec)
         } else {
             is_closed.then(|| rest.to_vec())
@@ -142,16 +182,17 @@ impl Response {
 
 /// Decodes a chunked body. Returns `None` if its last chunk has not arrived.
 fn join_chunks(mut bytes: &[u8]) -> Result<Option<Vec<u8>>, httparse::InvalidChunkSize> {
-    let mut body = Vec::new();
+    // This runs after every read, so nothing is copied until the body is complete.
+    let mut chunks: Vec<&[u8]> = Vec::new();
     while let Status::Complete((start, len)) = httparse::parse_chunk_size(bytes)? {
         if len == 0 {
-            return Ok(Some(body));
+            return Ok(Some(chunks.concat()));
         }
         let len = usize::try_from(len).unwrap_or(usize::MAX);
         let Some((chunk, rest)) = bytes.get(start..).and_then(|it| it.split_at_checked(len)) else {
             break;
         };
-        body.extend_from_slice(chunk);
+        chunks.push(chunk);
         bytes = rest.get(2..).unwrap_or_default();
     }
     Ok(None)

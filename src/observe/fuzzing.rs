@@ -1,8 +1,9 @@
 //! Entry points for fuzzers into the private parsers of this layer. None of them opens a file or a connection.
 
 use super::Script;
-use super::metrics::{http, jolokia, prometheus};
+use super::metrics::{jolokia, prometheus};
 use super::unit::words::{environment_file, split_words};
+use crate::client::http::Response;
 
 /// Reads a shell script, and returns how many different commands in it start a broker.
 pub fn shell_script(text: &str) -> usize {
@@ -17,7 +18,8 @@ pub fn unit_words(text: &str) -> Vec<String> {
 
 /// Parses the response of a metrics agent, with or without its HTTP header. Returns whether it is Jolokia's.
 pub fn metrics(bytes: &[u8]) -> bool {
-    let body = http::body(bytes).unwrap_or_else(|_| bytes.to_vec());
+    let response = Response::parse(bytes, true).ok().flatten().filter(|response| response.status == 200);
+    let body = response.map_or_else(|| bytes.to_vec(), |response| response.body);
     prometheus::parse(&String::from_utf8_lossy(&body));
     jolokia::parse(&body).is_ok()
 }

@@ -194,7 +194,8 @@ impl Endpoint {
         let request = self.url.post(self.tls.as_ref(), &authorization, &self.form);
         let response = tokio::time::timeout(self.timeout, request).await;
         let late = |_| format!("no answer within {} ms", self.timeout.as_millis());
-        let response = response.map_err(late).flatten().map_err(Failure::Temporary)?;
+        let response = response.map_err(late).map_err(Failure::Temporary)?;
+        let response = response.map_err(|error| Failure::Temporary(error.to_string()))?;
         let json: Value = serde_json::from_slice(&response.body).unwrap_or_default();
         let text = |name: &str| json.get(name).and_then(Value::as_str);
         if !matches!(response.status, 200 | 201) {

@@ -1,9 +1,10 @@
 //! The ways in which a request to a metrics agent fails.
 
-use std::io;
 use std::time::Duration;
 
 use super::agent::MetricsAgent;
+use crate::client::ClientError;
+use crate::client::http::HttpError;
 
 /// A failed request to a metrics agent.
 #[derive(Debug, thiserror::Error)]
@@ -11,15 +12,9 @@ pub(in crate::observe) enum MetricsError {
     #[error("did not respond within {} s", .0.as_secs())]
     Timeout(Duration),
     #[error(transparent)]
-    Io(io::Error),
-    #[error("does not speak HTTP")]
-    NotHttp,
+    Http(#[from] HttpError),
     #[error("returned HTTP status {0}")]
     Status(u16),
-    #[error("sent a chunked response to an HTTP/1.0 request")]
-    Chunked,
-    #[error("closed the connection in the middle of its response")]
-    Incomplete,
     #[error("not a Jolokia response: {0}")]
     NotJolokia(serde_json::Error),
     #[error("Jolokia returned {}", jolokia_failure(*.status, .message))]
@@ -30,7 +25,8 @@ impl MetricsError {
     /// Describes the failure for the user, as a clause that includes the agent's URL where it helps.
     pub(super) fn describe(&self, agent: &MetricsAgent) -> String {
         match self {
-            Self::Io(error) => format!("{agent}: {error}"),
+            Self::Http(HttpError::Connect(ClientError::Connect { source, .. })) => format!("{agent}: {source}"),
+            Self::Http(error) => format!("{agent}: {error}"),
             Self::NotJolokia(_) | Self::Jolokia { .. } => self.to_string(),
             _ => format!("{agent} {self}"),
         }
@@ -40,7 +36,10 @@ impl MetricsError {
     /// contain credentials.
     pub(super) fn redacted(&self) -> String {
         match self {
-            Self::Io(error) => format!("the connection failed ({})", error.kind()),
+            Self::Http(HttpError::Connect(ClientError::Connect { source, .. }) | HttpError::Lost(source)) => {
+                format!("the connection failed ({})", source.kind())
+            }
+            Self::Http(error) => error.to_string(),
             Self::NotJolokia(_) => "the response is not JSON".to_owned(),
             Self::Jolokia { status, .. } => {
                 format!("Jolokia returned {}", jolokia_failure(*status, ""))
@@ -64,7 +63,10 @@ mod tests {
         let agent = MetricsAgent::parse_url("http://host:1/m?token=secret").unwrap();
         for error in [
             MetricsError::Timeout(Duration::from_secs(15)),
-            MetricsError::Io(io::Error::other("cannot resolve secret")),
+            MetricsError::Http(HttpError::Connect(ClientError::Connect {
+                address: "secret:1".to_owned(),
+                source: std::io::Error::other("cannot resolve secret"),
+            })),
             MetricsError::Status(401),
             MetricsError::Jolokia { status: Some(403), message: "secret".to_owned() },
         ] {

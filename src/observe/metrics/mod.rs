@@ -5,7 +5,6 @@
 
 mod agent;
 mod error;
-pub(super) mod http;
 pub(super) mod jolokia;
 mod object_name;
 mod poll;

@@ -6,7 +6,9 @@ use std::time::Duration;
 use super::agent::{AgentKind, MetricsAgent};
 use super::error::MetricsError;
 use super::sample::BootMetrics;
-use super::{http, jolokia, prometheus};
+use super::{jolokia, prometheus};
+use crate::client::Address;
+use crate::client::http::{HttpError, Url};
 
 /// The pause between a response and the next request. A scrape may cost a busy broker a second.
 const PAUSE: Duration = Duration::from_secs(5);
@@ -121,12 +123,86 @@ fn ask(agents: &[MetricsAgent], responding: &mut [Option<bool>]) -> Result<BootM
 fn ask_one(agent: &MetricsAgent) -> Result<BootMetrics, MetricsError> {
     match agent.kind {
         AgentKind::JmxExporter => {
-            let text = http::get(agent, &agent.path, TIMEOUT)?;
+            let text = get(agent, &agent.path, TIMEOUT)?;
             Ok(prometheus::parse(&String::from_utf8_lossy(&text)))
         }
         AgentKind::Jolokia => {
             let path = format!("{}{}", agent.path, jolokia::REQUEST);
-            jolokia::parse(&http::get(agent, &path, TIMEOUT)?)
+            jolokia::parse(&get(agent, &path, TIMEOUT)?)
         }
+    }
+}
+
+/// Requests `path` and returns the body of a response with status 200. `timeout` limits the whole exchange.
+fn get(agent: &MetricsAgent, path: &str, timeout: Duration) -> Result<Vec<u8>, MetricsError> {
+    let url = Url::plain(Address { host: agent.host.clone(), port: agent.port }, path);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(HttpError::Lost)?;
+    let response = runtime.block_on(async { tokio::time::timeout(timeout, url.get()).await });
+    let response = response.map_err(|_| MetricsError::Timeout(timeout))??;
+    match response.status {
+        200 => Ok(response.body),
+        status => Err(MetricsError::Status(status)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read as _, Write as _};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    const TIMEOUT: Duration = Duration::from_mins(1);
+
+    /// Queries a server that sends `answer` to its first client.
+    fn asked(answer: &'static [u8]) -> Result<Vec<u8>, String> {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            let mut request = [0; 512];
+            let read = stream.read(&mut request).unwrap();
+            // The client may close the connection early.
+            let _ = stream.write_all(answer);
+            String::from_utf8_lossy(&request[..read]).into_owned()
+        });
+        let agent = MetricsAgent::parse_url(&format!("http://127.0.0.1:{port}/m")).unwrap();
+        let result = get(&agent, &agent.path, TIMEOUT);
+        let request = server.join().unwrap();
+        assert!(request.starts_with("GET /m HTTP/1.1\r\nHost: 127.0.0.1:"), "{request}");
+        result.map_err(|error| error.describe(&agent))
+    }
+
+    #[test]
+    fn only_a_complete_ok_response_gives_a_body() {
+        assert_eq!(asked(b"HTTP/1.1 200 OK\r\nA: b\r\n\r\nx 1\n"), Ok(b"x 1\n".to_vec()));
+        let long = b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nx 1\n";
+        assert!(asked(long).unwrap_err().contains("is incomplete"));
+        let refused = b"HTTP/1.1 401 Unauthorized\r\n\r\n";
+        assert!(asked(refused).unwrap_err().contains("status 401"));
+        let chunks = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nx 1\n\r\n0\r\n\r\n";
+        assert_eq!(asked(chunks), Ok(b"x 1\n".to_vec()));
+        for other in [&b"SSH-2.0-OpenSSH\r\n"[..], b"HTTP/1.1\r\n\r\n"] {
+            assert!(asked(other).unwrap_err().contains("not valid HTTP"));
+        }
+        for empty in [&b""[..], b"\r\n\r\n"] {
+            assert!(asked(empty).unwrap_err().contains("is incomplete"));
+        }
+    }
+
+    #[test]
+    fn a_silent_or_missing_server_is_an_error() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let agent = MetricsAgent::parse_url(&format!("http://127.0.0.1:{port}")).unwrap();
+        // The server accepts the connection and never responds.
+        let result = get(&agent, "/", Duration::from_millis(50));
+        assert!(matches!(result, Err(MetricsError::Timeout(_))));
+        // A port that is bound but not listening refuses connections, and no other test can take it.
+        let closed = tokio::net::TcpSocket::new_v4().unwrap();
+        closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let url = format!("http://{}", closed.local_addr().unwrap());
+        let agent = MetricsAgent::parse_url(&url).unwrap();
+        assert!(get(&agent, "/", TIMEOUT).unwrap_err().describe(&agent).contains("http://127.0.0.1:"));
     }
 }
