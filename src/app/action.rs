@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use tui_input::InputRequest;
 
+use super::kit::cursor::neighbor;
 use super::operation::Operation;
 use super::state::{Direction, LogColumn, MapScale, MirrorSort, ReplicaColumn, VolumeColumn};
 use crate::plan::HandOver;
@@ -75,15 +76,8 @@ impl PaneId {
     /// Returns the pane `step` places on, around the end.
     #[must_use]
     pub fn beside(self, step: isize) -> Self {
-        neighbor(&Self::ALL, self, step).unwrap_or_default()
+        neighbor(&Self::ALL, self, step)
     }
-}
-
-/// Returns the item `step` places after `item`, and wraps around.
-pub(super) fn neighbor<T: Copy + PartialEq>(all: &[T], item: T, step: isize) -> Option<T> {
-    let at = all.iter().position(|&it| it == item).unwrap_or(0);
-    let next = (at.cast_signed() + step).checked_rem_euclid(all.len().cast_signed())?;
-    all.get(next.cast_unsigned()).copied()
 }
 
 /// What a key or a command asks for.

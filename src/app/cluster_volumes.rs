@@ -4,6 +4,7 @@ use crate::observe::cluster::BrokerVolume;
 use crate::present::volumes::state_word;
 
 use super::action::PaneId;
+use super::kit::cursor::moved_row;
 use super::state::State;
 
 /// The cursor of the table, while it replaces the volumes of this host.
@@ -42,8 +43,8 @@ pub(super) fn selected(state: &State) -> Option<&BrokerVolume> {
 
 /// Returns the view with its cursor moved by `step` rows; it stops at both ends.
 pub(super) fn moved(state: &State, step: isize) -> ClusterVolumesView {
-    let (rows, cursor) = rows(state);
-    let row = rows.get(cursor.saturating_add_signed(step)).or(rows.last());
+    let (rows, place) = rows(state);
+    let row = moved_row(&rows, Some(place), step);
     ClusterVolumesView { selected: row.map(|it| (it.broker, it.dir.clone())) }
 }
 

@@ -5,6 +5,7 @@ use ratatui::layout::Position;
 
 use super::drawn::{Drawn, DrawnTable, Resort, Target};
 use super::{Root, dialogs, keymap};
+use crate::app::kit::cursor;
 use crate::app::state::Overlay;
 use crate::app::{Action, AppEvent, Event, Level, PaneId, State, command};
 use crate::terms::Timestamp;
@@ -136,11 +137,10 @@ impl Drawn {
         let Some(&from) = order.get(*place) else {
             return action;
         };
-        let last = order.len() - 1;
         *place = match action {
-            Action::MoveBy(step) => place.saturating_add_signed(step).min(last),
+            Action::MoveBy(step) => cursor::moved(*place, step, order.len()),
             Action::First => 0,
-            Action::Last => last,
+            Action::Last => order.len() - 1,
             action => return action,
         };
         let to = order.get(*place).copied().unwrap_or(from);

@@ -10,6 +10,7 @@ use crate::plan::{HandOver, OnLoss, TruncationTarget};
 use crate::terms::{LeaderEpoch, Offset};
 
 use super::action::{Action, FormKind, PaneId};
+use super::kit::column_named;
 use super::operation::{Operation, Target};
 use super::state::{Direction, LogColumn, MirrorColumn, MirrorSort, ReplicaColumn, State, VolumeColumn};
 use super::{failover_actions, live_actions, operation};
@@ -242,10 +243,8 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
     };
     match state.view.pane {
         PaneId::Volumes => {
-            let name = name.to_ascii_lowercase();
-            let mut columns = state.view.volumes.columns().iter().copied();
-            let found = columns.find(|column| column_name(*column).starts_with(&name));
-            let column = found.ok_or_else(|| unknown(&name))?;
+            let columns = state.view.volumes.columns().iter().copied();
+            let column = column_named(columns, name, column_name).ok_or_else(|| unknown(name))?;
             let direction = direction(column.descends());
             Ok(Action::SortVolumes { column, direction })
         }

@@ -50,6 +50,15 @@ impl Filter {
         self.regex.is_some()
     }
 
+    /// Removes the filter if it can hide rows, and returns whether it did.
+    pub(crate) fn clear(&mut self) -> bool {
+        let was_active = self.is_active();
+        if was_active {
+            *self = Self::default();
+        }
+        was_active
+    }
+
     /// Checks whether a row with these texts is shown.
     pub fn lets_pass<'a>(&self, mut texts: impl Iterator<Item = &'a str>) -> bool {
         self.regex.as_ref().is_none_or(|regex| texts.any(|text| regex.is_match(text)) != self.inverted)

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use super::mirror_view::MirrorPage;
-use super::table::natural;
+use crate::app::kit::{column_named, natural};
 use crate::mirror::{FailoverPosition, PartitionLag};
 use crate::present::mirror::{Loss, MirrorFlow};
 
@@ -117,13 +117,10 @@ impl MirrorColumn {
 
     /// Returns the column of `page` whose name starts with `name`, ignoring case. The first page also lists groups.
     pub fn parse(page: &MirrorPage, name: &str) -> Option<Self> {
-        let name = name.to_ascii_lowercase();
         let groups = Self::GROUPS.iter().filter(|_| *page == MirrorPage::Flows);
         let columns = page.columns().iter().chain(groups).copied();
-        let starts = |word: &str| !name.is_empty() && word.starts_with(&name);
-        let by_alias = |it: &Self| it.alias().map_or_else(|| starts(&it.command_name()), starts);
-        let found = columns.clone().find(by_alias);
-        found.or_else(|| columns.clone().find(|it| starts(&it.command_name())))
+        let alias = |column: Self| column.alias().map_or_else(|| column.command_name(), str::to_owned);
+        column_named(columns.clone(), name, alias).or_else(|| column_named(columns, name, Self::command_name))
     }
 
     /// Returns the name of the column as it is typed.

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use super::mirror_order::MirrorColumn;
 use super::mirror_text::title;
-use super::table::{Direction, Filter};
+use crate::app::kit::{Direction, Filter, cursor, sort_beside};
 use crate::mirror::{FlowName, FlowState};
 use crate::present::mirror::{FlowFigures, MirrorFlow, MirrorRead, MirrorState};
 use crate::terms::Order;
@@ -295,13 +295,8 @@ impl MirrorView {
 
     /// Sorts by the column `step` places to the right, and wraps around.
     pub fn sort_beside(&mut self, step: isize) {
-        let columns = self.section().columns();
-        let at = columns.iter().position(|it| *it == self.sort().column);
-        let next = (at.unwrap_or(0).cast_signed() + step).rem_euclid(columns.len().cast_signed());
-        if let Some(&column) = columns.get(next.cast_unsigned()) {
-            let direction = Direction::Natural;
-            self.sort_by(MirrorSort { column, direction });
-        }
+        let (column, direction) = sort_beside(self.section().columns(), self.sort().column, step);
+        self.sort_by(MirrorSort { column, direction });
     }
 
     /// Reverses the order.
@@ -360,14 +355,11 @@ impl MirrorView {
                 _ => return None,
             })
         };
-        match direction {
-            Direction::Natural => order().unwrap_or(Ordering::Equal),
-            Direction::Turned => order().unwrap_or(Ordering::Equal).reverse(),
-        }
+        direction.apply(order().unwrap_or(Ordering::Equal))
     }
 
     fn select(&mut self, world: &MirrorState, place: usize) {
-        self.place = place.min(self.items.len().saturating_sub(1));
+        self.place = place;
         let item = self.selected_item();
         self.selected = item.and_then(|it| it.row(world));
         self.selected_flow = item.and_then(|it| Some(it.flow(world)?.name.clone()));
@@ -375,7 +367,7 @@ impl MirrorView {
 
     /// Moves the cursor by `rows`, and stops at both ends.
     pub fn move_by(&mut self, world: &MirrorState, rows: isize) {
-        self.select(world, self.place.saturating_add_signed(rows));
+        self.select(world, cursor::moved(self.place, rows, self.items.len()));
     }
 
     /// Moves the cursor to the first finding, or from the findings back to the top.
@@ -404,8 +396,7 @@ impl MirrorView {
 
     /// Clears the filter, or else leaves the page. Returns `false` if there is nothing to go back from.
     pub fn back(&mut self) -> bool {
-        if self.filter.is_active() {
-            self.filter = Filter::default();
+        if self.filter.clear() {
             self.touch();
             return true;
         }

@@ -23,6 +23,7 @@ pub(crate) mod volumes;
 pub(crate) mod work;
 pub(crate) mod world;
 
+pub use super::kit::{Direction, Filter};
 pub use boot::{Boot, BootDir, BootRow, OneTimeEvents, StartupProblem, is_same as is_same_dir};
 pub use event_clock::EventClock;
 pub(crate) use field::Field;
@@ -37,7 +38,7 @@ pub use segments::{
     HostKey, HostRow, Judged, LogKey, MapCell, MapScale, RetentionFacts, SegmentKey, SegmentsView, WhatIfEdit,
     WhatIfExtent, WhatIfField, key as log_key, segment_keys,
 };
-pub use table::{Direction, Filter, LogColumn, LogTable};
+pub use table::{LogColumn, LogTable};
 pub use view::{Detail, DetailItem, Focus, HandOverChoice, NOTICE_MS, Notice, Pending, View};
 pub use volume_items::{FilesOfLog, UsageItem, UsageKey};
 pub use volumes::{VolumeColumn, VolumeSort, VolumeUpdate, VolumesView, row_of};

@@ -13,7 +13,7 @@ use crate::terms::Timestamp;
 use super::forms::Form;
 use super::free_space::FreeDialog;
 use super::live::LiveDialog;
-use super::table::Filter;
+use crate::app::kit::Filter;
 
 /// A new prompt ignores keys for this many milliseconds, because keys typed ahead were not meant for it.
 pub const PROMPT_GUARD_MS: i64 = 500;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use crate::app::action::PaneId;
 use crate::app::cluster_volumes::ClusterVolumesView;
 use crate::app::event::{BytesView, Level};
+use crate::app::kit::cursor;
 use crate::plan::HandOver;
 use crate::terms::{Position, Timestamp};
 
@@ -129,8 +130,7 @@ impl Focus {
 
     /// Moves the focus by `steps`, and wraps around.
     pub(crate) fn step(&mut self, steps: isize) {
-        let len = Self::PANES.len();
-        self.0 = (self.0 + steps.rem_euclid(len.cast_signed()).cast_unsigned()) % len;
+        self.0 = cursor::wrapped(self.0, steps, Self::PANES.len());
     }
 
     /// Moves the focus to `pane` if the overview shows it.

@@ -9,7 +9,7 @@ use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, LogUsage, VolumeRow};
 use crate::terms::Timestamp;
 
-use super::table::natural;
+use crate::app::kit::natural;
 
 /// One step on the path from a log dir to a segment.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
+use crate::app::kit::cursor;
 use crate::app::operation::Operation;
 use crate::app::state::advice::Offer;
 use crate::app::state::forms::CleanupSelection;
@@ -280,8 +281,7 @@ fn next_section(dialog: &mut FreeDialog, step: isize) {
         focus => focus,
     };
     let current = sections.iter().position(|it| *it == focus);
-    let next = current.unwrap_or(sections.len() - 1).cast_signed() + step;
-    let next = next.rem_euclid(sections.len().cast_signed()).cast_unsigned();
+    let next = cursor::wrapped(current.unwrap_or(sections.len() - 1), step, sections.len());
     match sections.get(next).copied().unwrap_or_default() {
         FreeFocus::Lines => dialog.focus_row(0),
         focus => set_focus(dialog, focus),
@@ -296,8 +296,7 @@ fn move_focus(dialog: &mut FreeDialog, rows: isize) {
         FreeFocus::Note(index) => first_note + index,
         field => FIELDS.iter().position(|it| *it == field).unwrap_or(0),
     };
-    let last = first_note + note_count(dialog) - 1;
-    let next = current.saturating_add_signed(rows).min(last);
+    let next = cursor::moved(current, rows, first_note + note_count(dialog));
     match (FIELDS.get(next), next.checked_sub(first_note)) {
         (Some(field), _) => set_focus(dialog, *field),
         (None, Some(index)) => set_focus(dialog, FreeFocus::Note(index)),
@@ -320,8 +319,7 @@ fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
         let firsts = facts.report.rows.iter().filter(|it| it.shares_with.is_none());
         let dirs: Vec<&PathBuf> = firsts.map(|row| &row.facts.dir).collect();
         let at = dirs.iter().position(|dir| *dir == first)?;
-        let next = (at.cast_signed() + step).rem_euclid(dirs.len().cast_signed());
-        let next = *dirs.get(next.cast_unsigned())?;
+        let next = *dirs.get(cursor::wrapped(at, step, dirs.len()))?;
         (next != first).then(|| next.clone())
     });
     if let Some(dir) = next {

@@ -1,8 +1,9 @@
 //! Dispatches an action to the open dialog, to the pane in front, or to the keys that all panes share.
 
-use crate::app::action::{Action, FormKind, PaneId, neighbor};
+use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
+use crate::app::kit::cursor;
 use crate::app::recording::known;
 use crate::app::state::forms::service::{START_KEY, STOP_KEY};
 use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State, UsageKey};
@@ -54,8 +55,8 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),
         Action::BesidePane(step) => {
-            let pane = neighbor(&state.tabs(), state.view.pane, step);
-            show(state, pane.unwrap_or_default(), effects);
+            let pane = cursor::neighbor(&state.tabs(), state.view.pane, step);
+            show(state, pane, effects);
         }
         Action::MoveBy(rows) => move_by(state, rows, effects),
         Action::First => move_by(state, isize::MIN / 2, effects),
@@ -292,8 +293,7 @@ fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
     let Some(row) = world.logs.row(detail.log) else {
         return;
     };
-    let last = Detail::items(world, row).len().saturating_sub(1);
-    let cursor = detail.cursor.saturating_add_signed(rows).min(last);
+    let cursor = cursor::moved(detail.cursor, rows, Detail::items(world, row).len());
     if let Some(detail) = &mut state.view.detail
         && detail.cursor != cursor
     {

@@ -1,7 +1,8 @@
 //! The order of the tables.
 
 use crate::app::action::{Action, PaneId};
-use crate::app::state::{State, VolumeSort};
+use crate::app::kit::sort_beside;
+use crate::app::state::{LogColumn, State, VolumeSort};
 
 /// Sorts the table of the pane in front.
 pub(super) fn on_action(state: &mut State, action: &Action) {
@@ -12,7 +13,9 @@ pub(super) fn on_action(state: &mut State, action: &Action) {
         (Action::SortBeside(step), PaneId::Volumes) => volumes.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Mirror) => mirror.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Replicas) => replicas.sort_beside(*step),
-        (Action::SortBeside(step), _) => table.sort = table.sort.beside(*step),
+        (Action::SortBeside(step), _) => {
+            (table.sort, table.direction) = sort_beside(&LogColumn::ALL, table.sort, *step);
+        }
         (Action::SortBy { column, direction }, _) => {
             (table.sort, table.direction) = (*column, *direction);
         }

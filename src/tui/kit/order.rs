@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use super::SortOrder;
-use crate::app::state::table::natural;
+use crate::app::kit::{cursor, natural};
 use crate::terms::Order;
 use crate::tui::drawn::Resort;
 
@@ -26,9 +26,7 @@ pub(super) fn changed(sort: Option<Sort>, change: Resort, columns: &[SortColumn]
         Resort::By(index) => columns.iter().find(|it| it.0 == index).map(first_order).or(sort),
         Resort::Beside(step) => {
             let place = sort.and_then(|sort| columns.iter().position(|it| it.0 == sort.0));
-            let next = place.unwrap_or(columns.len()).cast_signed() + step;
-            let next = next.rem_euclid(columns.len().cast_signed() + 1);
-            columns.get(next.cast_unsigned()).map(first_order)
+            columns.get(cursor::wrapped(place.unwrap_or(columns.len()), step, columns.len() + 1)).map(first_order)
         }
     }
 }

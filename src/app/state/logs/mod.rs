@@ -11,7 +11,7 @@ use std::sync::Arc;
 use self::rates::Rates;
 use self::results::Results;
 use super::boot::BootRow;
-use super::table::natural;
+use crate::app::kit::natural;
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
 use crate::plan::cleanup::is_outside_dir;

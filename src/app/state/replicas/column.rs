@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use super::history::Track;
-use crate::app::action::neighbor;
+use crate::app::kit::column_named;
 use crate::observe::cluster::{InSyncIn, ReplicaRow};
 
 /// A column of the list of replicas, from left to right.
@@ -77,17 +77,10 @@ impl ReplicaColumn {
 
     /// Returns the column whose name starts with `name`, ignoring case.
     pub fn parse(name: &str) -> Option<Self> {
-        let name = name.to_ascii_lowercase();
-        let find = |matches: &dyn Fn(Self) -> bool| Self::ALL.into_iter().find(|it| matches(*it));
-        let starts = |text: &str| !name.is_empty() && text.to_ascii_lowercase().starts_with(&name);
-        find(&|it| it.title().eq_ignore_ascii_case(&name))
-            .or_else(|| find(&|it| starts(it.alias())))
-            .or_else(|| find(&|it| starts(it.title())))
-    }
-
-    /// Returns the column `step` places to the right, and wraps around.
-    pub(super) fn beside(self, step: isize) -> Self {
-        neighbor(&Self::ALL, self, step).unwrap_or(self)
+        let exact = Self::ALL.into_iter().find(|column| column.title().eq_ignore_ascii_case(name));
+        exact
+            .or_else(|| column_named(Self::ALL, name, Self::alias))
+            .or_else(|| column_named(Self::ALL, name, Self::title))
     }
 
     /// Compares two replicas in the column's default direction. The caller orders ties by name.

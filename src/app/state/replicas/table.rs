@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::column::{Replica, ReplicaColumn, is_behind};
 use super::history::History;
 use super::{BrokerSummary, ClusterSummary, ClusterView, StoredReplicas};
-use crate::app::state::table::{Direction, Filter, natural};
+use crate::app::kit::{Direction, Filter, cursor, natural, sort_beside};
 use crate::observe::cluster::ReplicaRow;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::{Order, TopicPartition};
@@ -207,12 +207,9 @@ impl ReplicaTable {
             Some((index, replica))
         };
         let all = facts.rows.iter().zip(ranks).enumerate().filter_map(replica);
-        let sorted = |mut rows: Vec<(usize, Replica<'_>)>, column: ReplicaColumn, direction| {
+        let sorted = |mut rows: Vec<(usize, Replica<'_>)>, column: ReplicaColumn, direction: Direction| {
             rows.sort_unstable_by(|(_, a), (_, b)| {
-                let by_column = match direction {
-                    Direction::Natural => column.compare(*a, *b),
-                    Direction::Turned => column.compare(*b, *a),
-                };
+                let by_column = direction.apply(column.compare(*a, *b));
                 let by_name = (a.name_rank, a.row.broker).cmp(&(b.name_rank, b.row.broker));
                 let by_state = is_behind(b.row).cmp(&is_behind(a.row));
                 by_state.then(by_column).then(by_name)
@@ -310,21 +307,19 @@ impl ReplicaTable {
 
     /// Moves the cursor by `rows`, and stops at both ends.
     pub fn move_by(&mut self, cluster: &ClusterView, rows: isize) {
-        let moved = |place: usize, len: usize| place.saturating_add_signed(rows).min(len.saturating_sub(1));
         if self.page() == ReplicaPage::Brokers {
-            let brokers = &self.summary.brokers;
-            let place = self.selected_broker().map_or(0, |(place, _)| place);
-            self.pinned_broker = brokers.get(moved(place, brokers.len())).map(|it| it.id);
+            let place = self.selected_broker().map(|(place, _)| place);
+            self.pinned_broker = cursor::moved_row(&self.summary.brokers, place, rows).map(|broker| broker.id);
             self.show_selected_broker();
         } else {
-            self.place = moved(self.place, self.order.len());
+            self.place = cursor::moved(self.place, rows, self.order.len());
             self.pin(cluster);
         }
     }
 
     /// Sorts by the column `step` places to the right.
     pub fn sort_beside(&mut self, step: isize) {
-        self.sort = self.sort.beside(step);
+        (self.sort, self.direction) = sort_beside(&ReplicaColumn::ALL, self.sort, step);
         self.touch();
     }
 
@@ -348,9 +343,7 @@ impl ReplicaTable {
         if self.page() == ReplicaPage::Brokers {
             return false;
         }
-        if self.filter.is_active() {
-            self.filter = Filter::default();
-        } else {
+        if !self.filter.clear() {
             (self.page, self.scope) = (ReplicaPage::Brokers, ReplicaScope::Cluster);
         }
         self.touch();

@@ -3,6 +3,7 @@
 use tui_input::{Input, InputRequest};
 
 use super::{Impact, WhatIfEdit, WhatIfExtent, WhatIfField};
+use crate::app::kit::cursor;
 use crate::app::state::Field;
 use crate::app::state::free_space::BackupRoom;
 use crate::app::{Action, PaneId};
@@ -204,13 +205,13 @@ impl RetentionForm {
     /// Moves the focus to another row. Tab wraps around, and the arrows stop at both ends.
     pub(crate) fn step_focus(&mut self, action: &Action, has_backup: bool) {
         let all = [FormRow::Scope, FormRow::Time, FormRow::Size, FormRow::Backup];
-        let len = (all.len() - usize::from(!has_backup)).cast_signed();
+        let len = all.len() - usize::from(!has_backup);
         let next = match *action {
-            Action::Complete(step) => (self.focus as isize + step).rem_euclid(len),
-            Action::MoveBy(step) => (self.focus as isize + step).clamp(0, len - 1),
+            Action::Complete(step) => cursor::wrapped(self.focus as usize, step, len),
+            Action::MoveBy(step) => cursor::moved(self.focus as usize, step, len),
             _ => return,
         };
-        self.focus = all.get(next.cast_unsigned()).copied().unwrap_or(FormRow::Time);
+        self.focus = all.get(next).copied().unwrap_or(FormRow::Time);
         if self.scope_error.is_none() {
             self.scope_name = Field::proposed(scope_name(&self.scope));
         }

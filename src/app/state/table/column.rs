@@ -1,6 +1,6 @@
 //! The columns by which the partition table can be sorted.
 
-use crate::app::action::neighbor;
+use crate::app::kit::{column_named, cursor};
 
 /// A column of the partition table, from left to right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -52,32 +52,12 @@ impl LogColumn {
             "LOSS" => "OFFSETS",
             other => other,
         };
-        (!name.is_empty()).then(|| Self::ALL.into_iter().find(|c| c.title().starts_with(name))).flatten()
+        column_named(Self::ALL, name, Self::title)
     }
 
     /// Returns the column `step` places to the right, wrapping around.
     #[must_use]
     pub fn beside(self, step: isize) -> Self {
-        neighbor(&Self::ALL, self, step).unwrap_or(Self::Partition)
-    }
-}
-
-/// The direction in which a table is sorted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Direction {
-    /// The usual order: names ascending, sizes and severities descending.
-    Natural,
-    /// The reverse of the usual order.
-    Turned,
-}
-
-impl Direction {
-    /// Returns the opposite direction.
-    #[must_use]
-    pub fn turned(self) -> Self {
-        match self {
-            Self::Natural => Self::Turned,
-            Self::Turned => Self::Natural,
-        }
+        cursor::neighbor(&Self::ALL, self, step)
     }
 }

@@ -5,14 +5,14 @@ pub(crate) mod digest;
 pub(crate) mod progress;
 pub(crate) mod status;
 
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-pub use self::column::{Direction, LogColumn};
+pub use self::column::LogColumn;
 use self::digest::{Digest, Entry, with_findings};
 use self::status::Status;
 use super::logs::{LogId, LogRow, Logs};
-pub use crate::app::kit::Filter;
+use crate::app::kit::{Direction, Filter, cursor};
 use crate::terms::Order;
 
 /// Fewer healthy partitions than this are listed, not folded.
@@ -151,7 +151,7 @@ impl LogTable {
         if !std::mem::take(&mut self.is_stale) {
             return;
         }
-        let cursor = self.entry_cursor().unwrap_or(0);
+        let place = self.entry_cursor();
         let mut rows = logs.sorted_by_name(&mut self.by_name);
         self.digest = Digest::of_rows(logs, &rows);
         rows.retain(|row| self.passes(logs, row));
@@ -164,7 +164,7 @@ impl LogTable {
             let first = self.entries.first().copied();
             self.selected = first.filter(|entry| !entry.row(logs).is_some_and(is_metadata));
         } else if self.entry_cursor().is_none() {
-            self.select_index(cursor);
+            self.selected = cursor::moved_row(&self.entries, place, 0).copied();
         }
     }
 
@@ -184,12 +184,12 @@ impl LogTable {
         match self.sort {
             LogColumn::Partition if direction == Direction::Turned => rows.reverse(),
             LogColumn::Partition => {}
-            LogColumn::Dir => sort(rows, direction, |row| logs.dir_of(row).map(|it| &it.label)),
-            LogColumn::State => sort(rows, direction, LogRow::priority),
-            LogColumn::Segments => sort(rows, direction, |row| Reverse(row.segments)),
-            LogColumn::Bytes => sort(rows, direction, |row| Reverse(row.bytes)),
-            LogColumn::Offsets => sort(rows, direction, |row| Reverse(row.loss())),
-            LogColumn::Finding => sort(rows, direction, |row| Reverse(row.severity())),
+            LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|it| &it.label)),
+            LogColumn::State => direction.sort(rows, LogRow::priority),
+            LogColumn::Segments => direction.sort(rows, |row| Reverse(row.segments)),
+            LogColumn::Bytes => direction.sort(rows, |row| Reverse(row.bytes)),
+            LogColumn::Offsets => direction.sort(rows, |row| Reverse(row.loss())),
+            LogColumn::Finding => direction.sort(rows, |row| Reverse(row.severity())),
         }
         rows.order_by_cached_key(|row| row.is_metadata_log() && !row.status().is_problem());
     }
@@ -240,12 +240,7 @@ impl LogTable {
     /// Moves the cursor by `rows`, and stops at both ends.
     pub fn move_by(&mut self, rows: isize) {
         self.anchor = Anchor::Row;
-        let cursor = self.entry_cursor().unwrap_or(0);
-        self.select_index(cursor.saturating_add_signed(rows));
-    }
-
-    fn select_index(&mut self, index: usize) {
-        self.selected = self.entries.get(index).or(self.entries.last()).copied();
+        self.selected = cursor::moved_row(&self.entries, self.entry_cursor(), rows).copied();
     }
 
     /// Opens a page at its first line.
@@ -274,24 +269,6 @@ impl LogTable {
             self.move_by(1);
         }
     }
-}
-
-fn sort<'a, K: Ord>(rows: &mut [&'a LogRow], direction: Direction, key: impl Fn(&'a LogRow) -> K) {
-    match direction {
-        Direction::Natural => rows.order_by_cached_key(|row| key(row)),
-        Direction::Turned => rows.order_by_cached_key(|row| Reverse(key(row))),
-    }
-}
-
-/// Compares names so that `orders-9` comes before `orders-10`.
-pub(crate) fn natural(a: &str, b: &str) -> Ordering {
-    split(a).cmp(&split(b)).then_with(|| a.cmp(b))
-}
-
-fn split(name: &str) -> (&str, Option<u64>) {
-    let digits = name.bytes().rev().take_while(u8::is_ascii_digit).count();
-    let (stem, number) = name.split_at(name.len() - digits);
-    (stem, number.parse().ok())
 }
 
 #[cfg(test)]

@@ -16,8 +16,8 @@ use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, Volu
 use crate::terms::Timestamp;
 
 use super::RetentionFacts;
-use super::table::Filter;
 use super::volume_items::{FilesOfLog, ItemData, UsageItem, UsageKey, entries_of};
+use crate::app::kit::{Filter, cursor, sort_beside};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 
 pub(crate) use history::{History, Measure};
@@ -228,12 +228,8 @@ impl VolumesView {
 
     /// Sorts by the column that is `step` places to the right.
     pub fn sort_beside(&mut self, step: isize) {
-        let columns = self.columns();
-        let sort = self.sort_mut();
-        let at = columns.iter().position(|column| *column == sort.column);
-        let next = at.unwrap_or(0).cast_signed() + step;
-        let next = next.rem_euclid(columns.len().cast_signed()).cast_unsigned();
-        *sort = VolumeSort::natural(columns.get(next).copied().unwrap_or(VolumeColumn::Name));
+        let (column, direction) = sort_beside(self.columns(), self.sort().column, step);
+        *self.sort_mut() = VolumeSort { column, direction };
         self.touch();
     }
 
@@ -299,8 +295,7 @@ impl VolumesView {
     pub fn dir_cursor(&self, report: &VolumeReport) -> Option<usize> {
         let is_selected =
             |index: &usize| report.rows.get(*index).map(|row| &row.facts.dir) == self.dir_selected.as_ref();
-        let at = self.dirs.iter().position(is_selected);
-        at.or((!self.dirs.is_empty()).then_some(0))
+        cursor::place_of(&self.dirs, is_selected)
     }
 
     /// Returns the log dir that is open, or else the one under the cursor.
@@ -328,22 +323,16 @@ impl VolumesView {
 
     /// Returns the position of the cursor among the items. It is on the first item until it is moved.
     pub fn item_cursor(&self) -> Option<usize> {
-        let selected = self.selected.as_ref();
-        let at = selected.and_then(|key| self.items.iter().position(|item| item.key == *key));
-        at.or((!self.items.is_empty()).then_some(0))
+        cursor::place_of(&self.items, |item| Some(&item.key) == self.selected.as_ref())
     }
 
     /// Moves the cursor by `rows`, and stops at both ends.
     pub fn move_by(&mut self, report: &VolumeReport, rows: isize) {
-        let moved = |cursor: Option<usize>, len: usize| {
-            let at = cursor.unwrap_or(0).saturating_add_signed(rows);
-            at.min(len.saturating_sub(1))
-        };
         if self.open.is_some() {
-            let item = self.items.get(moved(self.item_cursor(), self.items.len()));
+            let item = cursor::moved_row(&self.items, self.item_cursor(), rows);
             self.selected = item.map(|item| item.key.clone());
         } else {
-            let index = self.dirs.get(moved(self.dir_cursor(report), self.dirs.len()));
+            let index = cursor::moved_row(&self.dirs, self.dir_cursor(report), rows);
             let row = index.and_then(|index| report.rows.get(*index));
             self.dir_selected = row.map(|row| row.facts.dir.clone());
         }
@@ -403,9 +392,11 @@ impl VolumesView {
 
     /// Clears the filter, or else goes up one level. Returns `false` at the top level.
     pub fn back(&mut self, report: Option<&VolumeReport>) -> bool {
-        if self.filter.is_active() {
-            self.filter = Filter::default();
-        } else if let Some(mut left) = self.path.pop() {
+        if self.filter.clear() {
+            self.touch();
+            return true;
+        }
+        if let Some(mut left) = self.path.pop() {
             if let (UsageKey::Log(_), Some(UsageKey::Topic(_))) = (&left, self.path.last())
                 && let Some(row) = report.and_then(|report| self.dir(report))
                 && entries_of(row, &self.path, None).len() == 1

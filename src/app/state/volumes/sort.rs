@@ -1,8 +1,6 @@
 //! The order of the log dirs and of their contents.
 
-use std::cmp::Ordering;
-
-use crate::app::state::table::Direction;
+use crate::app::kit::Direction;
 use crate::app::state::volume_items::Entry;
 use crate::plan::volumes::VolumeRow;
 use crate::terms::Order;
@@ -93,13 +91,6 @@ impl VolumeSort {
         Self { column, direction: Direction::Natural }
     }
 
-    fn directed(self, order: Ordering) -> Ordering {
-        match self.direction {
-            Direction::Natural => order,
-            Direction::Turned => order.reverse(),
-        }
-    }
-
     /// Sorts log dirs, each with its index in the configuration. Unknown values come last.
     pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)], loads: &super::Loads) {
         let size = |row: &VolumeRow| row.facts.space.map(|space| space.total);
@@ -121,7 +112,7 @@ impl VolumeSort {
                 VolumeColumn::FullIn => full_in(a).cmp(&full_in(b)),
                 _ => first.cmp(second),
             };
-            self.directed(order).then(first.cmp(second))
+            self.direction.apply(order).then(first.cmp(second))
         });
     }
 
@@ -135,7 +126,7 @@ impl VolumeSort {
                 VolumeColumn::Written => b.written_at.cmp(&a.written_at),
                 _ => b.usage.allocated.cmp(&a.usage.allocated),
             };
-            self.directed(order).then_with(|| a.order(b))
+            self.direction.apply(order).then_with(|| a.order(b))
         });
     }
 }

@@ -8,8 +8,9 @@ pub(super) use reading::{on_listed, on_read, read, read_if_missing};
 
 use crate::app::Effects;
 use crate::app::action::Action;
+use crate::app::kit::cursor;
 use crate::app::retention_pane::advice;
-use crate::app::state::{Filter, HostKey, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys};
+use crate::app::state::{HostKey, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys};
 use crate::plan::retention::RetainedLog;
 use crate::present::retention;
 use crate::terms::Timestamp;
@@ -69,16 +70,11 @@ pub(super) fn move_by(state: &mut State, rows: isize) {
         return;
     };
     let view = &mut state.view.segments;
-    let moved = |cursor: Option<usize>, len: usize| {
-        let index = cursor.unwrap_or(0).saturating_add_signed(rows);
-        index.min(len.saturating_sub(1))
-    };
     if let Some((_, log)) = view.open_log(&facts) {
-        let index = moved(view.segment_cursor(log), segment_keys(log).count());
+        let index = cursor::moved(view.segment_cursor(log).unwrap_or(0), rows, segment_keys(log).count());
         view.selected = segment_keys(log).nth(index);
     } else {
-        let index = moved(view.host_cursor(&facts), view.rows().len());
-        let row = view.rows().get(index);
+        let row = cursor::moved_row(view.rows(), view.host_cursor(&facts), rows);
         view.host_selected = row.and_then(|row| view.key_of(&facts, row));
     }
 }
@@ -108,9 +104,7 @@ pub(super) fn back(state: &mut State) -> bool {
     let view = &mut state.view.segments;
     if let Some((open, facts)) = view.open.take().zip(facts) {
         view.select(&facts, HostKey::Log(open));
-    } else if view.filter.is_active() {
-        view.filter = Filter::default();
-    } else if view.unfolded.take().is_none() {
+    } else if !view.filter.clear() && view.unfolded.take().is_none() {
         return false;
     }
     view.touch();

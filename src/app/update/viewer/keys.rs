@@ -6,6 +6,7 @@ use jiff::tz::TimeZone;
 use super::{close, open_loss, read};
 use crate::app::action::FormKind;
 use crate::app::event::Level;
+use crate::app::kit::cursor;
 use crate::app::state::Field;
 use crate::app::state::forms::query::Question;
 use crate::app::state::viewer::{InputKind, Purpose, Sought, Viewer};
@@ -74,7 +75,7 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
 fn move_by(viewer: &mut Viewer, rows: isize) -> Option<Offset> {
     let window = &viewer.page.as_ref()?.window;
     let last = window.entries.len().saturating_sub(1);
-    viewer.cursor = viewer.cursor.saturating_add_signed(rows).min(last);
+    viewer.cursor = cursor::moved(viewer.cursor, rows, window.entries.len());
     let is_due = if rows < 0 {
         window.has_earlier && viewer.cursor < MARGIN
     } else {
