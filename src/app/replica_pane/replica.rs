@@ -3,7 +3,7 @@
 use super::{Note, Sample, Tone, evidence, lag_count};
 use crate::app::state::ReplicaScope;
 use crate::app::state::replicas::{ReplicaPage, TotalLag};
-use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};
+use crate::observe::cluster::{Cause, ReplicaRow};
 use crate::present::admin;
 use crate::present::replicas::{Advice, HIDDEN_TOPICS_REMEDY, advice, log_text, remedy, remedy_here};
 use crate::present::text::count;
@@ -55,20 +55,10 @@ impl Sample<'_> {
             return vec![Tone::Plain.note(text)];
         }
         let mut notes: Vec<Note> = Vec::new();
-        let mut row = row.clone();
-        // The smoothed estimate decides: a partition that waits for its turn is not too slow.
-        if track.eta != InSyncIn::Never {
-            let causes = &mut row.causes;
-            causes.retain(|it| !matches!(it, Cause::SlowerThanLeader { .. }));
-        }
-        row.in_sync_in = match track.eta {
-            InSyncIn::Unknown => InSyncIn::Seconds(0),
-            eta => eta,
-        };
         // The verdict above the pane already says what to do about this host's broker.
         let is_local = Some(row.broker) == self.facts.node_id;
         let redundant = is_local.then(|| remedy(&Cause::BrokerGone));
-        for (text, kind) in advice(&row, self.facts.forecast(&row)) {
+        for (text, kind) in advice(row, self.facts.forecast(row)) {
             match (kind, notes.last_mut()) {
                 _ if redundant == Some(&text) => {}
                 (Advice::Says, Some(last)) if last.tone == Tone::Plain => {
@@ -85,7 +75,7 @@ impl Sample<'_> {
         let lag = TotalLag::of(track.lag);
         notes.push(Tone::Plain.note(match evidence(lag) {
             Some(evidence) => format!("The replica is {} records behind (from {evidence}).", lag_count(lag)),
-            None => log_text(&row),
+            None => log_text(row),
         }));
         let topic = &row.partition.topic;
         let freeing = state.shown().freeing.iter().filter(|it| it.is_of(topic));

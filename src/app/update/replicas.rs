@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::app::replica_pane::{Note, details};
 use crate::app::state::replicas::ReplicaPage;
-use crate::app::state::{Overlay, StoredReplicas};
+use crate::app::state::{Overlay, StoredReplicas, Subject};
 use crate::app::{Action, Effects, State};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Timestamp;
@@ -13,7 +13,10 @@ use crate::terms::Timestamp;
 const MAX_PARAGRAPH: usize = 500;
 
 /// Takes a new sample of the running cluster.
-pub(super) fn on_sample(state: &mut State, facts: ClusterFacts) {
+pub(super) fn on_sample(state: &mut State, mut facts: ClusterFacts) {
+    if state.setup.subject == Subject::Recording {
+        state.view.replicas.replayed.estimate(facts.at, &mut facts.rows);
+    }
     state.world.cluster.facts = Some(facts);
     state.world.cluster.lost = None;
     // The history needs every sample, and several may arrive between two frames.

@@ -139,11 +139,7 @@ impl<'a> ReplicaLine<'a> {
             offline: row.offline,
             records_per_s: row.records_per_s,
             bytes_per_s: row.bytes_per_s,
-            in_sync_in_s: match row.in_sync_in {
-                InSyncIn::Now => Some(0),
-                InSyncIn::Seconds(seconds) => Some(seconds),
-                InSyncIn::Never | InSyncIn::Unknown => None,
-            },
+            in_sync_in_s: row.in_sync_in.seconds(),
             falls_behind: row.in_sync_in == InSyncIn::Never,
             age_ms: row.log_end_at.map(|at| now.0 - at.0),
             causes: row.causes.iter().map(replicas::cause).collect(),

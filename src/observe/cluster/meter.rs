@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::backlog::BacklogMeter;
 use super::bursts::BurstEstimator;
 use super::changes::ClusterChanges;
 use super::lag_time::{EndHistory, lag_ms};
@@ -20,6 +21,7 @@ const LASTING_MS: i64 = 20_000;
 #[derive(Debug, Default)]
 pub struct ReplicaMeter {
     tracks: BTreeMap<(TopicPartition, i32), Track>,
+    backlogs: BacklogMeter,
     changes: ClusterChanges,
 }
 
@@ -75,6 +77,7 @@ impl ReplicaMeter {
                 row.in_sync_in = in_sync_in(row, track, appended);
             }
         }
+        self.backlogs.estimate(sample.at, &mut rows);
         rows
     }
 
@@ -288,7 +291,7 @@ fn rate_since(values: &VecDeque<(Timestamp, Offset)>, since: Timestamp) -> Optio
     clippy::cast_sign_loss,
     reason = "saturates; it is an estimate"
 )]
-fn seconds(left: u64, per_second: f64) -> Option<u64> {
+pub(super) fn seconds(left: u64, per_second: f64) -> Option<u64> {
     (per_second > 0.0).then(|| (left as f64 / per_second).ceil() as u64)
 }
 
@@ -443,6 +446,42 @@ mod tests {
         let row = follower(&mut meter, &sample_at(10, 2000, 200, &[1]));
         assert_eq!(row.in_sync_in, InSyncIn::Never);
         assert_eq!(row.causes, [Cause::SlowerThanLeader { takes: 10.0, appends: 100.0 }]);
+    }
+
+    /// Returns broker 2's rows of two partitions at second `s`. Both leaders end at 1,000 + 10 `s`.
+    fn two_followers(meter: &mut ReplicaMeter, s: i64, ends: [i64; 2]) -> Vec<ReplicaRow> {
+        let [mut sample, other] = ends.map(|end| sample_at(s, 1000 + 10 * s, end, &[1]));
+        let name = TopicPartition::new("orders", 8);
+        sample.metadata.partitions.extend(other.metadata.partitions.into_values().map(|known| (name.clone(), known)));
+        sample.replicas.extend(other.replicas.into_iter().map(|((_, broker), it)| ((name.clone(), broker), it)));
+        meter.take(&sample).into_iter().filter(|row| row.broker == 2).collect()
+    }
+
+    /// Returns the estimates after ten seconds in which two followers got from offset 100 to `ends`.
+    fn estimates_of_two(ends: [i64; 2]) -> Vec<(InSyncIn, usize)> {
+        let mut meter = ReplicaMeter::new();
+        two_followers(&mut meter, 0, [100, 100]);
+        two_followers(&mut meter, 10, ends).iter().map(|row| (row.in_sync_in, row.causes.len())).collect()
+    }
+
+    #[test]
+    fn a_follower_that_waits_for_its_turn_ends_with_the_backlog_of_its_broker() {
+        // The backlog falls from 1,800 to 1,500 records.
+        assert_eq!(estimates_of_two([550, 150]), [(InSyncIn::Seconds(16), 0), (InSyncIn::Seconds(50), 0)]);
+    }
+
+    #[test]
+    fn a_growing_backlog_leaves_each_follower_its_own_estimate() {
+        assert_eq!(estimates_of_two([210, 110]), [(InSyncIn::Seconds(890), 0), (InSyncIn::Never, 1)]);
+    }
+
+    #[test]
+    fn a_stalled_follower_does_not_end_with_the_backlog() {
+        let mut meter = ReplicaMeter::new();
+        two_followers(&mut meter, 0, [100, 100]);
+        let rows = two_followers(&mut meter, 20, [1000, 100]);
+        assert_eq!(InSyncIn::of_all(&rows), InSyncIn::Never);
+        assert_eq!(rows[1].causes, [Cause::StandsStill { seconds: 20 }]);
     }
 
     #[test]

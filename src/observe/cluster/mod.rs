@@ -1,5 +1,6 @@
 //! Samples of the running cluster: leaders, replicas and log dirs as the brokers report them.
 
+mod backlog;
 mod bursts;
 mod changes;
 pub(crate) mod configs;
@@ -12,6 +13,7 @@ mod sample;
 mod volumes;
 
 pub use crate::client::{Quorum, QuorumReplica};
+pub(crate) use backlog::BacklogMeter;
 pub use bursts::CATCH_UP_PAUSE;
 pub use configs::read_configs;
 pub use hidden::HiddenTopics;

@@ -84,6 +84,33 @@ pub enum InSyncIn {
     Unknown,
 }
 
+impl InSyncIn {
+    /// Returns the time until all of `rows` are in sync.
+    pub(crate) fn of_all<'a>(rows: impl IntoIterator<Item = &'a ReplicaRow>) -> Self {
+        let lagging = rows.into_iter().filter(|row| !row.is_in_sync());
+        lagging.map(|row| row.in_sync_in).max_by_key(|estimate| estimate.rank()).unwrap_or(Self::Now)
+    }
+
+    /// Returns a number that orders estimates from the best to the worst.
+    pub(crate) fn rank(self) -> u64 {
+        match self {
+            Self::Now => 0,
+            Self::Seconds(seconds) => seconds.saturating_add(1).min(u64::MAX - 2),
+            Self::Unknown => u64::MAX - 1,
+            Self::Never => u64::MAX,
+        }
+    }
+
+    /// Returns the seconds until the replica is in sync, or `None` without an estimate.
+    pub(crate) fn seconds(self) -> Option<u64> {
+        match self {
+            Self::Now => Some(0),
+            Self::Seconds(seconds) => Some(seconds),
+            Self::Never | Self::Unknown => None,
+        }
+    }
+}
+
 /// The reason why a replica is out of sync or keeps lagging.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -151,6 +178,14 @@ impl ReplicaRow {
     /// Checks whether `lag_bytes` is exact. A recording can have sizes that were read before the records arrived.
     pub(crate) fn has_exact_lag_bytes(&self) -> bool {
         self.lag_bytes_exact && (self.lag_bytes != Some(0) || self.lag_records <= Some(0))
+    }
+
+    /// Checks whether it has a cause that more bandwidth would not remove.
+    pub(crate) fn is_stalled(&self) -> bool {
+        let stalls = |cause: &Cause| {
+            matches!(cause, Cause::StandsStill { .. } | Cause::NotTakenIn { .. } | Cause::LeaderCorrupt { .. })
+        };
+        self.causes.iter().any(stalls)
     }
 
     /// Returns whether it leads.

@@ -64,7 +64,7 @@ impl ClusterFacts {
 
     /// Counts the problems. This walks all rows.
     pub fn sums(&self) -> ClusterTotals {
-        let mut sums = ClusterTotals { in_sync_in: Some(0), ..ClusterTotals::default() };
+        let mut sums = ClusterTotals { in_sync_in: InSyncIn::of_all(&self.rows).seconds(), ..ClusterTotals::default() };
         let mut last: Option<&TopicPartition> = None;
         for row in &self.rows {
             if last != Some(&row.partition) {
@@ -74,13 +74,7 @@ impl ClusterFacts {
                 sums.without_leader += u64::from(row.leader.is_none());
             }
             sums.only_here += u64::from(row.is_only_in_sync() && Some(row.broker) == self.node_id);
-            if !row.is_in_sync() {
-                sums.out_of_sync += 1;
-                sums.in_sync_in = match row.in_sync_in {
-                    InSyncIn::Seconds(seconds) => sums.in_sync_in.map(|max| max.max(seconds)),
-                    _ => None,
-                };
-            }
+            sums.out_of_sync += u64::from(!row.is_in_sync());
         }
         sums
     }

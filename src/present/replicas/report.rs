@@ -244,13 +244,8 @@ impl CatchUpProgress {
         let replicas = rows.len() as u64;
         let in_sync = replicas - lagging.len() as u64;
         let lag_records: Option<u64> = lagging.iter().map(|row| row.lag_records).sum();
-        let estimates = lagging.iter().map(|row| match row.in_sync_in {
-            InSyncIn::Now => Some(0),
-            InSyncIn::Seconds(seconds) => Some(seconds),
-            InSyncIn::Never | InSyncIn::Unknown => None,
-        });
-        let estimates: Option<Vec<u64>> = estimates.collect();
-        let seconds_left = estimates.and_then(|all| all.into_iter().max());
+        let estimate = InSyncIn::of_all(rows);
+        let seconds_left = estimate.seconds().filter(|_| !lagging.is_empty());
         let all = plural(replicas, "replica", "replicas");
         let mut parts = vec![format!("{} of {all} in sync", count(in_sync))];
         if let Some(lag) = lag_records {
@@ -262,7 +257,7 @@ impl CatchUpProgress {
         }
         if let Some(seconds) = seconds_left {
             parts.push(format!("about {} left", duration(seconds)));
-        } else if lagging.iter().any(|row| row.in_sync_in == InSyncIn::Never) {
+        } else if estimate == InSyncIn::Never {
             parts.push("not catching up".to_owned());
         }
         Self { replicas, in_sync, lag_records, seconds_left, text: parts.join(", ") }

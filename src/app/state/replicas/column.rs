@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use super::history::Track;
 use crate::app::kit::column_named;
-use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::cluster::ReplicaRow;
 
 /// A column of the list of replicas, from left to right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -96,7 +96,7 @@ impl ReplicaColumn {
                 let rate = |it: Replica<'_>| it.row.log_end.and(it.row.bytes_per_s).unwrap_or(-1.0);
                 rate(b).total_cmp(&rate(a))
             }
-            Self::InSyncIn => b.seconds().cmp(&a.seconds()),
+            Self::InSyncIn => b.row.in_sync_in.rank().cmp(&a.row.in_sync_in.rank()),
             Self::Note => {
                 let urgency = |it: Replica<'_>| (severity(it.row), it.truncated, it.records());
                 urgency(b).cmp(&urgency(a))
@@ -123,15 +123,6 @@ impl Replica<'_> {
 
     fn bytes(self) -> u64 {
         self.track.lag.and_then(|lag| lag.bytes).unwrap_or(u64::MAX)
-    }
-
-    fn seconds(self) -> u64 {
-        match self.track.eta {
-            InSyncIn::Now => 0,
-            InSyncIn::Seconds(seconds) => seconds.saturating_add(1),
-            InSyncIn::Unknown => u64::MAX - 1,
-            InSyncIn::Never => u64::MAX,
-        }
     }
 }
 

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use super::ReplicaKey;
-use super::estimate::Estimator;
 use super::summary::TotalLag;
-use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};
+use crate::observe::cluster::{InSyncIn, ReplicaRow};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::{Offset, Timestamp};
 
@@ -13,6 +12,8 @@ use crate::terms::{Offset, Timestamp};
 const MAX_POINTS: usize = 128;
 /// Samples that follow each other more closely than this add no point.
 const MIN_STEP_MS: i64 = 2_500;
+/// A broker counts as not catching up once its replicas have said so for this long. Followers pause between bursts.
+const ALARM_DELAY_MS: i64 = 20_000;
 
 /// The lag in records over time, oldest first. Samples with an unknown lag are left out.
 pub(crate) type Points = Vec<(Timestamp, u64)>;
@@ -80,29 +81,17 @@ pub(crate) struct Track {
     key: ReplicaKey,
     last_end: Option<Offset>,
     series: Series,
-    estimator: Option<Estimator>,
     pub(crate) lag: Option<Lag>,
-    pub(crate) eta: InSyncIn,
 }
 
 /// What the samples show of one broker.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct BrokerTrack {
     points: VecDeque<(Timestamp, u64)>,
-    estimator: Option<Estimator>,
     lag: TotalLag,
     eta: Option<InSyncIn>,
-}
-
-/// The replicas of one broker that are outside the ISR, in one sample.
-#[derive(Default)]
-struct Backlog {
-    records: u64,
-    /// The worst of their estimates.
-    eta: Option<InSyncIn>,
-    is_stalled: bool,
-    /// The number of replicas that gave no answer to measure.
-    unmeasured: usize,
+    /// The time since which the estimate has been "never".
+    never_since: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -127,7 +116,7 @@ impl History {
         if adds_point {
             push_bounded(&mut self.times, facts.at);
         }
-        let mut totals: BTreeMap<i32, (TotalLag, Backlog)> = BTreeMap::new();
+        let mut totals: BTreeMap<i32, (TotalLag, Vec<&ReplicaRow>)> = BTreeMap::new();
         let mut tracks = self.tracks.iter_mut();
         for replicas in facts.rows.chunk_by(|a, b| a.partition == b.partition) {
             let leader = replicas.iter().find(|row| row.is_leader());
@@ -136,9 +125,9 @@ impl History {
                 if adds_point {
                     track.series.push(track.lag.map(|lag| lag.records));
                 }
-                let (total, backlog) = totals.entry(row.broker).or_default();
+                let (total, rows) = totals.entry(row.broker).or_default();
                 total.add(track.lag);
-                backlog.add(row, track.eta);
+                rows.push(row);
             }
         }
         if adds_point {
@@ -146,14 +135,13 @@ impl History {
             push_bounded(&mut self.peaks, lags.max().unwrap_or(0));
         }
         self.brokers.retain(|id, _| totals.contains_key(id));
-        for (id, (lag, backlog)) in totals {
+        for (id, (lag, rows)) in totals {
             let broker = self.brokers.entry(id).or_default();
-            broker.update(facts.at, lag, &backlog);
+            broker.update(facts.at, lag, &rows);
             if adds_point && lag.is_known() {
                 push_bounded(&mut broker.points, (facts.at, lag.records));
             }
         }
-        self.cap_estimates(&facts.rows);
     }
 
     /// Gives each row its track, in case partitions were added, deleted or reassigned.
@@ -169,19 +157,6 @@ impl History {
             old.remove(&key).unwrap_or_else(|| Track::new(key))
         };
         self.tracks = rows.iter().map(track).collect();
-    }
-
-    /// The partitions of a broker share its bandwidth, so one that waits for its turn is in sync when the broker is.
-    fn cap_estimates(&mut self, rows: &[ReplicaRow]) {
-        for (row, track) in rows.iter().zip(&mut self.tracks) {
-            let of_broker = self.brokers.get(&row.broker).and_then(|it| it.eta);
-            track.eta = match (track.eta, of_broker) {
-                _ if track.estimator.is_none() => track.eta,
-                (InSyncIn::Seconds(own), Some(InSyncIn::Seconds(all))) => InSyncIn::Seconds(own.min(all)),
-                (_, Some(all @ InSyncIn::Seconds(_))) => all,
-                (own, _) => own,
-            };
-        }
     }
 
     /// Returns the track of the row at `index` in the newest sample.
@@ -219,15 +194,9 @@ fn push_bounded<T>(values: &mut VecDeque<T>, value: T) {
     values.push_back(value);
 }
 
-fn is_stalled(row: &ReplicaRow) -> bool {
-    let stalls =
-        |it: &Cause| matches!(it, Cause::StandsStill { .. } | Cause::NotTakenIn { .. } | Cause::LeaderCorrupt { .. });
-    row.causes.iter().any(stalls)
-}
-
 impl Track {
     fn new(key: ReplicaKey) -> Self {
-        Self { key, last_end: None, series: Series::default(), estimator: None, lag: None, eta: InSyncIn::Unknown }
+        Self { key, last_end: None, series: Series::default(), lag: None }
     }
 
     fn update(&mut self, facts: &ClusterFacts, row: &ReplicaRow, leader: Option<&ReplicaRow>) {
@@ -243,18 +212,6 @@ impl Track {
             Some(it) => infer_lag(leader?, it.forecast.cut_to, LagSource::Disk),
             None => infer_lag(leader?, self.last_end?, LagSource::LastAnswer),
         });
-        let (Some(records), false) = (row.lag_records, row.is_in_sync()) else {
-            self.estimator = None;
-            self.eta = if row.is_in_sync() { InSyncIn::Now } else { InSyncIn::Unknown };
-            return;
-        };
-        let initial = match row.in_sync_in {
-            InSyncIn::Never if !is_stalled(row) => InSyncIn::Unknown,
-            eta => eta,
-        };
-        let first = Estimator::new(facts.at, records, initial);
-        let estimator = self.estimator.get_or_insert(first);
-        self.eta = estimator.update(facts.at, records, is_stalled(row));
     }
 }
 
@@ -271,33 +228,14 @@ fn infer_lag(leader: &ReplicaRow, end: Offset, source: LagSource) -> Option<Lag>
     Some(Lag { records, bytes: if records == 0 { Some(0) } else { bytes() }, has_exact_bytes: false, source })
 }
 
-impl Backlog {
-    fn add(&mut self, row: &ReplicaRow, eta: InSyncIn) {
-        if row.is_in_sync() {
-            return;
-        }
-        self.records = self.records.saturating_add(row.lag_records.unwrap_or(0));
-        self.unmeasured += usize::from(row.lag_records.is_none());
-        self.is_stalled |= is_stalled(row);
-        self.eta = Some(match (self.eta.unwrap_or(eta), eta) {
-            (InSyncIn::Never, _) | (_, InSyncIn::Never) => InSyncIn::Never,
-            (InSyncIn::Seconds(a), InSyncIn::Seconds(b)) => InSyncIn::Seconds(a.max(b)),
-            _ => InSyncIn::Unknown,
-        });
-    }
-}
-
 impl BrokerTrack {
-    fn update(&mut self, at: Timestamp, lag: TotalLag, backlog: &Backlog) {
+    fn update(&mut self, at: Timestamp, lag: TotalLag, rows: &[&ReplicaRow]) {
         self.lag = lag;
-        let (Some(initial), 0) = (backlog.eta, backlog.unmeasured) else {
-            self.estimator = None;
-            self.eta = backlog.eta.map(|_| InSyncIn::Unknown);
-            return;
-        };
-        let first = Estimator::new(at, backlog.records, initial);
-        let estimator = self.estimator.get_or_insert(first);
-        self.eta = Some(estimator.update(at, backlog.records, backlog.is_stalled));
+        let eta = InSyncIn::of_all(rows.iter().copied());
+        self.never_since = (eta == InSyncIn::Never).then(|| self.never_since.unwrap_or(at));
+        let is_recent = self.never_since.is_some_and(|since| at.0.saturating_sub(since.0) < ALARM_DELAY_MS);
+        let is_unconfirmed = is_recent && !rows.iter().any(|row| !row.is_in_sync() && row.is_stalled());
+        self.eta = Some(if is_unconfirmed { InSyncIn::Unknown } else { eta });
     }
 }
 

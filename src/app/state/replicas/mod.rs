@@ -1,7 +1,6 @@
 //! The samples of the running cluster, their history, and the view of the Replicas pane.
 
 mod column;
-mod estimate;
 mod history;
 mod stored;
 mod summary;

@@ -79,7 +79,7 @@ fn row(partition: TopicPartition, broker: i32, image: &PartitionImage, min_isr: 
         records_per_s: None,
         bytes_per_s: None,
         leader_records_per_s: None,
-        in_sync_in: InSyncIn::Unknown,
+        in_sync_in: if image.isr.contains(&broker) { InSyncIn::Now } else { InSyncIn::Unknown },
         causes: Vec::new(),
     }
 }

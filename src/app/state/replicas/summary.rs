@@ -84,7 +84,7 @@ pub(crate) struct BrokerSummary {
     pub(crate) replicas: u64,
     pub(crate) in_sync: u64,
     pub(crate) lag: TotalLag,
-    /// The smoothed time until all its replicas are in sync.
+    /// The time until all its replicas are in sync.
     pub(crate) eta: InSyncIn,
     /// The lowest replication throttle on its lagging replicas, in bytes per second.
     pub(crate) throttle: Option<u64>,

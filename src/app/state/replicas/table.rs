@@ -7,7 +7,7 @@ use super::column::{Replica, ReplicaColumn, is_behind};
 use super::history::History;
 use super::{BrokerSummary, ClusterSummary, ClusterView, StoredReplicas};
 use crate::app::kit::{Direction, Filter, cursor, natural, sort_beside};
-use crate::observe::cluster::ReplicaRow;
+use crate::observe::cluster::{BacklogMeter, ReplicaRow};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::{Order, TopicPartition};
 
@@ -71,6 +71,8 @@ pub struct ReplicaTable {
     pub direction: Direction,
     /// The filter on partition names.
     pub filter: Filter,
+    /// Estimates the samples of a recording, which may come from a release that measured each replica alone.
+    pub(crate) replayed: BacklogMeter,
     page: ReplicaPage,
     /// The broker that the user selected.
     pinned_broker: Option<i32>,
@@ -96,6 +98,7 @@ impl Default for ReplicaTable {
             sort: ReplicaColumn::Note,
             direction: Direction::Natural,
             filter: Filter::default(),
+            replayed: BacklogMeter::default(),
             page: ReplicaPage::Brokers,
             pinned_broker: None,
             pinned: None,

@@ -126,7 +126,7 @@ impl<'a> Tables<'a> {
         let history = sample.state.view.replicas.history();
         let (row, track) = (sample.facts.rows.get(index)?, history.track(index)?);
         let lag = TotalLag::of(track.lag);
-        let (style, trend) = match track.eta {
+        let (style, trend) = match row.in_sync_in {
             InSyncIn::Now => (theme.text, theme.good),
             _ => (theme.warn, theme.warn),
         };
@@ -140,7 +140,7 @@ impl<'a> Tables<'a> {
             Some(ReplicaColumn::LagRecords) => Cell::text(lag_count(lag), style),
             Some(ReplicaColumn::LagBytes) => Cell::text(lag_size(lag), style),
             Some(ReplicaColumn::Rate) => plain(bytes_rate(row)),
-            Some(ReplicaColumn::InSyncIn) => Cell::text(sample.eta_label(track.eta, lag), style),
+            Some(ReplicaColumn::InSyncIn) => Cell::text(sample.eta_label(row.in_sync_in, lag), style),
             Some(ReplicaColumn::Note) => notes::cell(sample.status(row), theme),
         })
     }
