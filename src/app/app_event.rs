@@ -8,9 +8,10 @@ use std::sync::Arc;
 use super::event::CheckEvent;
 use super::state::VolumeUpdate;
 use super::state::advice::{Advice, PlanFacts, Refused};
+use super::state::forms::admin::{ActiveChanges, CheckedPlan};
 use super::state::forms::query::{Answer, Question};
 use super::state::forms::service::ServiceEvent;
-use super::state::forms::{AdminCheck, BrokerResults, ClusterChange, ClusterReview, FormReply, FormRequest, Query};
+use super::state::forms::{ClusterChange, FormReply, FormRequest, Query};
 use super::state::free_space::FreeFacts;
 use super::state::lifecycle::Lifecycle;
 use super::{Effect, Event};
@@ -19,10 +20,11 @@ use crate::check::health::startup::StartupCheck;
 use crate::check::report::HostReport;
 use crate::plan::cleanup::BackupPlace;
 use crate::plan::volumes::Pressure;
-use crate::plan::{ClusterRequest, LivePlan};
+use crate::plan::{AdminPlan, BrokerResult, ChangeRequest, PlanFormat};
+use crate::present::admin::freeing::Freeing;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::crash_cost::CrashCost;
-use crate::present::mirror::failover::ChecklistRequest;
+use crate::present::mirror::failover::{ChecklistRequest, FailoverRequest};
 use crate::terms::KafkaVersion;
 
 /// Something that happened outside of the state.
@@ -57,13 +59,21 @@ pub(crate) enum AppEvent {
         total: u64,
     },
     PlanRefused(Refused),
-    /// The changes that are meant to stay, among those that the next event lists.
-    Lasting(Vec<LivePlan>),
     /// The title of each applied plan, by hash.
     AppliedTitles(HashMap<String, String>),
-    AdminChecked(AdminCheck),
-    BrokersFreed(BrokerResults),
-    ElectionPlanned(Arc<ClusterReview>),
+    /// A change to the running cluster was planned.
+    ChangePlanned(Arc<CheckedPlan>),
+    /// No change could be planned, for this reason.
+    ChangeNotPlanned(String),
+    /// A change was applied with these results, or failed with this error.
+    ChangeEnded {
+        hash: String,
+        result: Result<Vec<String>, String>,
+    },
+    /// The space that a change has freed so far was measured, with the result of each broker.
+    ChangeFreed(Box<Freeing>, Vec<BrokerResult>),
+    /// The changes whose old values are saved were listed.
+    ChangesListed(ActiveChanges),
     Checklist(ChecklistRequest, Vec<String>),
     Answered(Answer),
     Service(ServiceEvent),
@@ -78,6 +88,17 @@ impl From<Event> for AppEvent {
         let released = |event| Self::Released(Box::new(event));
         match event {
             Event::Check(CheckEvent::HostChanged) => Self::HostChanged,
+            Event::LivePlanned { plan, hash, line } => {
+                let plan = AdminPlan::without_account(hash, plan);
+                Self::ChangePlanned(Arc::new(CheckedPlan { plan, command: line, refusal: None }))
+            }
+            Event::LivePlanFailed(cause) => Self::ChangeNotPlanned(cause),
+            Event::LiveEnded { hash, result } => Self::ChangeEnded { hash, result },
+            Event::Freed(freeing) => {
+                let brokers = BrokerResult::all(&freeing.so_far);
+                Self::ChangeFreed(freeing, brokers)
+            }
+            Event::InForce(all) => Self::ChangesListed(ActiveChanges { all, lasting: Vec::new() }),
             Event::FormRead(reply) => match *reply {
                 FormReply::AppliedTitles(titles) => Self::AppliedTitles(titles),
                 FormReply::Planning { done, total } => Self::PlanProgress { done, total },
@@ -100,16 +121,22 @@ impl From<Event> for AppEvent {
 pub(crate) enum AppEffect {
     /// An effect that means what its released variant says.
     Released(Effect),
+    /// Plans a change to the running cluster.
+    PlanChange(ChangeRequest),
+    /// Plans the group offsets on the target of a mirror.
+    PlanFailover(FailoverRequest),
     /// Plans the balance of a running broker. The throttle is in bytes per second.
     PlanBalance {
         broker: i32,
         throttle: Option<u64>,
     },
-    PlanElection(ClusterRequest),
-    /// Applies the confirmed election with this hash.
-    ApplyElection(String),
-    /// Applies the confirmed plan with this hash to the running cluster, as a change that is meant to stay.
-    ApplyLasting(String),
+    /// Applies the stored and confirmed plan with this hash to the running cluster.
+    ApplyChange {
+        hash: String,
+        format: PlanFormat,
+        /// Whether the change is meant to stay.
+        is_lasting: bool,
+    },
     MakeChecklist(ChecklistRequest),
     /// Makes all later checks and plans for this Kafka version.
     UseVersion(KafkaVersion),
@@ -118,7 +145,12 @@ pub(crate) enum AppEffect {
 
 impl From<Effect> for AppEffect {
     fn from(effect: Effect) -> Self {
-        Self::Released(effect)
+        match effect {
+            Effect::PlanLive(request) => Self::PlanChange(request.into()),
+            Effect::PlanFailover(request) => Self::PlanFailover(request),
+            Effect::ApplyLive { hash } => Self::ApplyChange { hash, format: PlanFormat::Live, is_lasting: false },
+            effect => Self::Released(effect),
+        }
     }
 }
 
@@ -126,10 +158,12 @@ impl AppEffect {
     pub(super) fn into_released(self) -> Effect {
         Effect::ReadForm(match self {
             Self::Released(effect) => return effect,
-            Self::ApplyLasting(hash) => return Effect::ApplyLive { hash },
             Self::PlanBalance { broker, throttle } => FormRequest::Balance { broker, throttle },
-            Self::PlanElection(request) => FormRequest::Cluster(ClusterChange(request)),
-            Self::ApplyElection(hash) => FormRequest::ApplyCluster(hash),
+            Self::PlanFailover(request) => return Effect::PlanFailover(request),
+            Self::PlanChange(ChangeRequest::Live(request)) => return Effect::PlanLive(request),
+            Self::PlanChange(ChangeRequest::Cluster(request)) => FormRequest::Cluster(ClusterChange(request)),
+            Self::ApplyChange { hash, format: PlanFormat::Live, .. } => return Effect::ApplyLive { hash },
+            Self::ApplyChange { hash, format: PlanFormat::Cluster, .. } => FormRequest::ApplyCluster(hash),
             Self::MakeChecklist(request) => FormRequest::Checklist(request),
             Self::UseVersion(version) => FormRequest::UseVersion(version),
             Self::Ask(question) => FormRequest::Query(Query(question)),

@@ -1,8 +1,8 @@
 //! The actions on the running cluster: their commands, their menu rows, and why one is not available.
 
 use crate::plan::{
-    AdminRequest, Class, ClusterRequest, LivePlan, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size,
-    parse_time, parse_topic_setting,
+    AdminRequest, Class, ClusterRequest, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size, parse_time,
+    parse_topic_setting,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -302,9 +302,8 @@ pub(super) fn restorable(state: &State) -> Vec<BackupFacts> {
 }
 
 /// Returns the change to the running cluster that a row of the undo list stands for, if any.
-pub(crate) fn change_of<'a>(state: &'a State, row: &BackupFacts) -> Option<&'a LivePlan> {
-    let mut plans = state.world.in_force.iter().map(|it| &it.plan);
-    plans.find(|plan| plan.hash() == row.plan)
+pub(crate) fn change_of<'a>(state: &'a State, row: &BackupFacts) -> Option<&'a TemporaryChange> {
+    state.world.in_force.iter().find(|change| change.plan.hash() == row.plan)
 }
 
 /// Returns a refusal while another request to the cluster is in progress.

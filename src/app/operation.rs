@@ -15,7 +15,7 @@ use crate::present::facts::Presence;
 use crate::present::mirror::failover::FailoverRequest;
 use crate::present::offline::compare::OPTIONS;
 use crate::present::offline::options::option_label;
-use crate::present::offline::review::Risk;
+use crate::present::review::PlanReview;
 use crate::present::text;
 use crate::present::text::with_period;
 
@@ -227,7 +227,9 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::ListKept => RISK_IN_PLAN,
         Operation::ShowPlan => {
             let plan = state.world.plan.as_ref();
-            plan.map_or("", |it| Risk::of(&it.plan, &state.view.dialogs.facts_of(it).loss).label)
+            plan.map_or("", |it| {
+                PlanReview::of_offline(&it.plan, &it.hash, &state.view.dialogs.facts_of(it).loss).risk().label
+            })
         }
         _ => "",
     }

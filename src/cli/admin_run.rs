@@ -5,28 +5,24 @@ use std::io::{self, Write};
 use super::args::Answers;
 use super::confirm;
 use super::output;
-use super::report::{Advice, JsonReport, Line, LivePlanLine, LiveSummaryLine, MovingLine, Summary, write_lines};
+use super::report::{AdminPlanLine, Advice, JsonReport, Line, LiveSummaryLine, MovingLine, Summary, write_lines};
 use crate::check::step::NextStep;
 use crate::engine::Confirmed;
-use crate::ops::admin::account::AdminPlan;
-use crate::ops::admin::apply::ApplyResult;
+use crate::ops::admin::MoveEnd;
+use crate::ops::admin::apply::{AppliedPlan, restore_command};
 use crate::ops::admin::freed::AppliedChange;
-use crate::ops::admin::gate::{Change, Gate};
-use crate::ops::admin::next_step::{changes_nothing, step, trial};
-use crate::ops::admin::plan::plan_request;
-use crate::ops::admin::workflow::{
-    client_options, find_matching_plan, kafka_equivalent, krescue_command, store_live_plan,
-};
-use crate::ops::admin::{LiveApply, MoveEnd};
+use crate::ops::admin::next_step::{step, trial};
+use crate::ops::admin::route::{Route, find_plan, other_command, store_plan};
+use crate::ops::admin::workflow::{client_options, krescue_command};
 use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::leaders::next_step::after_apply;
 use crate::ops::next_step::Proposal;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::plan::loss::LossAccount;
-use crate::plan::{AdminRequest, Class, LiveAction, LivePlan};
-use crate::present::admin::report::{changed_values, plan_effects, plan_title};
+use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PlanFormat};
+use crate::present::admin::report::kafka_instructions;
+use crate::present::admin::review::{headline, nothing_text};
 use crate::present::command_line::short_hash;
-use crate::present::confirm::Confirmation;
-use crate::present::plan_line::{Tone, line};
+use crate::present::review::PlanReview;
 use crate::present::text::sentence;
 use crate::present::{account, admin, replicas};
 use crate::terms::shell;
@@ -45,24 +41,28 @@ pub(crate) struct RequestOutcome {
 pub(crate) fn run_request(
     context: &Context,
     live: &BlockingClient,
-    request: &AdminRequest,
+    request: impl Into<ChangeRequest>,
     answers: &Answers,
     json: bool,
     out: &mut dyn Write,
 ) -> Result<RequestOutcome, OpError> {
+    let request = request.into();
     let mut run = AdminRun {
         context,
         live,
         answers,
         json,
         arguments: request.arguments(),
-        request: Some(request),
+        request: match &request {
+            ChangeRequest::Live(request) => Some(request),
+            ChangeRequest::Cluster(_) => None,
+        },
         out,
         applied: None,
     };
-    let exit = match run.apply_stored(|plan| request.is_met_by(plan))? {
+    let exit = match run.apply_stored(request.format(), |plan| request.is_met_by(plan))? {
         Some(exit) => exit,
-        None => run.show(&live.run(plan_request(context, &live.client, request))?)?,
+        None => run.show(&live.run(live.route(context).plan(&request))?)?,
     };
     Ok(RequestOutcome { exit, applied: run.applied })
 }
@@ -75,107 +75,90 @@ pub(crate) struct AdminRun<'a> {
     pub(crate) json: bool,
     /// The arguments that make the plan again, without `--apply`.
     pub(crate) arguments: Vec<String>,
-    /// The request of those arguments, if they are one.
+    /// The request that is tried again if its plan is stale, to offer it as the next step.
     pub(crate) request: Option<&'a AdminRequest>,
     pub(crate) out: &'a mut dyn Write,
     /// The change, once it is applied.
     pub(crate) applied: Option<AppliedChange>,
 }
 
-/// The parts of the flow that differ between the kinds of plan.
-pub(crate) trait Reviewed: Change {
-    /// Stores a plan, and returns its hash.
-    fn store(context: &Context, made: &AdminPlan<Self>) -> Result<String, OpError>;
-    fn confirmation(made: &AdminPlan<Self>, host: &str) -> Confirmation;
-    /// Checks whether the cluster already is as the plan would leave it.
-    fn is_idle(&self) -> bool;
-    fn write(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan<Self>) -> Result<(), OpError>;
-    fn apply(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan<Self>, confirmed: Confirmed)
-    -> Result<Exit, OpError>;
-}
-
-impl Reviewed for LivePlan {
-    fn store(context: &Context, made: &AdminPlan) -> Result<String, OpError> {
-        store_live_plan(context, made)
-    }
-
-    fn confirmation(made: &AdminPlan, host: &str) -> Confirmation {
-        Confirmation::of_live(&made.plan, &made.loss, host)
-    }
-
-    fn is_idle(&self) -> bool {
-        changes_nothing(self)
-    }
-
-    fn write(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan) -> Result<(), OpError> {
-        run.write_plan(hash, made)
-    }
-
-    fn apply(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
-        run.apply(hash, made, confirmed)
-    }
-}
-
-impl AdminRun<'_> {
+impl<'a> AdminRun<'a> {
     /// Applies the stored plan that `--yes HASH` names, or returns `None` without that option.
     ///
     /// Fails if `matches_command` rejects the plan.
     pub(crate) fn apply_stored(
         &mut self,
-        matches_command: impl Fn(&LivePlan) -> bool,
+        format: PlanFormat,
+        matches_command: impl Fn(&AdminPlan) -> bool,
     ) -> Result<Option<Exit>, OpError> {
         let Some(prefix) = self.answers.stored() else {
             return Ok(None);
         };
-        let (hash, made) = find_matching_plan(self.context, &prefix.0, &self.words(), matches_command)?;
-        self.write_plan(&hash, &made)?;
-        self.apply(&hash, &made, Confirmed::ByHash).map(Some)
+        let plan = find_plan(self.context, format, &prefix.0)?;
+        if !matches_command(&plan) {
+            return Err(other_command(self.context, &plan, &self.words()));
+        }
+        self.write_plan(&plan)?;
+        self.apply(&plan, Confirmed::ByHash).map(Some)
     }
 
     /// Stores and shows a plan. With `--apply`, confirms and applies it.
-    pub(crate) fn show<P: Reviewed>(&mut self, made: &AdminPlan<P>) -> Result<Exit, OpError> {
-        let hash = P::store(self.context, made)?;
-        P::write(self, &hash, made)?;
+    pub(crate) fn show(&mut self, plan: &AdminPlan) -> Result<Exit, OpError> {
+        if let Some(text) = nothing_text(plan) {
+            return self.end_without_review(plan, text);
+        }
+        store_plan(self.context, plan)?;
+        self.write_plan(plan)?;
         if !self.answers.apply {
-            let next = self.offer(&hash, &made.plan)?;
-            return self.finish((&hash, made), Exit::Findings, &next, None, None);
+            let next = self.offer(plan)?;
+            return self.finish(plan, Exit::Findings, &next, None, None);
         }
         if self.answers.yes_to_all {
-            return P::apply(self, &hash, made, Confirmed::YesToAll);
+            return self.apply(plan, Confirmed::YesToAll);
         }
-        match self.confirm(&hash, made) {
-            Ok(()) => P::apply(self, &hash, made, Confirmed::Typed),
-            Err(error) => self.refuse(&hash, made, error),
+        match self.confirm(plan) {
+            Ok(()) => self.apply(plan, Confirmed::Typed),
+            Err(error) => self.refuse(plan, error),
         }
     }
 
     /// Returns the arguments for a shell.
-    pub(super) fn words(&self) -> String {
+    fn words(&self) -> String {
         shell::join(&self.arguments)
     }
 
-    fn gate<'g, P>(&'g self, plan: &'g P) -> Gate<'g, P> {
-        Gate { context: self.context, client: &self.live.client, plan, words: Some(self.words()) }
+    fn route(&self) -> Route<'a> {
+        self.live.route(self.context)
+    }
+
+    /// Prints `answer` and the notes of a plan that has nothing to review.
+    fn end_without_review(&mut self, plan: &AdminPlan, answer: &str) -> Result<Exit, OpError> {
+        for text in [answer].into_iter().chain(plan.notes().iter().map(String::as_str)) {
+            if self.json {
+                writeln!(output::stderr(), "{text}")?;
+            } else {
+                output::paragraph(self.out, 0, text)?;
+            }
+        }
+        let exit = if plan.notes().is_empty() { Exit::Ok } else { Exit::Findings };
+        self.finish(plan, exit, &NextStep::NOTHING, None, None)
     }
 
     /// Asks the gate, and then the operator.
-    fn confirm<P: Reviewed>(&mut self, hash: &str, made: &AdminPlan<P>) -> Result<(), OpError> {
-        let plan = &made.plan;
-        self.live.run(self.gate(plan).pass(Confirmed::Typed))?;
+    fn confirm(&mut self, plan: &AdminPlan) -> Result<(), OpError> {
+        self.live.run(self.route().gate(plan, Some(&self.words())).pass(Confirmed::Typed))?;
         if !confirm::can_ask() {
-            let command = self.apply_command(hash);
+            let command = self.apply_command(plan);
             return Err(OpError::usage("cannot ask for confirmation: the input is not a terminal")
                 .code(ErrorCode::NoTerminal)
                 .hint(format!("Apply the plan by its hash: {command}")));
         }
         self.out.flush()?;
-        let warning = (plan.risk() == Class::C)
-            .then(|| account::plan_warning(&made.loss).unwrap_or_else(|| admin::LOSES_RECORDS.to_owned()));
-        confirm::ask_for(&P::confirmation(made, &self.context.host), warning)
+        confirm::ask(&PlanReview::of_admin(plan), &self.context.host)
     }
 
     /// Reports why a plan was not applied, with the step that leads on from it.
-    fn refuse<P>(&mut self, hash: &str, made: &AdminPlan<P>, error: OpError) -> Result<Exit, OpError> {
+    fn refuse(&mut self, plan: &AdminPlan, error: OpError) -> Result<Exit, OpError> {
         if !self.json {
             return Err(error);
         }
@@ -188,9 +171,9 @@ impl AdminRun<'_> {
             Proposal::outside(&error).shown
         };
         let summary = Summary {
-            plan: Some(hash.to_owned()),
+            plan: Some(plan.hash.clone()),
             stored: self.context.forbidden().is_none(),
-            advice: Advice::of(&next, Some(&made.loss)),
+            advice: Advice::of(&next, Some(&plan.loss)),
             ..Summary::empty()
         };
         JsonReport::new(self.out).end_with_refusal(&error, None, summary)?;
@@ -199,18 +182,8 @@ impl AdminRun<'_> {
         Ok(error.exit)
     }
 
-    fn apply(&mut self, hash: &str, made: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
-        let (plan, words) = (&made.plan, self.words());
-        let equivalent = kafka_equivalent(self.context, &self.live.client, plan);
-        let apply = LiveApply {
-            context: self.context,
-            client: &self.live.client,
-            hash,
-            plan,
-            confirmed,
-            words: &words,
-            line: &equivalent,
-        };
+    fn apply(&mut self, plan: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
+        let (route, words) = (self.route(), self.words());
         // Write errors are ignored: the broker continues the move either way.
         let mut on_progress = |moving_left, moved_in_s| {
             let text = replicas::move_left(moving_left, moved_in_s);
@@ -222,106 +195,100 @@ impl AdminRun<'_> {
                 let _ = writeln!(output::stderr(), "Copying: {text}");
             }
         };
-        let done = match self.live.run(apply.run(MoveEnd::Follow(&mut on_progress))) {
-            Ok(done) => done,
-            Err(error) => return self.fail(hash, made, error),
-        };
-        self.applied = Some(AppliedChange::of(plan, &done));
-        let keep = plan.keep_request().filter(|_| plan.limits_size() && plan.can_be_restored());
-        let (label, later) = match keep {
-            Some(keep) => {
-                let arguments = format!("{} --apply", shell::join(keep.arguments()));
-                (KEEP_LIMIT, Some(krescue_command(self.context, &arguments)))
-            }
-            None => (RESTORE_LATER, self.restore_command(plan)),
+        let applied = match self.live.run(route.apply(plan, confirmed, Some(&words), MoveEnd::Follow(&mut on_progress)))
+        {
+            Ok(applied) => applied,
+            Err(error) => return self.fail(plan, error),
         };
         if !self.json {
-            self.write_result(&made.loss, &done)?;
-            if let Some(command) = &later {
-                output::next_command(self.out, label, command)?;
-            }
+            self.write_result(&applied)?;
         }
-        // A restore is no command to run now: it would undo the change before that has had its effect.
-        let next = later.map_or(NextStep::NOTHING, |it| NextStep::outside(None, format!("{label} {it}")));
-        self.end((hash, made), &done, &next)
+        let next = self.step_after(plan, &applied)?;
+        let left = &applied.result.left;
+        let (exit, cause) = if left.is_empty() { (Exit::Ok, None) } else { (Exit::Findings, Some(left.join("; "))) };
+        self.applied = applied.change;
+        self.finish(&AdminPlan { loss: applied.loss, ..plan.clone() }, exit, &next, cause, None)
+    }
+
+    /// Returns the step that follows an applied plan. Text output gets the same.
+    fn step_after(&mut self, plan: &AdminPlan, applied: &AppliedPlan) -> io::Result<NextStep> {
+        let later = self.later_command(plan);
+        let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
+        if let Some((label, command)) = later {
+            output::next_command(out, label, &command)?;
+            // A restore is no command to run now: it would undo the change before that has had its effect.
+            return Ok(NextStep::outside(None, format!("{label} {command}")));
+        }
+        let next = after_apply(self.context, &applied.reports);
+        if let Some(text) = next.text() {
+            output::next(out, text)?;
+        }
+        Ok(next)
+    }
+
+    /// Returns the command that keeps or restores a change whose old values are saved, with its label.
+    fn later_command(&self, plan: &AdminPlan) -> Option<(&'static str, String)> {
+        let live = plan.live()?;
+        let restore = restore_command(self.context, live)?;
+        let Some(keep) = live.keep_request().filter(|_| live.limits_size()) else {
+            return Some((RESTORE_LATER, restore));
+        };
+        let arguments = format!("{} --apply", shell::join(keep.arguments()));
+        Some((KEEP_LIMIT, krescue_command(self.context, &arguments)))
     }
 
     /// Reports an apply that was refused or has failed.
-    pub(super) fn fail<P: Change>(&mut self, hash: &str, made: &AdminPlan<P>, error: OpError) -> Result<Exit, OpError> {
+    fn fail(&mut self, plan: &AdminPlan, error: OpError) -> Result<Exit, OpError> {
         if error.exit == Exit::Refused {
-            return self.refuse(hash, made, error);
+            return self.refuse(plan, error);
         }
         let _ = error.write(&mut output::stderr());
         let (next, cause) = (Proposal::outside(&error).shown, Some(error.to_string()));
-        self.finish((hash, made), error.exit, &next, cause, Some(error.code))
+        self.finish(plan, error.exit, &next, cause, Some(error.code))
     }
 
-    /// Ends the run after an apply.
-    pub(super) fn end<P: Change>(
-        &mut self,
-        plan: (&str, &AdminPlan<P>),
-        done: &ApplyResult,
-        next: &NextStep,
-    ) -> Result<Exit, OpError> {
-        if done.left.is_empty() {
-            return self.finish(plan, Exit::Ok, next, None, None);
-        }
-        self.finish(plan, Exit::Findings, next, Some(done.left.join("; ")), None)
-    }
-
-    fn write_plan(&mut self, hash: &str, made: &AdminPlan) -> Result<(), OpError> {
-        let plan = &made.plan;
-        let options = client_options(self.context, &self.live.client);
+    fn write_plan(&mut self, plan: &AdminPlan) -> Result<(), OpError> {
         if self.json {
-            let line = LivePlanLine::of(hash, plan, plan.kafka_command(&options));
-            return Ok(JsonReport::new(self.out).line(&Line::LivePlan(Box::new(line)))?);
+            let line = AdminPlanLine::of(plan, self.route().kafka_command(plan));
+            return Ok(JsonReport::new(self.out).line(&Line::AdminPlan(Box::new(line)))?);
         }
-        let name = output::heading(format!("Plan {}:", short_hash(hash)));
-        output::paragraph(self.out, 0, format!("{name} {}", plan_title(plan)))?;
-        let tone = match plan.class() {
-            Class::A => Tone::Good,
-            Class::B => Tone::Warn,
-            Class::C => Tone::Danger,
-        };
-        let row = |(label, text): (&'static str, String)| line(label, Tone::Plain, text);
-        let risk = format!("{} (class {:?})", admin::risk_label(plan), plan.class());
-        let mut rows = vec![line("Risk", tone, risk)];
-        rows.extend(changed_values(plan).into_iter().map(|it| row(("Changes", it))));
-        rows.extend(if output::verbose() && !made.loss.is_empty() {
-            account::detail_lines(&made.loss)
-        } else {
-            account::admin_lines(&made.loss)
-        });
-        rows.extend(plan_effects(plan).into_iter().map(row));
-        if plan.can_be_restored() {
-            let text = "krescue saves the previous value, and --restore sets it again.";
-            rows.push(line("Undo", Tone::Plain, text));
-        }
-        let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
-        rows.push(row(("Cluster", cluster.escape_debug().to_string())));
+        let name = output::heading(format!("Plan {}:", short_hash(&plan.hash)));
+        output::paragraph(self.out, 0, format!("{name} {}", headline(plan)))?;
         writeln!(self.out)?;
-        write_lines(self.out, &rows)?;
+        write_lines(self.out, &PlanReview::of_admin(plan).rows(output::verbose()))?;
         writeln!(self.out)?;
         // With `--yes HASH`, the operator has seen these commands before.
         if self.answers.stored().is_none() {
-            if let Some(arguments) = admin::what_if_arguments(plan) {
-                let command = krescue_command(self.context, &arguments);
-                writeln!(self.out, "To preview each segment, on a broker's host:")?;
-                writeln!(self.out, "  {}", output::command(command))?;
-            }
-            writeln!(self.out, "The same change with Kafka's own tools:")?;
-            write_equivalent(self.out, plan, &options)?;
+            self.write_other_commands(plan)?;
         }
         Ok(())
     }
 
+    /// Writes the command that previews the plan, and the one for Kafka's own tools, if the plan has them.
+    fn write_other_commands(&mut self, plan: &AdminPlan) -> io::Result<()> {
+        let Some(live) = plan.live() else {
+            return Ok(());
+        };
+        if let Some(arguments) = admin::what_if_arguments(live) {
+            writeln!(self.out, "To preview each segment, on a broker's host:")?;
+            writeln!(self.out, "  {}", output::command(krescue_command(self.context, &arguments)))?;
+        }
+        let (command, input) = kafka_instructions(live, &client_options(self.context, &self.live.client));
+        writeln!(self.out, "The same change with Kafka's own tools:")?;
+        writeln!(self.out, "  {}", output::dim(command))?;
+        if let Some(text) = input {
+            output::paragraph(self.out, 2, text)?;
+        }
+        writeln!(self.out)
+    }
+
     /// Returns the step that applies the plan, or the reason why it would be refused. Text output gets the same.
-    fn offer(&mut self, hash: &str, plan: &impl Reviewed) -> io::Result<NextStep> {
-        let checked = self.live.run(self.gate(plan).check(Confirmed::ByHash));
-        let command = self.apply_command(hash);
+    fn offer(&mut self, plan: &AdminPlan) -> io::Result<NextStep> {
+        let checked = self.live.run(self.route().gate(plan, Some(&self.words())).check(Confirmed::ByHash));
+        let command = self.apply_command(plan);
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
         match checked {
-            Ok(()) if plan.is_idle() => {
+            Ok(()) if plan.changes_nothing() => {
                 writeln!(out, "There is nothing to apply: the cluster is in this state already.")?;
                 Ok(NextStep::NOTHING)
             }
@@ -339,17 +306,13 @@ impl AdminRun<'_> {
         }
     }
 
-    fn apply_command(&self, hash: &str) -> String {
-        let arguments = format!("{} --apply --yes {}", self.words(), short_hash(hash));
+    fn apply_command(&self, plan: &AdminPlan) -> String {
+        let arguments = format!("{} --apply --yes {}", self.words(), short_hash(&plan.hash));
         krescue_command(self.context, &arguments)
     }
 
-    fn restore_command(&self, plan: &LivePlan) -> Option<String> {
-        let arguments = format!("{} --apply", admin::restore_arguments(plan));
-        (plan.can_be_restored()).then(|| krescue_command(self.context, &arguments))
-    }
-
-    pub(super) fn write_result(&mut self, loss: &LossAccount, done: &ApplyResult) -> io::Result<()> {
+    fn write_result(&mut self, applied: &AppliedPlan) -> io::Result<()> {
+        let (done, loss) = (&applied.result, &applied.loss);
         if done.left.is_empty() {
             writeln!(self.out, "{}", output::good("Applied."))?;
         } else {
@@ -366,9 +329,9 @@ impl AdminRun<'_> {
     }
 
     /// Writes the JSON summary, and returns `exit`.
-    pub(super) fn finish<P: Change>(
+    fn finish(
         &mut self,
-        (hash, made): (&str, &AdminPlan<P>),
+        plan: &AdminPlan,
         exit: Exit,
         next: &NextStep,
         cause: Option<String>,
@@ -376,31 +339,15 @@ impl AdminRun<'_> {
     ) -> Result<Exit, OpError> {
         if self.json {
             let line = LiveSummaryLine {
-                plan: hash.to_owned(),
-                class: made.plan.risk(),
+                plan: plan.hash.clone(),
+                class: plan.class(),
                 exit: exit.code(),
                 error_code: code.map(ErrorCode::name),
                 cause,
-                advice: Advice::of(next, Some(&made.loss)),
+                advice: Advice::of(next, Some(&plan.loss)),
             };
             JsonReport::new(self.out).line(&Line::LiveSummary(line))?;
         }
         Ok(exit)
     }
-}
-
-/// Writes the command for Kafka's own tools. The description of a move's input file gets its own line.
-fn write_equivalent(out: &mut dyn Write, plan: &LivePlan, options: &str) -> io::Result<()> {
-    let LiveAction::MoveReplica { partition, broker, to, .. } = &plan.act else {
-        return writeln!(out, "  {}\n", output::dim(plan.kafka_command(options)));
-    };
-    let command = LivePlan::kafka_move_command(options);
-    writeln!(out, "  {}", output::dim(command))?;
-    let text = format!(
-        "First write move.json with topic {}, partition {} and its current replicas. In \"log_dirs\", \
-         give \"{to}\" for broker {broker} and \"any\" for each other replica.",
-        partition.topic, partition.partition
-    );
-    output::paragraph(out, 2, text)?;
-    writeln!(out)
 }

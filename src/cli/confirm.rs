@@ -10,11 +10,8 @@ use super::args::Answers;
 use super::output::{self, danger};
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::loss::LossAccount;
-use crate::plan::{Class, RecoveryPlan};
-use crate::present::account;
-use crate::present::confirm::{Confirmation, Phrase};
-use crate::present::offline::review::Risk;
+use crate::present::confirm::Phrase;
+use crate::present::review::PlanReview;
 
 const YES_OR_NO: &str = "Apply this plan? y/N ";
 
@@ -23,16 +20,9 @@ pub(super) fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
-/// Asks for the phrase that the risk of `plan` requires.
-pub(super) fn ask(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Result<(), OpError> {
-    let warning = (plan.class() == Some(Class::C))
-        .then(|| account::plan_warning(loss).unwrap_or_else(|| Risk::of(plan, loss).text()));
-    writeln!(output::stderr())?;
-    ask_for(&Confirmation::of(plan, loss, host), warning)
-}
-
-/// Asks for the phrase of `confirmation`, after the `warning` about a loss.
-pub(super) fn ask_for(confirmation: &Confirmation, warning: Option<String>) -> Result<(), OpError> {
+/// Asks for the phrase that the risk of a plan requires, after the warning about its loss.
+pub(super) fn ask(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
+    let confirmation = review.confirmation(host);
     let question = match (&confirmation.shown, &confirmation.meaning) {
         (Phrase::Yes, _) => YES_OR_NO.to_owned(),
         (Phrase::Exactly(text), None) => format!("Type \"{text}\" to apply this plan: "),
@@ -40,7 +30,7 @@ pub(super) fn ask_for(confirmation: &Confirmation, warning: Option<String>) -> R
             format!("Type \"{text}\" ({meaning}) to apply this plan: ")
         }
     };
-    let warning = warning.map(|it| danger(it).to_string());
+    let warning = review.warning().map(|it| danger(it).to_string());
     let question = output::lines(warning.into_iter().chain([question]));
     typed(&question, |typed| confirmation.accepts(typed))
 }

@@ -3,7 +3,6 @@
 mod admin_run;
 mod apply;
 pub mod args;
-mod cluster_run;
 pub mod command;
 mod confirm;
 mod context;

@@ -3,11 +3,11 @@
 use std::ffi::OsString;
 use std::io::{self, Write};
 
+use super::admin_run::run_request;
 use super::args::command::Command;
 use super::args::{
     ElectArgs, GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineAction, QuarantineCommand, StatusArgs,
 };
-use super::cluster_run::run_cluster_request;
 use super::command;
 use super::command::DumpDepth;
 use super::help;
@@ -18,6 +18,7 @@ use crate::host::names::select_on_host;
 use crate::host::partition_paths::check_partition_paths;
 use crate::host::topic_file::topic_config_problems;
 use crate::log::Finding;
+use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::names::select_for_election;
 use crate::ops::mirror::input_files::halted_connectors;
 use crate::ops::{Context, Exit, OpError};
@@ -257,7 +258,8 @@ fn elect(context: &Context, args: &ElectArgs, out: &mut dyn Write) -> Result<Exi
         names => select_for_election(context, names, args.broker)?,
     };
     let request = ClusterRequest::elect(partitions, args.broker);
-    run_cluster_request(context, &request, (&args.answers, args.json), out)
+    let live = BlockingClient::new(context)?;
+    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
 }
 
 fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {

@@ -21,8 +21,7 @@ use super::clock::now;
 use super::cluster::ClusterWatch;
 use super::failover::make_checklist;
 use super::inspect::{Opened, Purpose, spawn_event, with_current_time};
-use super::leaders::{apply_cluster, plan_cluster};
-use super::live::{apply_live, list_in_force, plan_balance, plan_failover, plan_live};
+use super::live::{apply_change, list_in_force, plan_balance, plan_change, plan_failover};
 use super::log_view;
 use super::retention::read_retention;
 use super::run::Dashboard;
@@ -43,12 +42,10 @@ impl Dashboard {
             AppEffect::PlanBalance { broker, throttle } => {
                 plan_balance(context, candidate(), (broker, throttle), messages);
             }
-            AppEffect::PlanElection(request) => {
-                plan_cluster(context, candidate(), request, messages);
-            }
-            AppEffect::ApplyElection(hash) => apply_cluster(context, candidate(), hash, messages),
-            AppEffect::ApplyLasting(hash) => {
-                apply_live(context, candidate(), (hash, true), messages);
+            AppEffect::PlanChange(request) => plan_change(context, candidate(), request, messages),
+            AppEffect::PlanFailover(request) => plan_failover(context, request, messages),
+            AppEffect::ApplyChange { hash, format, is_lasting } => {
+                apply_change(context, candidate(), hash, format, is_lasting, messages);
             }
             AppEffect::MakeChecklist(request) => {
                 make_checklist(context, self.host.as_deref(), request, messages);
@@ -97,15 +94,7 @@ impl Dashboard {
                     cluster.at_once();
                 }
             }
-            Effect::PlanLive(wish) => {
-                let candidate = self.candidates.get(self.chosen).cloned();
-                plan_live(&self.context, candidate, wish, &self.messages);
-            }
-            Effect::ApplyLive { hash } => {
-                let candidate = self.candidates.get(self.chosen).cloned();
-                apply_live(&self.context, candidate, (hash, false), &self.messages);
-            }
-            Effect::PlanFailover(wish) => plan_failover(&self.context, wish, &self.messages),
+            Effect::PlanLive(_) | Effect::PlanFailover(_) | Effect::ApplyLive { .. } => self.run_effect(effect.into()),
             Effect::ReadMirror => self.read_mirror(),
             Effect::ReadForm(request) => self.read_form(request),
             Effect::SaveScreen => self.save_screen(),

@@ -6,27 +6,25 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::state::TemporaryChange;
-use crate::app::state::forms::{AdminCheck, BrokerResults};
+use crate::app::state::forms::admin::{ActiveChanges, CheckedPlan};
 use crate::app::{AppEvent, Event, Level};
 use crate::engine::{Confirmed, LiveStore};
-use crate::host::HostAccess;
-use crate::host::{Candidate, Host};
-use crate::ops::admin::account::AdminPlan;
-use crate::ops::admin::apply::FROM_DASHBOARD;
+use crate::host::{Candidate, Host, HostAccess};
+use crate::ops::admin::apply::AppliedPlan;
 use crate::ops::admin::freed::{AppliedChange, FreedWatch};
-use crate::ops::admin::gate::Gate;
-use crate::ops::admin::plan::plan_request;
-use crate::ops::admin::workflow::{find_live_plan, kafka_equivalent, store_live_plan};
-use crate::ops::admin::{LiveApply, MoveEnd, balance, throttle};
+use crate::ops::admin::route::{Route, find_plan, store_plan};
+use crate::ops::admin::workflow::krescue_command;
+use crate::ops::admin::{MoveEnd, balance, throttle};
 use crate::ops::cluster::connection::runtime;
 use crate::ops::cluster::{LiveClient, live_client};
 use crate::ops::mirror::{failover_client, make_failover_plan};
 use crate::ops::{Context, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::{AdminRequest, DeletionTimes, LiveAction, LivePlan, Pace};
+use crate::plan::{AdminPlan, ChangeRequest, DeletionTimes, LiveAction, Pace, PlanFormat};
 use crate::present::admin::freeing::Freeing;
+use crate::present::admin::review::nothing_text;
 use crate::present::mirror::failover::FailoverRequest;
-use crate::terms::Timestamp;
+use crate::terms::{Timestamp, shell};
 
 use super::inspect::{Message, spawn_event, with_current_time};
 
@@ -36,19 +34,18 @@ const PAUSE: Duration = Duration::from_secs(2);
 const BALANCING: &str = "the moves have begun, and the Replicas pane shows them; if you quit krescue, the running ones finish and no other starts";
 
 /// Makes and stores the plan of a request, in a thread.
-pub(super) fn plan_live(
+pub(super) fn plan_change(
     context: &Arc<Context>,
     candidate: Option<Candidate>,
-    request: AdminRequest,
+    request: ChangeRequest,
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, listener) = (Arc::clone(context), messages.clone());
-    spawn_event(messages, move || {
-        let made = with_cluster(&context, candidate, async |live| {
-            let made = plan_request(&context, &live.client, &request).await?;
-            planned(&context, live, made, &listener).await
-        });
-        made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
+    let context = Arc::clone(context);
+    spawn_planning(messages, move || {
+        with_cluster(&context, candidate, async |live| {
+            let route = live.route(&context);
+            store_and_check(route, route.plan(&request).await?).await
+        })
     });
 }
 
@@ -59,102 +56,116 @@ pub(super) fn plan_balance(
     (broker, throttle): (i32, Option<u64>),
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, listener) = (Arc::clone(context), messages.clone());
-    spawn_event(messages, move || {
-        let made = with_cluster(&context, candidate, async |live| {
+    let context = Arc::clone(context);
+    spawn_planning(messages, move || {
+        with_cluster(&context, candidate, async |live| {
             let pace = Pace { throttle, ..Pace::default() };
             let plan = balance::plan(&live.client, broker, DEFAULT_TOLERANCE, pace).await?;
-            planned(&context, live, plan.into(), &listener).await
-        });
-        made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
+            store_and_check(live.route(&context), plan.into()).await
+        })
     });
 }
 
 /// Makes and stores the plan for the groups on a flow's target, in a thread.
 pub(super) fn plan_failover(context: &Context, request: FailoverRequest, messages: &UnboundedSender<Message>) {
-    let (context, listener) = (with_current_time(context), messages.clone());
-    spawn_event(messages, move || {
-        make_failover_plan(&context, &request)
-            .and_then(|plan| {
-                let live = client_for(&context, None, &plan)?;
-                block_on(planned(&context, &live, plan.into(), &listener))?
-            })
-            .unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
+    let context = with_current_time(context);
+    spawn_planning(messages, move || {
+        let plan = make_failover_plan(&context, &request)?.into();
+        let live = client_for(&context, None, &plan)?;
+        block_on(store_and_check(live.route(&context), plan))?
     });
 }
 
-/// Stores a plan unless the session is read-only, reports its account and the gate's answer, and returns the event that
-/// shows it.
-async fn planned(
-    context: &Context,
-    live: &LiveClient,
-    made: AdminPlan,
+fn spawn_planning(
     messages: &UnboundedSender<Message>,
-) -> Result<Event, OpError> {
-    let hash = store_live_plan(context, &made)?;
-    let AdminPlan { plan, loss } = made;
-    let gate = Gate { context, client: &live.client, plan: &plan, words: None };
-    let refusal = gate.check(Confirmed::Typed).await.err();
-    let check = AppEvent::AdminChecked(AdminCheck {
-        hash: hash.clone(),
-        loss,
-        refusal: refusal.map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
+    plan: impl FnOnce() -> Result<CheckedPlan, OpError> + Send + 'static,
+) {
+    spawn_event(messages, move || match plan() {
+        Ok(checked) => AppEvent::ChangePlanned(Arc::new(checked)),
+        Err(error) => AppEvent::ChangeNotPlanned(one_line(&error)),
     });
-    let _ = messages.send(Message::of(check));
-    Ok(Event::LivePlanned { line: kafka_equivalent(context, &live.client, &plan), plan: Arc::new(plan), hash })
 }
 
-/// Applies the plan with this hash in a thread, then reports the temporary changes in effect.
-pub(super) fn apply_live(
+/// Stores a plan unless the session is read-only, and asks the gate about it.
+async fn store_and_check(route: Route<'_>, plan: AdminPlan) -> Result<CheckedPlan, OpError> {
+    if let Some(text) = nothing_text(&plan) {
+        return Err(plan.notes().iter().fold(OpError::refused(text), OpError::hint));
+    }
+    store_plan(route.context, &plan)?;
+    let refusal = route.gate(&plan, None).check(Confirmed::Typed).await.err();
+    let command = match plan.request() {
+        Some(request) => krescue_command(route.context, &shell::join(request.arguments())),
+        None => route.kafka_command(&plan),
+    };
+    let refusal = refusal.map(|it| format!("This plan cannot be applied: {}", one_line(&it)));
+    Ok(CheckedPlan { plan, command, refusal })
+}
+
+/// Applies the plan with this hash in a thread, then reports the changes in effect.
+pub(super) fn apply_change(
     context: &Arc<Context>,
     candidate: Option<Candidate>,
-    (hash, is_lasting): (String, bool),
+    hash: String,
+    format: PlanFormat,
+    is_lasting: bool,
     messages: &UnboundedSender<Message>,
 ) {
-    let context = Arc::clone(context);
-    let listener = messages.clone();
+    let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
-        let asked = candidate.clone();
-        let result = find_live_plan(&context, &hash).and_then(|(hash, plan)| {
-            let live = &client_for(&context, asked, &plan)?;
-            let apply = LiveApply {
-                context: &context,
-                client: &live.client,
-                hash: &hash,
-                plan: &plan,
-                confirmed: Confirmed::Typed,
-                words: FROM_DASHBOARD,
-                line: &kafka_equivalent(&context, &live.client, &plan),
-            };
-            // A balance can take hours, and must not hold up other changes meanwhile.
-            let mut started = Some(Event::LiveEnded { hash: hash.clone(), result: Ok(vec![BALANCING.to_owned()]) });
-            let mut on_progress = |_: i64, _: Option<u64>| {
-                if let Some(event) = started.take() {
-                    let _ = listener.send(Message::of(event));
-                }
-            };
-            let end = match plan.act {
-                LiveAction::Balance(_) => MoveEnd::Follow(&mut on_progress),
-                _ => MoveEnd::LeaveRunning,
-            };
-            let mut done = block_on(apply.run(end))??;
-            let store = LiveStore::new(&context.state_dir()?.value);
-            if is_lasting && let Err(error) = store.mark_lasting(&hash) {
-                done.left.push(format!("the change counts as temporary: {}", error.sentence()));
+        let applied = find_plan(&context, format, &hash)
+            .and_then(|plan| apply(&context, candidate.clone(), &plan, is_lasting, &listener));
+        let _ = listener.send(Message::of(AppEvent::ChangesListed(active_changes(&context))));
+        let result = applied.map_err(|error| one_line(&error)).map(|applied| {
+            let done = result_lines(&applied);
+            if let Some(applied) = applied.change {
+                follow_freed(
+                    &context,
+                    candidate,
+                    Change { hash: hash.clone(), applied, done: done.clone() },
+                    &listener,
+                );
             }
-            let left = done.left.iter().map(|left| format!("not finished: {left}"));
-            let lines: Vec<String> = done.lines.iter().cloned().chain(left).collect();
-            Ok(Change { hash, applied: AppliedChange::of(&plan, &done), done: lines })
+            done
         });
-        let kept = Message::of(Event::InForce(kept_changes(&context, &listener)));
-        let _ = listener.send(kept);
-        let result = result.map(|change| {
-            let lines = change.done.clone();
-            follow_freed(&context, candidate, change, &listener);
-            lines
-        });
-        Event::LiveEnded { hash, result: result.map_err(|error| one_line(&error)) }
+        AppEvent::ChangeEnded { hash, result }
     });
+}
+
+fn apply(
+    context: &Context,
+    candidate: Option<Candidate>,
+    plan: &AdminPlan,
+    is_lasting: bool,
+    messages: &UnboundedSender<Message>,
+) -> Result<AppliedPlan, OpError> {
+    let live = client_for(context, candidate, plan)?;
+    // A balance can take hours, and must not hold up other changes meanwhile.
+    let mut started = Some(AppEvent::ChangeEnded { hash: plan.hash.clone(), result: Ok(vec![BALANCING.to_owned()]) });
+    let mut on_progress = |_: i64, _: Option<u64>| {
+        if let Some(event) = started.take() {
+            let _ = messages.send(Message::of(event));
+        }
+    };
+    let end = match plan.live().map(|live| &live.act) {
+        Some(LiveAction::Balance(_)) => MoveEnd::Follow(&mut on_progress),
+        _ => MoveEnd::LeaveRunning,
+    };
+    let mut applied = block_on(live.route(context).apply(plan, Confirmed::Typed, None, end))??;
+    let left = &mut applied.result.left;
+    // No dialog shows the result of such a plan, and the notice of a success is easy to miss.
+    if plan.format() == PlanFormat::Cluster && !left.is_empty() {
+        return Err(OpError::failed(format!("Not finished: {}", left.join("; "))));
+    }
+    if is_lasting && let Err(error) = LiveStore::new(&context.state_dir()?.value).mark_lasting(&plan.hash) {
+        left.push(format!("the change counts as temporary: {}", error.sentence()));
+    }
+    Ok(applied)
+}
+
+fn result_lines(applied: &AppliedPlan) -> Vec<String> {
+    let left = applied.result.left.iter().map(|left| format!("not finished: {left}"));
+    let reports = applied.reports.iter().map(|report| format!("check :{}", report.command()));
+    applied.result.lines.iter().cloned().chain(left).chain(reports).collect()
 }
 
 /// A change that was made just now.
@@ -190,16 +201,14 @@ fn follow_freed(
                     None
                 };
                 let is_over = stays.is_some();
-                let results =
-                    AppEvent::BrokersFreed(BrokerResults { hash: change.hash.clone(), brokers: sample.brokers });
-                let _ = messages.send(Message::of(results));
-                let reported = Event::Freed(Box::new(Freeing {
+                let freeing = Freeing {
                     hash: change.hash.clone(),
                     plan: Arc::clone(&plan),
                     done: change.done.clone(),
                     so_far: sample.so_far,
                     stays,
-                }));
+                };
+                let reported = AppEvent::ChangeFreed(Box::new(freeing), sample.brokers);
                 // The receiver is dropped when the dashboard ends.
                 if messages.send(Message::of(reported)).is_err() || is_over {
                     return Ok(());
@@ -238,21 +247,24 @@ pub(super) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
             let level = Level::Warn;
             let _ = notices.send(Message::of(Event::Notice { level, text }));
         }
-        Event::InForce(kept_changes(&context, &notices))
+        AppEvent::ChangesListed(active_changes(&context))
     });
 }
 
-/// Returns the changes in effect, after it has reported which of them are meant to stay.
-pub(super) fn kept_changes(context: &Context, messages: &UnboundedSender<Message>) -> Vec<TemporaryChange> {
+pub(super) fn active_changes(context: &Context) -> ActiveChanges {
+    let mut changes = ActiveChanges::default();
     let Some(dir) = &context.settings.state_dir else {
-        return Vec::new();
+        return changes;
     };
     let store = LiveStore::new(&dir.value);
-    let kept = store.active_changes();
-    let lasting = kept.iter().filter(|it| store.is_lasting(&it.hash));
-    let lasting = AppEvent::Lasting(lasting.map(|it| it.plan.clone()).collect());
-    let _ = messages.send(Message::of(lasting));
-    kept.into_iter().map(|kept| TemporaryChange { plan: kept.plan, since: Timestamp(kept.since) }).collect()
+    for active in store.active_changes() {
+        let change = TemporaryChange { plan: active.plan, since: Timestamp(active.since) };
+        if store.is_lasting(&active.hash) {
+            changes.lasting.push(change.clone());
+        }
+        changes.all.push(change);
+    }
+    changes
 }
 
 /// Runs `ask` with a client of the cluster, of the broker that is open.
@@ -270,9 +282,9 @@ fn own_client(context: &Context, candidate: Option<Candidate>) -> Result<LiveCli
 }
 
 /// Returns a client of the cluster that a plan changes.
-fn client_for(context: &Context, candidate: Option<Candidate>, plan: &LivePlan) -> Result<LiveClient, OpError> {
-    match &plan.act {
-        LiveAction::GroupPositions(positions) => failover_client(context, positions),
+fn client_for(context: &Context, candidate: Option<Candidate>, plan: &AdminPlan) -> Result<LiveClient, OpError> {
+    match plan.live().map(|live| &live.act) {
+        Some(LiveAction::GroupPositions(positions)) => failover_client(context, positions),
         _ => own_client(context, candidate),
     }
 }

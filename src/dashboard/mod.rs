@@ -17,7 +17,6 @@ mod failover;
 mod host_watch;
 mod input;
 mod inspect;
-mod leaders;
 mod live;
 mod log_view;
 mod outside;

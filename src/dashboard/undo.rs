@@ -13,14 +13,14 @@ use crate::present::offline::review::title;
 
 use super::clock::now;
 use super::inspect::{Message, spawn_event};
-use super::live::kept_changes;
+use super::live::active_changes;
 
 /// Lists the applied plans in a thread, and checks for each whether it can still be undone.
 pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Message>) {
     let (context, sender) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         // A command may have changed a setting since the dashboard was opened.
-        let _ = sender.send(Message::of(Event::InForce(kept_changes(&context, &sender))));
+        let _ = sender.send(Message::of(AppEvent::ChangesListed(active_changes(&context))));
         let state_dir = context.state_dir().map_err(|error| error.to_string());
         let kept = state_dir.and_then(|dir| {
             let kept = list_backups(&dir.value, now()).map_err(|error| error.sentence())?;

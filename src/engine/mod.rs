@@ -98,7 +98,7 @@ pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
 pub(crate) use store::damage_store::damaged_partitions;
 pub use store::live_store::{ActiveChange, LiveStore, audit_live};
-pub(crate) use store::live_store::{audit_admin, audit_change, audit_confirmed};
+pub(crate) use store::live_store::{audit_change, audit_confirmed};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub(crate) use store::prune::prune_history;
 pub(crate) use store::scans::{SavedFolders, SavedScans, ScanStore, StoredScan, release_scan_space};

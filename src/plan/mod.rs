@@ -41,14 +41,15 @@ pub mod volumes;
 pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, parse_time};
 pub(crate) use crate::format::quantity::duration_text;
 pub use crate::format::quantity::{parse_rate, parse_size, size_text};
+pub(crate) use admin::{
+    AdminChange, AdminPlan, BrokerResult, ChangeRequest, ClusterAction, ClusterPlan, ClusterRequest, DeletionTimes,
+    Election, MOVE_THROTTLE, NothingFreed, Pace, PlanFormat, Reassignment, ReplicaOrder, abort_arguments,
+    kafka_abort_command,
+};
 pub use admin::{
     AdminRequest, BrokerFreed, CORDONED_LOG_DIRS, FALLBACK_TIMEOUT_MS, FreeingProgress, GroupBelow, GroupPosition,
     GroupPositions, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan, MirrorBelow, QuotaLimit, RecordsTo,
     ReplicaSize, SavedCommit, freed_by_broker, parse_topic_setting,
-};
-pub(crate) use admin::{
-    BrokerResult, ClusterAction, ClusterPlan, ClusterRequest, DeletionTimes, Election, MOVE_THROTTLE, NothingFreed,
-    Pace, Reassignment, ReplicaOrder, abort_arguments, kafka_abort_command,
 };
 pub use admin::{ReplicaMove, ReplicaMoves, TransactionAbort};
 pub use cold_start::{

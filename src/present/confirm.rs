@@ -188,7 +188,7 @@ pub(crate) struct Confirmation {
 }
 
 impl Confirmation {
-    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
+    pub(super) fn of(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
         let deleted = loss.of_cause(Cause::Plan);
         let deleted = deleted.filter(|it| it.state != RecordState::Expired);
         let mut names: Vec<_> = deleted.clone().map(|it| it.partition.as_str()).collect();
@@ -240,7 +240,7 @@ impl Confirmation {
         Self { meaning, ..self }
     }
 
-    pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount, host: &str) -> Self {
+    pub(super) fn of_live(plan: &LivePlan, loss: &LossAccount, host: &str) -> Self {
         let size: u64 = loss.entries.iter().map(|it| it.bytes).sum();
         // The loss of a config change is estimated from bytes; that of a deletion is an exact offset range.
         let amount = match (&plan.act, Count::total(&loss.entries).number()) {

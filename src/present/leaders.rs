@@ -89,7 +89,7 @@ pub(crate) fn action_text(plan: &ClusterPlan) -> String {
 }
 
 /// Says that a plan has nothing to do.
-pub(crate) fn nothing_text(plan: &ClusterPlan) -> &'static str {
+pub(super) fn nothing_text(plan: &ClusterPlan) -> &'static str {
     match plan.action {
         ClusterAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
         ClusterAction::Keep { .. } => "There is nothing to keep: this host saved no such change.",
@@ -100,18 +100,17 @@ pub(crate) fn nothing_text(plan: &ClusterPlan) -> &'static str {
     }
 }
 
-pub(crate) fn risk(plan: &ClusterPlan) -> (&'static str, Tone) {
+pub(super) fn risk_label(plan: &ClusterPlan) -> &'static str {
     match plan.class {
         // The partition may have lost records with its last leader.
-        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => ("Adds no loss", Tone::Good),
-        Class::A => (class_word(Some(Class::A)), Tone::Good),
-        Class::B => ("Overwrites offsets", Tone::Warn),
-        Class::C => (class_word(Some(Class::C)), Tone::Danger),
+        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => "Adds no loss",
+        Class::B => "Overwrites offsets",
+        class => class_word(Some(class)),
     }
 }
 
 /// Returns the input that confirms a plan.
-pub(crate) fn phrase(plan: &ClusterPlan) -> Phrase {
+pub(super) fn phrase(plan: &ClusterPlan) -> Phrase {
     match (&plan.action, plan.class) {
         (_, Class::A) => Phrase::Yes,
         (ClusterAction::Elect { elections, .. }, _) => Phrase::Exactly(match elections.as_slice() {
@@ -123,7 +122,7 @@ pub(crate) fn phrase(plan: &ClusterPlan) -> Phrase {
 }
 
 /// Returns one line for each change of a plan.
-pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
+pub(super) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
     let row = |label, text: String| line(label, Tone::Plain, text);
     match &plan.action {
         ClusterAction::Elect { elections, orders } => {

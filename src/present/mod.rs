@@ -31,6 +31,7 @@ pub mod recovery;
 pub mod replicas;
 pub(crate) mod replication;
 pub mod retention;
+pub(crate) mod review;
 pub(crate) mod scan;
 pub(crate) mod service;
 pub mod start_verdict;

@@ -143,14 +143,11 @@ impl Viewer {
 impl State {
     /// Returns the loss account of the plan on screen.
     pub(crate) fn plan_loss(&self) -> Option<LossAccount> {
-        let dialogs = &self.view.dialogs;
-        match (self.view.top()?, &self.world.plan, &dialogs.cluster_plan) {
-            (Overlay::Live(dialog), ..) => Some(dialogs.admin_loss(&dialog.hash, &dialog.plan)),
-            (Overlay::Plan(dialog), Some(shown), _) if shown.hash == dialog.hash => {
-                Some(dialogs.facts_of(shown).loss.clone())
+        match (self.view.top()?, &self.world.plan) {
+            (Overlay::Plan(dialog), Some(shown)) if shown.hash == dialog.hash => {
+                Some(self.view.dialogs.facts_of(shown).loss.clone())
             }
-            (Overlay::Plan(dialog), _, Some(made)) if made.hash == dialog.hash => Some(made.loss.clone()),
-            _ => None,
+            _ => Some(self.shown_change()?.plan.loss.clone()),
         }
     }
 }

@@ -5,26 +5,35 @@ use std::sync::Arc;
 use crate::app::action::PaneId;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
-use crate::app::plan_text::{self, PlanText};
 use crate::app::state::advice::Offer;
-use crate::app::state::forms::review::{Review, Unfolded};
-use crate::app::state::{LiveDialog, LiveWork, Overlay, State, TemporaryChange};
+use crate::app::state::forms::admin::{ActiveChanges, CheckedPlan};
+use crate::app::state::forms::review::Review;
+use crate::app::state::{LiveDialog, LiveWork, Overlay, PlanDialog, State, TemporaryChange};
 use crate::app::{AppEffect, Effects, live_actions, volume_pane};
 use crate::plan::volumes::{NEARLY_FULL, Pressure};
-use crate::plan::{LiveAction, LivePlan};
+use crate::plan::{AdminPlan, BrokerResult, ChangeRequest, LiveAction, PlanFormat};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
-use crate::present::confirm::Confirmation;
+use crate::present::admin::review::action_text;
 use crate::present::facts::Presence;
+use crate::present::review::PlanReview;
 
 use super::acts::review;
-use super::{leaders, mirror, notify, segments};
+use super::{mirror, notify, segments};
 
 /// The throttles that the plan of a balance offers in turn, in bytes per second.
 const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];
 
+/// Requests the plan of a change, unless another request is in progress.
+pub(super) fn plan_change(state: &mut State, request: impl Into<ChangeRequest>, effects: &mut Effects) {
+    match live_actions::busy(state) {
+        Some(why) => notify(state, effects, Level::Warn, &why),
+        None => plan(state, AppEffect::PlanChange(request.into()), effects),
+    }
+}
+
 /// Requests a plan with the effect that makes it.
-pub(super) fn plan(state: &mut State, make: impl Into<AppEffect>, effects: &mut Effects) {
+pub(super) fn plan(state: &mut State, make: AppEffect, effects: &mut Effects) {
     state.view.overlays.clear();
     state.world.live_work = Some(LiveWork { what: "preparing a plan".to_owned(), since: state.now });
     let text = "Asking the brokers for the effect of the change…";
@@ -48,16 +57,15 @@ pub(super) fn next_throttle(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Shows a plan. `command` does the same with Kafka's own tools.
-pub(super) fn show(state: &mut State, plan: Arc<LivePlan>, hash: String, command: String, effects: &mut Effects) {
+/// Shows a plan that was just made.
+pub(super) fn show(state: &mut State, checked: &Arc<CheckedPlan>, effects: &mut Effects) {
     state.world.live_work = None;
+    let plan = &checked.plan;
+    state.view.dialogs.checked_plans.insert(plan.hash.clone(), Arc::clone(checked));
     state.view.dialogs.is_lasting = matches!(state.view.dialogs.origin, Some(Overlay::WhatIf))
-        && state.may_last(&plan)
-        && !plan.purges()
+        && plan.live().is_some_and(|live| state.may_last(live) && !live.purges())
         && !is_short_of_space(state);
-    let mut dialog = dialog(plan, hash);
-    dialog.refused = obstacle(state, &dialog);
-    open(state, dialog, command, effects);
+    open(state, checked, obstacle(state, checked), effects);
 }
 
 /// Checks whether a volume of this host or of another broker is filling up. A lower limit is then an emergency setting.
@@ -75,42 +83,34 @@ pub(super) fn toggle_lasting(state: &mut State) {
     if let Some(Overlay::Live(dialog)) = state.view.overlays.last()
         && !dialog.applied
         && state.may_last(&dialog.plan)
+        && let Some(checked) = state.shown_change()
     {
-        let dialogs = &mut state.view.dialogs;
-        dialogs.is_lasting = !dialogs.is_lasting;
-        let loss = dialogs.admin_loss(&dialog.hash, &dialog.plan);
-        if let Some(review) = &mut dialogs.review {
-            review.text = PlanText::of_live(&dialog.plan, &loss, dialogs.is_lasting);
+        state.view.dialogs.is_lasting = !state.view.dialogs.is_lasting;
+        let text = PlanReview::of_admin(&checked.plan).brief(&state.review_context());
+        if let Some(review) = &mut state.view.dialogs.review {
+            review.text = text;
         }
     }
 }
 
-fn dialog(plan: Arc<LivePlan>, hash: String) -> LiveDialog {
-    LiveDialog {
-        lines: admin::plan_lines(&hash, &plan).into(),
-        hash,
-        plan,
-        scroll: 0,
-        prompt: None,
-        refused: None,
-        applied: false,
-        outcome: None,
-    }
-}
-
-fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Effects) {
-    let loss = state.view.dialogs.admin_loss(&dialog.hash, &dialog.plan);
-    let content = Review {
-        text: PlanText::of_live(&dialog.plan, &loss, state.view.dialogs.is_lasting),
-        details: plan_text::live::details(&dialog.plan, &loss, &dialog.hash).into(),
-        command,
-        confirmation: Confirmation::of_live(&dialog.plan, &loss, &state.setup.host),
-        is_recovery: false,
-        unfolded: Unfolded::Nothing,
-        write_mode: None,
-        blocked_by: None,
+fn open(state: &mut State, checked: &CheckedPlan, refused: Option<String>, effects: &mut Effects) {
+    let content = Review::new(&PlanReview::of_admin(&checked.plan), &state.review_context(), checked.command.clone());
+    let hash = checked.plan.hash.clone();
+    // The released dialog for the running cluster can hold only one format of plan.
+    let dialog = match checked.plan.live() {
+        Some(live) => Overlay::Live(LiveDialog {
+            lines: admin::plan_lines(&hash, live).into(),
+            hash,
+            plan: Arc::clone(live),
+            scroll: 0,
+            prompt: None,
+            refused,
+            applied: false,
+            outcome: None,
+        }),
+        None => Overlay::Plan(PlanDialog { hash, lines: content.details.clone(), scroll: 0, prompt: None, refused }),
     };
-    review::open(state, Overlay::Live(dialog), content, effects);
+    review::open(state, dialog, content, effects);
 }
 
 /// Plans to keep the change whose result is on screen.
@@ -119,7 +119,7 @@ pub(super) fn keep(state: &mut State, effects: &mut Effects) {
         && state.may_keep(dialog)
         && let Some(request) = dialog.plan.keep_request()
     {
-        leaders::plan(state, request, effects);
+        plan_change(state, request, effects);
     }
 }
 
@@ -130,30 +130,22 @@ pub(super) fn on_plan_failed(state: &mut State, cause: &str, effects: &mut Effec
 }
 
 /// Returns why a plan cannot be applied even in write mode.
-pub(super) fn obstacle(state: &State, dialog: &LiveDialog) -> Option<String> {
-    if dialog.applied {
-        return Some("This plan was already applied.".to_owned());
-    }
-    state
-        .session
-        .refusal()
-        .or_else(|| live_actions::busy(state))
-        .or_else(|| state.view.dialogs.admin_checks.get(&dialog.hash)?.refusal.clone())
+pub(super) fn obstacle(state: &State, checked: &CheckedPlan) -> Option<String> {
+    state.session.refusal().or_else(|| live_actions::busy(state)).or_else(|| checked.refusal.clone())
 }
 
-/// Sends the confirmed plan to the brokers.
-pub(super) fn apply(state: &mut State, effects: &mut Effects) {
-    let Some(Overlay::Live(dialog)) = state.view.top_mut() else {
-        return;
-    };
-    dialog.applied = true;
-    state.world.live_work = Some(LiveWork { what: dialog.plan.description(), since: state.now });
-    let hash = dialog.hash.clone();
-    if state.view.dialogs.is_lasting {
-        effects.push(AppEffect::ApplyLasting(hash));
+/// Sends the confirmed plan to the brokers. Its dialog stays open if it can show the result.
+pub(super) fn apply(state: &mut State, plan: &AdminPlan, effects: &mut Effects) {
+    if let Some(dialog) = open_dialog(state, &plan.hash) {
+        dialog.applied = true;
     } else {
-        effects.push(Effect::ApplyLive { hash });
+        state.view.overlays.clear();
+        // A demo's hint describes the cluster before the change.
+        state.view.hint = None;
     }
+    state.world.live_work = Some(LiveWork { what: action_text(plan), since: state.now });
+    let is_lasting = state.view.dialogs.is_lasting;
+    effects.push(AppEffect::ApplyChange { hash: plan.hash.clone(), format: plan.format(), is_lasting });
 }
 
 /// Reports the result of an applied plan.
@@ -179,12 +171,13 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         super::volumes::read(state, effects);
     }
     // The verdict on a stopped broker depends on the leaders.
-    let is_election = (state.view.dialogs.cluster_plan.as_ref()).is_some_and(|it| it.hash == hash);
+    let checked = state.view.dialogs.checked_plans.get(hash);
+    let may_change_leaders = checked.is_some_and(|it| it.plan.format() == PlanFormat::Cluster);
     // A move, a limit or a quota changes the next step for a volume.
     let logs = &state.world.logs;
     let is_about_space = logs.advice().is_some_and(|it| matches!(it.offer, Some(Offer::Admin { .. })))
         || logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
-    if is_about_space || is_election && state.world.presence() == Some(&Presence::Down) {
+    if is_about_space || may_change_leaders && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.on_check_started();
         effects.push(Effect::List);
     }
@@ -193,20 +186,21 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
     }
 }
 
-/// Takes the temporary changes that are in effect. A change that was restored frees nothing more.
-pub(super) fn on_temporary_changes(state: &mut State, kept: Vec<TemporaryChange>) {
-    let freeing = &mut state.world.freeing;
-    freeing.retain(|freeing| is_in_effect(&freeing.plan, &kept));
-    state.world.in_force = kept;
+/// Takes the changes that are in effect. A change that was restored frees nothing more.
+pub(super) fn on_active_changes(state: &mut State, changes: ActiveChanges) {
+    state.world.freeing.retain(|freeing| is_in_effect(freeing, &changes.all));
+    state.world.in_force = changes.all;
+    state.view.dialogs.lasting = changes.lasting;
 }
 
-fn is_in_effect(plan: &LivePlan, kept: &[TemporaryChange]) -> bool {
-    !plan.can_be_restored() || kept.iter().any(|kept| kept.plan == *plan)
+fn is_in_effect(freeing: &Freeing, kept: &[TemporaryChange]) -> bool {
+    !freeing.plan.can_be_restored() || kept.iter().any(|kept| kept.plan == *freeing.plan)
 }
 
 /// Takes what a change has freed so far, and reports it once the deletion has finished.
-pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Effects) {
-    if !is_in_effect(&freeing.plan, &state.world.in_force) {
+pub(super) fn on_freed(state: &mut State, freeing: Freeing, brokers: Vec<BrokerResult>, effects: &mut Effects) {
+    state.view.dialogs.broker_results.insert(freeing.hash.clone(), brokers);
+    if !is_in_effect(&freeing, &state.world.in_force) {
         return;
     }
     if let Some(stays) = &freeing.stays {
@@ -243,12 +237,17 @@ pub(super) fn show_freed(state: &mut State, effects: &mut Effects) {
         let text = "No change in this session makes Kafka delete segments.";
         return notify(state, effects, Level::Note, text);
     };
-    let dialog = LiveDialog {
-        applied: true,
-        outcome: Some(Ok(freeing.done.clone())),
-        ..dialog(Arc::clone(&freeing.plan), freeing.hash.clone())
-    };
-    open(state, dialog, String::new(), effects);
+    let outcome = Some(Ok(freeing.done.clone()));
+    // Another program's event loop may report on a plan that it has never shown.
+    let checked = state.view.dialogs.checked_plans.entry(freeing.hash.clone()).or_insert_with(|| {
+        let plan = AdminPlan::without_account(freeing.hash.clone(), Arc::clone(&freeing.plan));
+        Arc::new(CheckedPlan { plan, command: String::new(), refusal: None })
+    });
+    let checked = Arc::clone(checked);
+    open(state, &checked, None, effects);
+    if let Some(dialog) = open_dialog(state, &checked.plan.hash) {
+        (dialog.applied, dialog.outcome) = (true, outcome);
+    }
 }
 
 fn open_dialog<'a>(state: &'a mut State, hash: &str) -> Option<&'a mut LiveDialog> {

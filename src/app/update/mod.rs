@@ -65,14 +65,11 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
         AppEvent::PlanRefused(refused) => forms::on_refused(state, refused, effects),
         AppEvent::AppliedTitles(titles) => dialogs.applied_titles = titles,
-        AppEvent::Lasting(plans) => dialogs.lasting = plans,
-        AppEvent::AdminChecked(check) => {
-            dialogs.admin_checks.insert(check.hash.clone(), check);
-        }
-        AppEvent::BrokersFreed(results) => {
-            dialogs.broker_results.insert(results.hash, results.brokers);
-        }
-        AppEvent::ElectionPlanned(made) => leaders::show(state, made, effects),
+        AppEvent::ChangePlanned(checked) => live::show(state, &checked, effects),
+        AppEvent::ChangeNotPlanned(cause) => live::on_plan_failed(state, &cause, effects),
+        AppEvent::ChangeEnded { hash, result } => live::on_applied(state, &hash, result, effects),
+        AppEvent::ChangeFreed(freeing, brokers) => live::on_freed(state, *freeing, brokers, effects),
+        AppEvent::ChangesListed(changes) => live::on_active_changes(state, changes),
         AppEvent::Checklist(request, lines) => mirror::show_checklist(state, &request, lines),
         AppEvent::Service(event) => forms::on_service(state, event, effects),
         AppEvent::Answered(answer) => tasks::on_answer(state, answer),
@@ -153,13 +150,6 @@ fn on_released(state: &mut State, event: Event, effects: &mut Effects) {
         }
         Event::StoredReplicas(stored) => replicas::on_stored(state, stored),
         Event::FormRead(reply) => forms::on_reply(state, *reply, effects),
-        Event::LivePlanned { plan, hash, line } => {
-            live::show(state, plan, hash, line, effects);
-        }
-        Event::LivePlanFailed(cause) => live::on_plan_failed(state, &cause, effects),
-        Event::LiveEnded { hash, result } => live::on_applied(state, &hash, result, effects),
-        Event::InForce(kept) => live::on_temporary_changes(state, kept),
-        Event::Freed(freeing) => live::on_freed(state, *freeing, effects),
         Event::Mirror(read) => {
             mirror::on_read(state, read);
         }

@@ -7,7 +7,6 @@ use crate::app::effect::Effect;
 use crate::app::operation::Operation;
 use crate::app::state::{CommandLine, Overlay, Pending, State, WorkKind};
 use crate::app::{Effects, command, live_actions, operation};
-use crate::plan::LivePlan;
 
 use super::acts::{self, review};
 use super::{forms, free_space, keys, segments};
@@ -73,7 +72,7 @@ fn choose_undo(state: &mut State, effects: &mut Effects) {
     let Some(item) = items.get(*cursor).filter(|item| item.why_not.is_none()) else {
         return;
     };
-    let restore = live_actions::change_of(state, item).and_then(LivePlan::restore_request);
+    let restore = live_actions::change_of(state, item).and_then(|change| change.plan.restore_request());
     let act = restore.map_or_else(|| Operation::Undo(item.plan.clone()), Operation::Live);
     let why = operation::refusal(state, &act);
     if why.is_none() {

@@ -1,6 +1,6 @@
 //! Runs the commands that open the viewer, show a report or plan a rescue.
 
-use super::{acts, forms, leaders, viewer};
+use super::{acts, forms, live, viewer};
 use crate::app::command::Task;
 use crate::app::event::Level;
 use crate::app::operation::Operation;
@@ -34,7 +34,7 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Effects) {
             if matches!(request, ClusterRequest::ResetGroups(_)) {
                 state.view.dialogs.due_reports.remove("groups");
             }
-            leaders::plan(state, request, effects);
+            live::plan_change(state, request, effects);
         }
         Task::Admin(request) => acts::on_operation(state, Operation::Live(request), effects),
         Task::Mouse => {

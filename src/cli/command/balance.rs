@@ -16,7 +16,7 @@ use crate::ops::admin::throttle;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::{AdminRequest, LiveAction, LivePlan, Pace};
+use crate::plan::{AdminPlan, AdminRequest, LiveAction, Pace, PlanFormat};
 use crate::present::text::sentence;
 use crate::terms::shell;
 
@@ -58,12 +58,14 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
         out,
         applied: None,
     };
-    let has_pace = |plan: &LivePlan| {
-        matches!(&plan.act, LiveAction::Balance(it)
+    let has_pace = |act: &LiveAction| {
+        matches!(act, LiveAction::Balance(it)
             if pace.at_once.is_none_or(|count| it.at_once() == usize::from(count))
                 && pace.throttle.is_none_or(|rate| it.throttle == Some(rate)))
     };
-    if let Some(exit) = run.apply_stored(|plan| request.is_met_by(plan) && has_pace(plan))? {
+    let is_requested =
+        |plan: &AdminPlan| plan.live().is_some_and(|live| request.is_met_by(live) && has_pace(&live.act));
+    if let Some(exit) = run.apply_stored(PlanFormat::Live, is_requested)? {
         return Ok(exit);
     }
     let (report, plan) = live.run(plan_live_balance(&live.client, broker, tolerance, pace))?;

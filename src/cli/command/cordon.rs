@@ -11,5 +11,5 @@ use crate::plan::AdminRequest;
 pub(in crate::cli) fn cordon(context: &Context, args: &CordonArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = BlockingClient::new(context)?;
     let request = AdminRequest::Cordon { broker: live.broker(args.broker)?, dir: args.dir.clone(), on: !args.lift };
-    Ok(run_request(context, &live, &request, &args.answers, args.json, out)?.exit)
+    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
 }

@@ -24,7 +24,7 @@ pub(in crate::cli) fn delete_records(
     };
     let request = AdminRequest::DeleteRecords { partition: args.partition.clone(), to };
     let live = BlockingClient::new(context)?;
-    let RequestOutcome { exit, applied } = run_request(context, &live, &request, &args.answers, args.json, out)?;
+    let RequestOutcome { exit, applied } = run_request(context, &live, request, &args.answers, args.json, out)?;
     let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, applied, exit) else {
         return Ok(exit);
     };

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 
 use super::findings::{write_answer, write_next_step};
 use crate::check::step::NextStep;
+use crate::cli::admin_run::run_request;
 use crate::cli::args::GroupsArgs;
-use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{Advice, GroupLine, JsonReport, Line, Report as _, Summary};
 use crate::host::Host;
@@ -28,7 +28,8 @@ const MAX_ROWS: usize = 40;
 pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.reset {
         let request = ClusterRequest::reset(args.group.clone(), args.only.clone());
-        return run_cluster_request(context, &request, (&args.answers, args.json), out);
+        let live = BlockingClient::new(context)?;
+        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
     }
     let (report, next) = match ask_cluster(context, args) {
         Ok(answer) => answer,

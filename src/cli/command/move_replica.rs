@@ -35,5 +35,5 @@ pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut
         broker: live.broker(args.broker)?,
         to: args.to.clone(),
     };
-    Ok(run_request(context, &live, &request, &args.answers, args.json, out)?.exit)
+    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
 }

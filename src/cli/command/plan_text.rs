@@ -7,7 +7,7 @@ use super::findings::write_next_step;
 use crate::check::step::NextStep;
 use crate::cli::apply::Applied;
 use crate::cli::output::{self, danger, good, heading, name_some, next, next_command, paragraph, warning};
-use crate::cli::report::{MAX_NAMES, PartitionState, write_review};
+use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
 use crate::host::{Host, VersionBasis};
 use crate::log::FindingCode;
 use crate::ops::offline::request::Request;
@@ -21,8 +21,8 @@ use crate::present::command_line::short_hash;
 use crate::present::loss::partitions;
 use crate::present::offline::decision::start_warning;
 use crate::present::offline::effect::reread_bytes;
-use crate::present::offline::review::PlanReview;
 use crate::present::offline::{has_work, is_changed, summary};
+use crate::present::review::PlanReview;
 use crate::present::service::ServiceAction;
 use crate::present::text::with_period;
 use crate::terms::shell;
@@ -74,11 +74,13 @@ impl PlanText<'_> {
             String::new()
         };
         let (hash, host_name) = (short_hash(self.hash), &self.context.host);
-        let mut review = PlanReview::of(self.plan, self.loss);
+        let mut review = PlanReview::of_offline(self.plan, self.hash, self.loss);
         if ends_deleted_topic(self.context, self.host, self.request) {
-            review.note_deleted_topic(self.loss);
+            review.note_deleted_topic();
         }
-        write_review(self.out, (&review, self.loss), &format!("Plan {hash} for {broker} on {host_name}{version}"))
+        writeln!(self.out)?;
+        paragraph(self.out, 0, heading(format!("Plan {hash} for {broker} on {host_name}{version}")))?;
+        write_lines(self.out, &review.rows(output::verbose()))
     }
 
     /// Names the same recovery with the clean hand-over, if the operator chose no mode and that one is faster.

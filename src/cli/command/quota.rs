@@ -4,7 +4,6 @@ use std::io::Write;
 
 use crate::cli::admin_run::run_request;
 use crate::cli::args::QuotaArgs;
-use crate::cli::cluster_run::run_cluster_request;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::ClusterRequest;
@@ -16,9 +15,10 @@ pub(in crate::cli) fn quota(
     keep: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    let live = BlockingClient::new(context)?;
     if keep {
         let request = ClusterRequest::KeepQuota(args.client_id.clone());
-        return run_cluster_request(context, &request, (&args.answers, args.json), out);
+        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
     }
     let request = AdminRequest::Quota {
         client_id: args.client_id.clone(),
@@ -28,6 +28,5 @@ pub(in crate::cli) fn quota(
             (None, false) => QuotaLimit::None,
         },
     };
-    let live = BlockingClient::new(context)?;
-    Ok(run_request(context, &live, &request, &args.answers, args.json, out)?.exit)
+    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::jobs::report_unreadable;
 use crate::cli::admin_run::{KEEP_LIMIT, run_request};
 use crate::cli::args::RetentionArgs;
-use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::freed_report::FreedReport;
 use crate::cli::output::{self, Align, Table};
 use crate::cli::report::{ConfigLine, JsonReport, Line};
@@ -29,13 +28,13 @@ pub(in crate::cli) fn retention(
     keep: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    let live = BlockingClient::new(context)?;
     if keep {
         let request = ClusterRequest::KeepConfigs(args.topic.clone());
-        return run_cluster_request(context, &request, (&args.answers, args.json), out);
+        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
     }
-    let live = BlockingClient::new(context)?;
     if let Some(request) = change_request(args) {
-        let exit = run_request(context, &live, &request, &args.answers, args.json, out)?.exit;
+        let exit = run_request(context, &live, request, &args.answers, args.json, out)?.exit;
         if args.wait_freed.is_none() || exit != Exit::Ok {
             return Ok(exit);
         }

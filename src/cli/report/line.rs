@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::boot_line::{BootEndLine, BootFindingLine, BootLine};
 use super::live::{
-    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine, MovingLine, QuorumLine,
-    ReplicaLine, ReplicasSummaryLine,
+    AdminPlanLine, BrokerLine, CatchUpLine, ConfigLine, FreedLine, LiveRunLine, LiveSummaryLine, MovingLine,
+    QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 
 use crate::check::health::Health;
@@ -92,10 +92,8 @@ pub(crate) enum Line<'a> {
     #[serde(rename = "progress")]
     Moving(MovingLine),
     /// A plan for the running cluster.
-    LivePlan(Box<LivePlanLine<'a>>),
-    /// A plan for leaders, reassignments or consumer groups.
     #[serde(rename = "live_plan")]
-    ClusterPlan(Box<super::ClusterPlanLine<'a>>),
+    AdminPlan(Box<AdminPlanLine<'a>>),
     /// A running reassignment.
     Reassignment(&'a crate::plan::Reassignment),
     /// One commit of a consumer group.

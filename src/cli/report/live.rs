@@ -3,11 +3,12 @@
 use serde::Serialize;
 
 use super::Advice;
+use super::leaders::ClusterPlanLine;
 use crate::check::step::{NextFields, NextStep};
 use crate::client::Quorum;
 use crate::observe::cluster::{Cause, ClusterSample, InSyncIn, ReplicaRow};
 use crate::ops::Exit;
-use crate::plan::{Class, GroupBelow, LiveAction, LivePlan, MirrorBelow, TruncationCause};
+use crate::plan::{AdminChange, AdminPlan, Class, GroupBelow, LiveAction, LivePlan, MirrorBelow, TruncationCause};
 use crate::present::replicas;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport, ReplicaTotals};
@@ -282,7 +283,23 @@ impl ReplicasSummaryLine {
     }
 }
 
-/// A plan for the running cluster.
+/// A plan for the running cluster. Its fields depend on its format.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub(crate) enum AdminPlanLine<'a> {
+    Live(LivePlanLine<'a>),
+    Cluster(ClusterPlanLine<'a>),
+}
+
+impl<'a> AdminPlanLine<'a> {
+    pub(crate) fn of(plan: &'a AdminPlan, kafka_line: String) -> Self {
+        match &plan.change {
+            AdminChange::Live(live) => Self::Live(LivePlanLine::of(&plan.hash, live, kafka_line)),
+            AdminChange::Cluster(cluster) => Self::Cluster(ClusterPlanLine::of(&plan.hash, cluster, kafka_line)),
+        }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "unrelated facts")]
 pub(crate) struct LivePlanLine<'a> {

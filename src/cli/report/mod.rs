@@ -23,17 +23,17 @@ pub(super) mod volume_text;
 
 pub(super) use boot_line::{BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine};
 pub(super) use json::JsonReport;
-pub(super) use leaders::{ClusterPlanLine, GroupLine};
+pub(super) use leaders::GroupLine;
 pub(super) use line::{Advice, BackupLine, JobLine, Line, ProgressLine, RunLine, VerifiedLine, time};
 pub(super) use live::{
-    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine, MovingLine, QuorumLine,
-    ReplicaLine, ReplicasSummaryLine,
+    AdminPlanLine, BrokerLine, CatchUpLine, ConfigLine, FreedLine, LiveRunLine, LiveSummaryLine, MovingLine,
+    QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 pub(super) use mirror_line::{
     ClusterLine, FlowLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, MirroredPartitionLine, MirroredTopicLine,
     PositionLine, PromoteStepLine, SkippedCheckLine, SourceLine, TranslationLine,
 };
-pub(super) use plan::{MAX_NAMES, write_lines, write_review};
+pub(super) use plan::{MAX_NAMES, write_lines};
 pub(super) use progress::ProgressReport;
 pub(super) use retention::{log_line, segment_lines, setting_lines};
 pub(super) use text::TextReport;

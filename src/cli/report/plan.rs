@@ -7,14 +7,11 @@ use super::text::write_finding;
 use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table, group_by, hanging, heading, paragraph};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::loss::LossAccount;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
-use crate::present::account;
 use crate::present::loss::partitions;
 use crate::present::offline::is_changed;
 use crate::present::offline::partition::{planned_text, steps_text};
-use crate::present::offline::review::PlanReview;
-use crate::present::plan_line::{PlanLine, Tone, line};
+use crate::present::plan_line::{PlanLine, Tone};
 use crate::present::recovery;
 use crate::present::status::shown_totals;
 use crate::present::text::{bytes, capitalized, plural, sentence};
@@ -159,25 +156,6 @@ fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> i
         }
     }
     Ok(())
-}
-
-/// Prints what the operator agrees to by applying a plan. With `--verbose`, the loss has one row for each entry.
-pub(in crate::cli) fn write_review(
-    out: &mut dyn Write,
-    (review, loss): (&PlanReview, &LossAccount),
-    title: &str,
-) -> io::Result<()> {
-    let risk = line("Risk", review.risk.tone, review.risk.text());
-    let details = output::verbose().then(|| account::detail_lines(loss));
-    let rows = (details.iter().flatten())
-        .chain(review.loss.iter().filter(|_| details.is_none()))
-        .chain(&review.effect)
-        .chain([&risk])
-        .chain(&review.backup)
-        .chain(&review.next_startup);
-    writeln!(out)?;
-    paragraph(out, 0, heading(title))?;
-    write_lines(out, rows)
 }
 
 /// Prints labelled lines as a table.

@@ -230,25 +230,13 @@ pub fn audit_live(
     confirmed: Confirmed,
     (line, outcome): (&str, &str),
 ) -> Result<(), EngineError> {
-    let plan = (hash, plan, None);
-    audit_admin(state_dir, (who, at), plan, confirmed, (line, outcome))
-}
-
-/// Like [`audit_live`], with the loss account if the entry ends an apply.
-pub(crate) fn audit_admin(
-    state_dir: &Path,
-    (who, at): (&Who, Timestamp),
-    (hash, plan, loss): (&str, &LivePlan, Option<&LossAccount>),
-    confirmed: Confirmed,
-    (line, outcome): (&str, &str),
-) -> Result<(), EngineError> {
     let act = AuditAction::Live {
         cluster_id: plan.cluster_id.clone(),
         what: plan.description(),
         line: line.to_owned(),
         outcome: outcome.to_owned(),
     };
-    let about = (hash, plan.restores.clone(), loss);
+    let about = (hash, plan.restores.clone(), None);
     audit_change(state_dir, (who, at), about, confirmed, act)
 }
 

@@ -1,23 +1,30 @@
-//! A plan for the running cluster with its loss account, and the replicas on which that plan frees nothing.
+//! The draft of a plan for the running cluster with its loss account, and the replicas on which that plan frees nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::client::{Client, ClusterMetadata, LogDirReport};
-use crate::plan::LivePlan;
 use crate::plan::loss::{LossAccount, OfflineReplica};
+use crate::plan::{Class, ClusterAction, LivePlan};
 use crate::terms::TopicPartition;
 
-/// A plan with its loss account. The plan's hash does not cover the account.
-#[derive(Debug, Clone)]
-pub(crate) struct AdminPlan<P = LivePlan> {
-    pub(crate) plan: P,
+/// What the planner of a [`LivePlan`] returns.
+pub(crate) struct LiveDraft {
+    pub(crate) plan: LivePlan,
     pub(crate) loss: LossAccount,
 }
 
-impl From<LivePlan> for AdminPlan {
+impl From<LivePlan> for LiveDraft {
     fn from(plan: LivePlan) -> Self {
         Self { loss: LossAccount::of_admin_plan(&plan), plan }
     }
+}
+
+/// What the planner of a [`ClusterAction`] returns.
+pub(crate) struct ClusterDraft {
+    pub(crate) action: ClusterAction,
+    pub(crate) class: Class,
+    pub(crate) loss: LossAccount,
+    pub(crate) notes: Vec<String>,
 }
 
 /// Names in each entry the replicas that keep their segments, because their broker is down or their log dir is offline.

@@ -1,18 +1,28 @@
 //! Applies a plan to the running cluster: checks it, saves the old values, makes the change, reads it back and audits
 //! it.
 
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use super::facts::{MoveOutcome, follow_move, own_value, replica_sizes, retention_check_interval};
+use super::freed::AppliedChange;
 use super::gate::Gate;
+use super::route::Route;
 use super::throttle::Balancing;
 use super::workflow::krescue_command;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Deleted, Recipient};
-use crate::engine::{Confirmed, LiveStore, audit_admin};
+use crate::engine::{AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
+use crate::ops::leaders::next_step::reports_after;
+use crate::ops::leaders::{elect, keep, reassignments, reset};
 use crate::ops::{Context, OpError, clock};
 use crate::plan::loss::LossAccount;
-use crate::plan::{CORDONED_LOG_DIRS, LiveAction, LivePlan, ReplicaSize};
+use crate::plan::{
+    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ClusterAction, ClusterPlan, LiveAction, LivePlan, ReplicaSize,
+};
 use crate::present::admin;
+use crate::present::leaders::{self, ClientReport};
 use crate::terms::Timestamp;
-use std::time::{Duration, Instant};
 
 /// How long a config change may take to reach every broker.
 const READ_BACK_TIMEOUT: Duration = Duration::from_secs(15);
@@ -20,7 +30,7 @@ const READ_BACK_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The value of [`LiveApply::words`] for a plan that the dashboard made.
-pub(crate) const FROM_DASHBOARD: &str = "(on screen)";
+pub(super) const FROM_DASHBOARD: &str = "(on screen)";
 
 /// Whether an apply waits for a move to another log dir.
 pub enum MoveEnd<'a> {
@@ -89,140 +99,209 @@ impl LiveApply<'_> {
     /// The plan was refused before any change, or the brokers failed. The audit log records failures and refusals by
     /// policy.
     pub async fn run(&self, end: MoveEnd<'_>) -> Result<ApplyResult, OpError> {
-        self.gate().pass(self.confirmed).await?;
-        let mut before = match &self.plan.act {
-            LiveAction::TopicConfigs { topic, .. } => replica_sizes(self.client, topic).await,
-            LiveAction::DeleteRecords { partition, .. } => replica_sizes(self.client, &partition.topic).await,
+        let (hash, plan) = (self.hash.to_owned(), Arc::new(self.plan.clone()));
+        let mut plan = AdminPlan::without_account(hash, plan);
+        if let Some(dir) = &self.context.settings.state_dir {
+            plan.loss = LiveStore::new(&dir.value).loss_of(self.hash, self.plan);
+        }
+        let words = (self.words != FROM_DASHBOARD).then_some(self.words);
+        let gate = Route::new(self.context, self.client).gate(&plan, words);
+        Ok(run(gate, self.confirmed, self.line, end).await?.result)
+    }
+}
+
+/// An applied plan, and what follows from it.
+pub(crate) struct AppliedPlan {
+    pub(crate) result: ApplyResult,
+    /// The loss account as it is known afterwards.
+    pub(crate) loss: LossAccount,
+    /// The change, if it is of a kind whose freed space can be watched.
+    pub(crate) change: Option<AppliedChange>,
+    /// The reports that show what the change has done to clients, most urgent first.
+    pub(crate) reports: Vec<ClientReport>,
+}
+
+/// Applies the plan of `gate` if it passes. `line` is the equivalent command for Kafka's own tools.
+pub(super) async fn run(
+    gate: Gate<'_>,
+    confirmed: Confirmed,
+    line: &str,
+    end: MoveEnd<'_>,
+) -> Result<AppliedPlan, OpError> {
+    gate.pass(confirmed).await?;
+    let (context, plan) = (gate.context, gate.plan);
+    let apply = Apply { gate, confirmed, line, who: context.who(), state_dir: &context.state_dir()?.value };
+    let mut applied = match &plan.change {
+        AdminChange::Live(live) => apply.change_live(live, end).await?,
+        AdminChange::Cluster(cluster) => apply.change_cluster(cluster).await?,
+    };
+    let audited = apply.audit(applied.result.outcome(), Some(&applied.loss));
+    if let Err(error) = audited.and(apply.mark_applied(&applied.result)) {
+        let error = OpError::from(error).in_one_line();
+        applied.result.left.push(format!("the audit log could not record the result: {error}"));
+    }
+    Ok(applied)
+}
+
+/// A plan that has passed the gate.
+struct Apply<'a> {
+    gate: Gate<'a>,
+    confirmed: Confirmed,
+    line: &'a str,
+    who: Who,
+    state_dir: &'a Path,
+}
+
+impl Apply<'_> {
+    fn audit(&self, outcome: String, loss: Option<&LossAccount>) -> Result<(), EngineError> {
+        let plan = self.gate.plan;
+        let (what, undoes) = match &plan.change {
+            AdminChange::Live(live) => (live.description(), live.restores.clone()),
+            AdminChange::Cluster(cluster) => (leaders::audit_text(cluster), None),
+        };
+        let cluster_id = plan.cluster_id().map(str::to_owned);
+        let action = AuditAction::Live { cluster_id, what, line: self.line.to_owned(), outcome };
+        audit_change(self.state_dir, (&self.who, clock::now()), (&plan.hash, undoes, loss), self.confirmed, action)
+    }
+
+    /// The brokers' error matters more than a failure to audit it, which is therefore ignored.
+    fn audit_failure(&self, cause: &str, loss: Option<&LossAccount>) {
+        let _ = self.audit(format!("failed: {cause}"), loss);
+    }
+
+    /// Keeps the plan from being applied again.
+    fn mark_applied(&self, done: &ApplyResult) -> Result<(), EngineError> {
+        let hash = &self.gate.plan.hash;
+        let Some(plan) = self.gate.plan.live() else {
+            return ClusterStore::new(self.state_dir).mark_applied(hash);
+        };
+        // Groups are restored one by one, so their old offsets stay saved until all are restored.
+        if matches!(plan.act, LiveAction::GroupPositions(_)) && plan.restores.is_some() && !done.left.is_empty() {
+            return Ok(());
+        }
+        LiveStore::new(self.state_dir).mark_applied((hash, plan), &done.before, &self.who, clock::now())
+    }
+
+    async fn change_cluster(&self, plan: &ClusterPlan) -> Result<AppliedPlan, OpError> {
+        let (client, mut loss) = (self.gate.client, self.gate.plan.loss.clone());
+        // krescue may be killed, and the account is the only record of where the logs were cut.
+        self.audit("begun".to_owned(), Some(&loss).filter(|it| !it.is_empty()))?;
+        let saved = (&ClusterStore::new(self.state_dir), plan.cluster_id.as_deref());
+        let sent = match &plan.action {
+            ClusterAction::Elect { elections, orders } => {
+                elect::apply(Route::new(self.gate.context, client), saved, (elections, orders), &mut loss).await
+            }
+            ClusterAction::ResetGroups { changes } => Ok(reset::apply(client, saved, changes).await),
+            ClusterAction::Keep { plans, settings } => keep::apply(self.state_dir, plans, settings),
+            ClusterAction::CancelReassignments { reassignments } => reassignments::cancel(client, reassignments).await,
+        };
+        let result = sent.inspect_err(|error| self.audit_failure(&error.in_one_line(), None))?;
+        Ok(AppliedPlan { result, reports: reports_after(&loss), loss, change: None })
+    }
+
+    async fn change_live(&self, plan: &LivePlan, end: MoveEnd<'_>) -> Result<AppliedPlan, OpError> {
+        let Gate { context, client, plan: AdminPlan { hash, loss, .. }, .. } = self.gate;
+        let mut before = match &plan.act {
+            LiveAction::TopicConfigs { topic, .. } => replica_sizes(client, topic).await,
+            LiveAction::DeleteRecords { partition, .. } => replica_sizes(client, &partition.topic).await,
             _ => Vec::new(),
         };
-        if let LiveAction::DeleteRecords { partition, .. } = &self.plan.act {
+        if let LiveAction::DeleteRecords { partition, .. } = &plan.act {
             before.retain(|of| of.partition == partition.partition);
         }
-        let who = self.context.who();
-        let state_dir = &self.context.state_dir()?.value;
-        let (store, plan) = (LiveStore::new(state_dir), (self.hash, self.plan));
-        let loss = store.loss_of(self.hash, self.plan);
-        let audit = |outcome: &str, loss: Option<&LossAccount>| {
-            let (by, plan) = ((&who, clock::now()), (self.hash, self.plan, loss));
-            audit_admin(state_dir, by, plan, self.confirmed, (self.line, outcome))
-        };
-        let balancing = match &self.plan.act {
-            LiveAction::Balance(moves) => {
-                Some((Balancing::prepare(self.context, self.client, self.plan, moves).await?, moves))
-            }
+        let balancing = match &plan.act {
+            LiveAction::Balance(moves) => Some((Balancing::prepare(context, client, plan, moves).await?, moves)),
             _ => None,
         };
         // The audit entry and the old values are written first, because the answer may never come or krescue may be
         // killed.
-        audit("begun", None)?;
-        store.keep_old_values(plan, &before, &who, clock::now())?;
+        self.audit("begun".to_owned(), None)?;
+        LiveStore::new(self.state_dir).keep_old_values((hash, plan), &before, &self.who, clock::now())?;
         let sent = match balancing {
-            Some((balancing, moves)) => balancing.run(self.client, moves, end).await,
-            None => self.send_change(end).await,
+            Some((balancing, moves)) => balancing.run(client, moves, end).await,
+            None => send_change(client, &plan.act, end).await,
         };
-        let mut done = match sent {
-            Ok(done) => done,
-            Err(error) => {
-                // A refusal may be the answer to a retry whose first attempt succeeded.
-                let is_unchanged = error.is_definite() && self.gate().check_unchanged().await.is_ok();
-                let outcome = format!("failed: {}", error.in_one_line());
-                // The brokers' error matters more than a failure to audit it.
-                let _ = audit(&outcome, (!is_unchanged).then_some(&loss));
-                return Err(self.handle_failure(&store, error, is_unchanged));
-            }
+        let result = match sent {
+            Ok(done) => ApplyResult { before, ..done },
+            Err(error) => return Err(self.handle_failure(plan, error).await),
         };
-        // Groups are restored one by one, so their old offsets stay saved until all are restored.
-        let is_of_groups = matches!(self.plan.act, LiveAction::GroupPositions(_));
-        let noted = if is_of_groups && self.plan.restores.is_some() && !done.left.is_empty() {
-            Ok(())
-        } else {
-            store.mark_applied(plan, &before, &who, clock::now())
-        };
-        if let Err(error) = audit(&done.outcome(), Some(&loss)).and(noted) {
-            let error = OpError::from(error).in_one_line();
-            done.left.push(format!("the audit log could not record the result: {error}"));
-        }
-        Ok(ApplyResult { before, ..done })
+        let change = Some(AppliedChange::of(plan, &result));
+        Ok(AppliedPlan { result, loss: loss.clone(), change, reports: Vec::new() })
     }
 
     /// Deletes the saved values if it is certain that nothing changed. Otherwise warns that the change may be in
     /// effect.
-    fn handle_failure(&self, store: &LiveStore, error: ClientError, is_unchanged: bool) -> OpError {
+    async fn handle_failure(&self, plan: &LivePlan, error: ClientError) -> OpError {
+        let AdminPlan { hash, loss, .. } = self.gate.plan;
+        // A refusal may be the answer to a retry whose first attempt succeeded.
+        let is_unchanged = error.is_definite() && self.gate.check_unchanged().await.is_ok();
+        self.audit_failure(&error.in_one_line(), (!is_unchanged).then_some(loss));
         if is_unchanged {
             // If this fails, a later restore only sets the current values again.
-            let _ = store.drop_old_values(self.hash);
+            let _ = LiveStore::new(self.state_dir).drop_old_values(hash);
             return error.into();
         }
         let error = OpError::from(error).hint("The brokers may have applied the change anyway.");
-        if !self.plan.can_be_restored() {
+        let Some(restore) = restore_command(self.gate.context, plan) else {
             return error;
-        }
-        let restore = format!("{} --apply", admin::restore_arguments(self.plan));
-        error.hint(format!("The previous value is saved. Restore it with: {}", krescue_command(self.context, &restore)))
-    }
-
-    fn gate(&self) -> Gate<'_> {
-        Gate {
-            context: self.context,
-            client: self.client,
-            plan: self.plan,
-            words: (self.words != FROM_DASHBOARD).then(|| self.words.to_owned()),
-        }
-    }
-
-    async fn send_change(&self, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
-        let client = self.client;
-        if let Some((resource, changes)) = config_changes_of(&self.plan.act) {
-            client.alter_configs(&resource, &changes, Alter::Commit).await?;
-            let mut lines = read_back(client, &resource, &changes).await;
-            if let LiveAction::TopicConfigs { .. } = self.plan.act {
-                lines.push(admin::next_check_text(retention_check_interval(client).await));
-            }
-            return Ok(ApplyResult::all(lines));
-        }
-        let text = match &self.plan.act {
-            LiveAction::DeleteRecords { partition, before, .. } => {
-                match client.delete_records(partition, *before).await? {
-                    Deleted::Everywhere(low) => {
-                        format!("{partition} now starts at offset {low} on every live replica")
-                    }
-                    Deleted::OnLeader(low) => {
-                        let done = format!("{partition} now starts at offset {low} on its leader");
-                        let left = "some followers have not confirmed yet; they will on their next fetch";
-                        return Ok(ApplyResult::new(vec![done], vec![left.to_owned()]));
-                    }
-                }
-            }
-            LiveAction::MoveReplica { partition, broker, from, to } => {
-                client.move_replica(*broker, partition, std::path::Path::new(to)).await?;
-                match end {
-                    _ if from == to => "the move was canceled".to_owned(),
-                    MoveEnd::Follow(on_progress) => {
-                        match follow_move(client, *broker, partition, to, on_progress).await? {
-                            MoveOutcome::Moved(text) => text,
-                            MoveOutcome::Abandoned(left) => {
-                                return Ok(ApplyResult::new(Vec::new(), vec![left]));
-                            }
-                        }
-                    }
-                    MoveEnd::LeaveRunning => format!(
-                        "broker {broker} is copying {partition} to {to}; the Replicas pane shows \
-                         the progress"
-                    ),
-                }
-            }
-            LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
-                client.set_producer_quota(client_id.as_deref(), *bytes_per_s).await?;
-                bytes_per_s.map_or("the quota is removed", |_| "the brokers now enforce the quota").to_owned()
-            }
-            LiveAction::GroupPositions(positions) => {
-                return Ok(super::groups::set_each(client, &positions.changes).await.0);
-            }
-            LiveAction::AbortTransaction(abort) => return super::abort::send(client, abort).await,
-            LiveAction::TopicConfigs { .. } | LiveAction::Cordon { .. } | LiveAction::Balance(_) => String::new(),
         };
-        Ok(ApplyResult::all(vec![text]))
+        error.hint(format!("The previous value is saved. Restore it with: {restore}"))
     }
+}
+
+/// Returns the command that restores the values from before `plan`, if it saves any.
+pub(crate) fn restore_command(context: &Context, plan: &LivePlan) -> Option<String> {
+    let arguments = format!("{} --apply", admin::restore_arguments(plan));
+    plan.can_be_restored().then(|| krescue_command(context, &arguments))
+}
+
+async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
+    if let Some((resource, changes)) = config_changes_of(act) {
+        client.alter_configs(&resource, &changes, Alter::Commit).await?;
+        let mut lines = read_back(client, &resource, &changes).await;
+        if let LiveAction::TopicConfigs { .. } = act {
+            lines.push(admin::next_check_text(retention_check_interval(client).await));
+        }
+        return Ok(ApplyResult::all(lines));
+    }
+    let text = match act {
+        LiveAction::DeleteRecords { partition, before, .. } => match client.delete_records(partition, *before).await? {
+            Deleted::Everywhere(low) => {
+                format!("{partition} now starts at offset {low} on every live replica")
+            }
+            Deleted::OnLeader(low) => {
+                let done = format!("{partition} now starts at offset {low} on its leader");
+                let left = "some followers have not confirmed yet; they will on their next fetch";
+                return Ok(ApplyResult::new(vec![done], vec![left.to_owned()]));
+            }
+        },
+        LiveAction::MoveReplica { partition, broker, from, to } => {
+            client.move_replica(*broker, partition, Path::new(to)).await?;
+            match end {
+                _ if from == to => "the move was canceled".to_owned(),
+                MoveEnd::Follow(on_progress) => match follow_move(client, *broker, partition, to, on_progress).await? {
+                    MoveOutcome::Moved(text) => text,
+                    MoveOutcome::Abandoned(left) => {
+                        return Ok(ApplyResult::new(Vec::new(), vec![left]));
+                    }
+                },
+                MoveEnd::LeaveRunning => format!(
+                    "broker {broker} is copying {partition} to {to}; the Replicas pane shows \
+                         the progress"
+                ),
+            }
+        }
+        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+            client.set_producer_quota(client_id.as_deref(), *bytes_per_s).await?;
+            bytes_per_s.map_or("the quota is removed", |_| "the brokers now enforce the quota").to_owned()
+        }
+        LiveAction::GroupPositions(positions) => {
+            return Ok(super::groups::set_each(client, &positions.changes).await.0);
+        }
+        LiveAction::AbortTransaction(abort) => return super::abort::send(client, abort).await,
+        LiveAction::TopicConfigs { .. } | LiveAction::Cordon { .. } | LiveAction::Balance(_) => String::new(),
+    };
+    Ok(ApplyResult::all(vec![text]))
 }
 
 /// Returns the resource and the config changes of an action, or `None` if it changes no config.

@@ -5,33 +5,28 @@
 
 use super::apply::FROM_DASHBOARD;
 use super::facts::{own_value, topic_values};
+use super::groups::first_difference;
 use super::plan::{is_recreated, topic_id};
+use super::route::Route;
 use super::workflow::krescue_command;
 use crate::client::Client;
 use crate::engine::{Confirmed, audit_refusal};
 use crate::ops::cluster::connection::confirm_cluster;
 use crate::ops::{Context, ErrorCode, OpError, clock};
-use crate::plan::{CORDONED_LOG_DIRS, Class, LiveAction, LivePlan};
-
-/// A kind of plan for the running cluster.
-pub(crate) trait Change: Sized {
-    fn risk(&self) -> Class;
-    /// Returns the id of the cluster that the plan was made for.
-    fn cluster(&self) -> Option<&str>;
-    /// Refuses if the values to change differ from those that the plan was made for.
-    async fn check_values(gate: &Gate<'_, Self>) -> Result<(), OpError>;
-}
+use crate::plan::{
+    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ClusterAction, ClusterPlan, ClusterRequest, LiveAction, LivePlan,
+};
 
 /// A plan and the cluster that it would change.
-pub(crate) struct Gate<'a, P = LivePlan> {
+pub(crate) struct Gate<'a> {
     pub(crate) context: &'a Context,
     pub(crate) client: &'a Client,
-    pub(crate) plan: &'a P,
+    pub(crate) plan: &'a AdminPlan,
     /// The arguments of the krescue command that makes the plan again; `None` in the dashboard.
-    pub(crate) words: Option<String>,
+    pub(crate) words: Option<&'a str>,
 }
 
-impl<P: Change> Gate<'_, P> {
+impl Gate<'_> {
     /// Returns the refusal that an apply would get now. It records nothing.
     pub(crate) async fn check(&self, confirmed: Confirmed) -> Result<(), OpError> {
         if let Some(why) = self.policy_refusal(confirmed) {
@@ -47,7 +42,7 @@ impl<P: Change> Gate<'_, P> {
         {
             // The refusal applies even if it cannot be audited.
             let who = self.context.who();
-            let what = self.words.as_deref().unwrap_or(FROM_DASHBOARD);
+            let what = self.words.unwrap_or(FROM_DASHBOARD);
             let _ = audit_refusal(&dir.value, (&who, clock::now()), what, &why);
         }
         self.check(confirmed).await
@@ -55,7 +50,7 @@ impl<P: Change> Gate<'_, P> {
 
     /// Returns why the session or the host's policy forbids the plan, if it does.
     fn policy_refusal(&self, confirmed: Confirmed) -> Option<String> {
-        let (policy, class) = (&self.context.settings.policy, self.plan.risk());
+        let (policy, class) = (&self.context.settings.policy, self.plan.class());
         let yes_to_all = policy.forbids_yes_to_all();
         let rule = policy.no_classes.iter().find(|rule| rule.value == class);
         (self.context.forbidden())
@@ -64,7 +59,7 @@ impl<P: Change> Gate<'_, P> {
     }
 
     fn replan_hint(&self) -> String {
-        let Some(words) = &self.words else {
+        let Some(words) = self.words else {
             return "Nothing was changed. Create the plan again.".to_owned();
         };
         let command = krescue_command(self.context, words);
@@ -75,43 +70,36 @@ impl<P: Change> Gate<'_, P> {
     pub(super) async fn check_unchanged(&self) -> Result<(), OpError> {
         let client = self.client;
         let metadata = client.metadata(Some(&[])).await?;
-        confirm_cluster(client, self.plan.cluster(), metadata.cluster_id.as_deref())?;
-        P::check_values(self).await
+        confirm_cluster(client, self.plan.cluster_id(), metadata.cluster_id.as_deref())?;
+        match &self.plan.change {
+            AdminChange::Live(plan) => self.check_live_values(plan).await,
+            AdminChange::Cluster(plan) => self.check_cluster_state(plan).await,
+        }
     }
 
     /// Returns the refusal of a plan that was made before `what` changed.
-    pub(crate) fn stale(&self, what: &str) -> OpError {
+    fn stale(&self, what: &str) -> OpError {
         OpError::refused(format!("{what} was changed since the plan was made"))
             .code(ErrorCode::PlanStale)
             .hint(self.replan_hint())
     }
-}
 
-impl Change for LivePlan {
-    fn risk(&self) -> Class {
-        self.class()
-    }
-
-    fn cluster(&self) -> Option<&str> {
-        self.cluster_id.as_deref()
-    }
-
-    async fn check_values(gate: &Gate<'_, Self>) -> Result<(), OpError> {
-        let client = gate.client;
-        let changed = |what: &str| Err(gate.stale(what));
-        if let Some(topic) = gate.plan.topic() {
+    async fn check_live_values(&self, plan: &LivePlan) -> Result<(), OpError> {
+        let client = self.client;
+        let changed = |what: &str| Err(self.stale(what));
+        if let Some(topic) = plan.topic() {
             let id = topic_id(client, topic).await?;
-            if id.is_none() && gate.plan.topic_id.is_some() {
+            if id.is_none() && plan.topic_id.is_some() {
                 return Err(OpError::refused(format!("topic {topic} no longer exists"))
                     .code(ErrorCode::PlanStale)
                     .hint("Nothing was changed."));
             }
-            if is_recreated(gate.plan, id.as_ref()) {
+            if is_recreated(plan, id.as_ref()) {
                 let text = format!("topic {topic} was deleted and recreated since the plan was made");
-                return Err(OpError::refused(text).code(ErrorCode::PlanStale).hint(gate.replan_hint()));
+                return Err(OpError::refused(text).code(ErrorCode::PlanStale).hint(self.replan_hint()));
             }
         }
-        match &gate.plan.act {
+        match &plan.act {
             LiveAction::TopicConfigs { topic, changes } => {
                 let now = topic_values(client, topic).await?;
                 for change in changes {
@@ -132,7 +120,7 @@ impl Change for LivePlan {
                 }
             }
             LiveAction::GroupPositions(positions) => {
-                if let Some(what) = super::groups::first_difference(client, &positions.changes).await? {
+                if let Some(what) = first_difference(client, &positions.changes).await? {
                     return changed(&what);
                 }
             }
@@ -141,5 +129,30 @@ impl Change for LivePlan {
             LiveAction::DeleteRecords { .. } | LiveAction::MoveReplica { .. } => {}
         }
         Ok(())
+    }
+
+    async fn check_cluster_state(&self, plan: &ClusterPlan) -> Result<(), OpError> {
+        let request = match &plan.action {
+            // The log may grow meanwhile, which changes nothing about a reset.
+            ClusterAction::ResetGroups { changes } => {
+                let difference = first_difference(self.client, changes).await?;
+                return difference.map_or(Ok(()), |what| Err(self.stale(&what)));
+            }
+            // The plan may have left out partitions because of this host's files, which the gate does not have.
+            ClusterAction::Elect { elections, orders } => {
+                let elected = elections.iter().map(|it| &it.partition);
+                let all = elected.chain(orders.iter().map(|it| &it.partition));
+                ClusterRequest::elect(all.cloned().collect(), plan.request.chosen_broker())
+            }
+            ClusterAction::CancelReassignments { .. } | ClusterAction::Keep { .. } => plan.request.clone(),
+        };
+        let (current, _) = Route::new(self.context, self.client).plan_cluster(&request).await?;
+        if current.action == plan.action {
+            return Ok(());
+        }
+        Err(self.stale(match plan.action {
+            ClusterAction::Keep { .. } => "the list of temporary changes",
+            _ => "the state of the replicas",
+        }))
     }
 }

@@ -1,4 +1,4 @@
-//! Plans and applies changes to the running cluster through the Kafka protocol.
+//! Plans and applies changes to the running cluster through the Kafka protocol. Each takes the [`route`].
 
 pub(crate) mod abort;
 pub(crate) mod account;
@@ -16,6 +16,7 @@ pub(crate) mod mirrors;
 pub(crate) mod move_route;
 pub(crate) mod next_step;
 pub(crate) mod plan;
+pub(crate) mod route;
 pub(crate) mod throttle;
 mod turns;
 pub(crate) mod workflow;

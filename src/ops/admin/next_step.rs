@@ -1,14 +1,14 @@
 //! The next steps that change the running cluster. Each has passed the gate.
 
-use super::account::AdminPlan;
-use super::gate::Gate;
-use super::plan::plan_request;
+use super::route::Route;
 use crate::check::step::{NextStep, StepKind};
 use crate::client::Client;
 use crate::engine::Confirmed;
 use crate::ops::Context;
 use crate::ops::offline::{global_arguments, writable_state_dir};
-use crate::plan::{AdminRequest, LiveAction, LivePlan};
+use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, ClusterRequest};
+use crate::present::admin::review::action_text;
+use crate::terms::shell;
 
 /// Returns the step that runs the subcommand `arguments`. The caller has asked the gate about its plan.
 pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: Option<&str>) -> NextStep {
@@ -21,22 +21,24 @@ pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: 
     }
 }
 
-/// Returns the plan of `request` if it changes something and passes the gate. Nothing is stored.
-pub(crate) async fn trial(context: &Context, client: &Client, request: &AdminRequest) -> Option<AdminPlan> {
-    writable_state_dir(context)?;
-    let made = plan_request(context, client, request).await.ok()?;
-    let gate = Gate { context, client, plan: &made.plan, words: Some(request.command_text()) };
-    gate.check(Confirmed::ByHash).await.ok()?;
-    (!changes_nothing(&made.plan)).then_some(made)
+impl Route<'_> {
+    /// Returns the plan of `request` if it changes something and passes the gate. Nothing is stored.
+    async fn trial(self, request: ChangeRequest) -> Option<AdminPlan> {
+        writable_state_dir(self.context)?;
+        let plan = self.plan(&request).await.ok()?;
+        let words = shell::join(request.arguments());
+        self.gate(&plan, Some(&words)).check(Confirmed::ByHash).await.ok()?;
+        (!plan.changes_nothing()).then_some(plan)
+    }
+
+    /// Returns the step of `request` if it passes its trial.
+    pub(crate) async fn propose(self, request: &ClusterRequest, code: &str) -> Option<NextStep> {
+        let plan = self.trial(request.clone().into()).await?;
+        Some(step(self.context, &action_text(&plan), &request.arguments(), Some(code)))
+    }
 }
 
-/// Checks whether the cluster already is as `plan` would leave it. A restore always drops its saved values.
-pub(crate) fn changes_nothing(plan: &LivePlan) -> bool {
-    match &plan.act {
-        _ if plan.restores.is_some() => false,
-        LiveAction::TopicConfigs { changes, .. } => changes.iter().all(|it| it.value == it.before),
-        LiveAction::DeleteRecords { before, log_start, .. } => before <= log_start,
-        LiveAction::ProducerQuota { bytes_per_s, before, .. } => bytes_per_s == before,
-        _ => false,
-    }
+/// Returns the plan of `request` if it passes its trial, for a caller that describes the step itself.
+pub(crate) async fn trial(context: &Context, client: &Client, request: &AdminRequest) -> Option<AdminPlan> {
+    Route::new(context, client).trial(request.clone().into()).await
 }

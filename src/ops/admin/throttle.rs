@@ -14,7 +14,7 @@ use super::apply::{ApplyResult, MoveEnd};
 use super::turns;
 use super::workflow::krescue_command;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, Recipient};
-use crate::engine::{BalanceLock, Confirmed, SavedThrottle, audit_admin, saved_throttles};
+use crate::engine::{BalanceLock, Confirmed, SavedThrottle, audit_live, saved_throttles};
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{LivePlan, MOVE_THROTTLE, ReplicaMoves};
@@ -100,10 +100,10 @@ pub(crate) async fn remove_saved(context: &Context, client: &Client, broker: i32
     };
     let text = remove(client, &lock, &saved).await?;
     // The removal is the last step of the plan that the operator confirmed.
-    audit_admin(
+    audit_live(
         &context.state_dir()?.value,
         (&context.who(), clock::now()),
-        (&saved.plan.hash(), &saved.plan, None),
+        (&saved.plan.hash(), &saved.plan),
         Confirmed::ByHash,
         (&removal_command(context, broker), &format!("interrupted; {text}")),
     )?;

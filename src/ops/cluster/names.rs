@@ -70,7 +70,7 @@ fn electable(
 ) -> Result<Vec<TopicPartition>, OpError> {
     let request = ClusterRequest::elect(Vec::new(), broker);
     let mut partitions = Vec::new();
-    if let ClusterAction::Elect { elections, .. } = live.run(live.route(context).plan(&request))?.plan.action {
+    if let ClusterAction::Elect { elections, .. } = live.run(live.route(context).plan_cluster(&request))?.0.action {
         partitions.extend(elections.into_iter().map(|it| it.partition).filter(|it| it.topic == topic));
     }
     if partitions.is_empty() {

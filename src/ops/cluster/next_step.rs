@@ -7,10 +7,10 @@ use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
 use crate::ops::admin::facts::topic_values;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::next_step::{step, trial};
+use crate::ops::admin::route::Route;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::diagnosis::throttle;
-use crate::ops::leaders::route::Route;
 use crate::ops::{Context, leaders};
 use crate::plan::AdminRequest;
 use crate::plan::DeletionTimes;
@@ -172,7 +172,9 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         "Restore it once the producers cannot fill a volume again"
     } else if !has_finished(client, change).await {
         "Restore it once Kafka has deleted the segments"
-    } else if (trial(context, client, &request).await).is_some_and(|it| it.loss.is_empty() && !it.plan.made_anew) {
+    } else if (trial(context, client, &request).await)
+        .is_some_and(|it| it.loss.is_empty() && it.live().is_some_and(|live| !live.made_anew))
+    {
         let action = format!("restore the value from before this temporary change: {what}");
         let code = Some(TEMPORARY_CHANGE);
         return Some(step(context, &action, &request.arguments(), code));

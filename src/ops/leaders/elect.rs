@@ -8,14 +8,15 @@ use std::time::{Duration, Instant};
 
 use super::logs::{Replicas, replica_logs};
 use super::losses::{Losses, beats, name_groups};
-use super::route::{Planned, Route};
 use super::startup::StoppedReplicas;
 use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata};
 use crate::disk::RealStorage;
 use crate::engine::ClusterStore;
 use crate::mirror::GROUPS_TOPIC;
+use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::unknown_partition;
+use crate::ops::admin::route::Route;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::{Context, OpError};
 use crate::plan::election::rank;
@@ -32,12 +33,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const MAX_ATTEMPTS: usize = 3;
 
 /// Plans the election for `named`, or for every partition without a leader. `chosen` is the operator's choice of leader.
-pub(super) async fn plan(
+pub(crate) async fn plan(
     route: Route<'_>,
     metadata: &ClusterMetadata,
     named: &[TopicPartition],
     chosen: Option<i32>,
-) -> Result<Planned, OpError> {
+) -> Result<ClusterDraft, OpError> {
     let client = route.client;
     let mut partitions = named.iter();
     if let Some(unknown) = partitions.find(|it| !metadata.partitions.contains_key(*it)) {
@@ -115,7 +116,7 @@ pub(super) async fn plan(
     let loss = losses.into_account(client, &elections).await;
     let is_lossy = loss.deleted_by_plan().next().is_some();
     notes.extend(leaders::loss_notes(&elections, &loss));
-    Ok(Planned {
+    Ok(ClusterDraft {
         action: ClusterAction::Elect { elections, orders },
         class: if is_lossy { Class::C } else { Class::A },
         loss,
@@ -217,7 +218,7 @@ fn has_order(metadata: &ClusterMetadata, order: &ReplicaOrder, replicas: &[i32])
 }
 
 /// Elects the leaders, and restores the orders even if that fails.
-pub(super) async fn apply(
+pub(crate) async fn apply(
     route: Route<'_>,
     (store, cluster): (&ClusterStore, Option<&str>),
     (elections, orders): (&[Election], &[ReplicaOrder]),

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::route::{Planned, Route};
 use crate::client::ClusterMetadata;
 use crate::engine::LiveStore;
+use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::{own_value, topic_values};
 use crate::ops::admin::plan::{is_recreated, unreadable_changes};
+use crate::ops::admin::route::Route;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
@@ -19,11 +20,11 @@ use crate::present::text::rate;
 use crate::terms::shell;
 
 /// The plan covers the older changes too, because restoring one of them would undo the newest.
-pub(super) async fn plan(
+pub(crate) async fn plan(
     route: Route<'_>,
     metadata: &ClusterMetadata,
     request: &ClusterRequest,
-) -> Result<Planned, OpError> {
+) -> Result<ClusterDraft, OpError> {
     let mut changes = LiveStore::new(&route.context.state_dir()?.value).active_changes();
     changes.retain(|it| it.plan.cluster_id == metadata.cluster_id && it.plan.keep_request().as_ref() == Some(request));
     let (held, gone): (Vec<_>, Vec<_>) = changes.iter().map(|it| &it.plan).partition(|it| has_its_topic(it, metadata));
@@ -35,7 +36,7 @@ pub(super) async fn plan(
         )
     }));
     let settings = held.into_iter().map(readable_description).collect();
-    Ok(Planned {
+    Ok(ClusterDraft {
         action: ClusterAction::Keep { plans: changes.into_iter().map(|it| it.hash).collect(), settings },
         class: Class::A,
         loss: LossAccount::default(),
@@ -111,7 +112,7 @@ fn normalized(value: &str) -> Vec<String> {
     items.map(|it| it.parse::<f64>().map_or_else(|_| it.to_ascii_lowercase(), |number| number.to_string())).collect()
 }
 
-pub(super) fn apply(state_dir: &Path, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {
+pub(crate) fn apply(state_dir: &Path, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {
     for hash in plans {
         LiveStore::new(state_dir).drop_old_values(hash)?;
     }

@@ -6,13 +6,13 @@ use std::time::Duration;
 use super::cuts::SavedCuts;
 use super::elect::{changed_orders, running};
 use super::groups::on_cluster;
-use super::route::Route;
 use crate::check::step::NextStep;
 use crate::client::ClusterMetadata;
 use crate::format::file_name::DirName;
 use crate::ops::Context;
 use crate::ops::admin::abort::export_first;
 use crate::ops::admin::next_step::{step, trial};
+use crate::ops::admin::route::Route;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
 use crate::plan::loss::{GroupEffect, LossAccount, LossEntry, Unchecked};
@@ -48,8 +48,7 @@ pub(crate) fn reports_after(loss: &LossAccount) -> Vec<ClientReport> {
 }
 
 /// Returns the step that runs those reports.
-pub(crate) fn after_apply(context: &Context, loss: &LossAccount) -> NextStep {
-    let reports = reports_after(loss);
+pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextStep {
     let code = match reports.first() {
         Some(ClientReport::Transactions) => HANGING,
         Some(ClientReport::Groups) => BEYOND_CUT,

@@ -1,9 +1,9 @@
 //! Lists the running reassignments, and cancels them.
 
 use super::elect::wait_until;
-use super::route::Planned;
 use crate::client::{Client, ClientError, ClusterMetadata};
 use crate::ops::OpError;
+use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::unknown_partition;
 use crate::plan::loss::LossAccount;
@@ -25,11 +25,11 @@ pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Resu
     Ok(running.collect())
 }
 
-pub(super) async fn plan(
+pub(crate) async fn plan(
     client: &Client,
     metadata: &ClusterMetadata,
     named: &[TopicPartition],
-) -> Result<Planned, OpError> {
+) -> Result<ClusterDraft, OpError> {
     let mut reassignments = running(client, metadata).await?;
     reassignments.retain(|it| named.contains(&it.partition));
     for partition in named {
@@ -47,7 +47,7 @@ pub(super) async fn plan(
         }
     }
     let note = "The new brokers delete what they have copied. A replication throttle stays in effect.";
-    Ok(Planned {
+    Ok(ClusterDraft {
         notes: Vec::from_iter(reassignments.first().map(|_| note.to_owned())),
         action: ClusterAction::CancelReassignments { reassignments },
         class: Class::A,
@@ -55,7 +55,7 @@ pub(super) async fn plan(
     })
 }
 
-pub(super) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> Result<ApplyResult, OpError> {
+pub(crate) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> Result<ApplyResult, OpError> {
     let targets = reassignments.iter().map(|it| (it.partition.clone(), None));
     let refused = client.reassign(&targets.collect()).await?;
     let has_ended = |metadata: &ClusterMetadata, it: &Reassignment| {

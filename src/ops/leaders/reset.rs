@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::groups::on_cluster;
-use super::route::{Planned, Route};
 use crate::client::Client;
 use crate::engine::{ClusterStore, CommitReset};
+use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::groups::set_each;
+use crate::ops::admin::route::Route;
 use crate::ops::{OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, GroupPosition, SavedCommit};
@@ -15,7 +16,7 @@ use crate::present::groups::{CommitState, CutSource, EPOCH_NOTE, LOG_END_NOTE, m
 use crate::present::text::{plural, sentence};
 
 /// Plans the reset for the `named` groups, or for all. `only` narrows it as it does the list of commits.
-pub(super) async fn plan(route: Route<'_>, named: &[String], only: &[String]) -> Result<Planned, OpError> {
+pub(crate) async fn plan(route: Route<'_>, named: &[String], only: &[String]) -> Result<ClusterDraft, OpError> {
     let mut report = on_cluster(route.context, route.client, named).await?;
     report.check_named(named).map_err(OpError::failed)?;
     if !only.is_empty() {
@@ -53,7 +54,7 @@ pub(super) async fn plan(route: Route<'_>, named: &[String], only: &[String]) ->
     }
     let unknown = report.unknown.iter().chain(&report.share_groups);
     let unknown = unknown.map(|why| sentence(&format!("not checked: {why}")));
-    Ok(Planned {
+    Ok(ClusterDraft {
         action: ClusterAction::ResetGroups { changes },
         class: Class::B,
         loss: LossAccount::default(),
@@ -62,7 +63,7 @@ pub(super) async fn plan(route: Route<'_>, named: &[String], only: &[String]) ->
 }
 
 /// Sets the commits, and records them so that the same cut never resets a group twice.
-pub(super) async fn apply(
+pub(crate) async fn apply(
     client: &Client,
     (store, cluster): (&ClusterStore, Option<&str>),
     changes: &[GroupPosition],

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::logs::{Replicas, removed_replicas, replica_logs};
-use super::route::Route;
 use crate::check::step::NextStep;
 use crate::client::ClusterMetadata;
 use crate::cluster::MetadataImage;
@@ -18,6 +17,7 @@ use crate::host::Host;
 use crate::host::cluster::ClusterEvidence;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
+use crate::ops::admin::route::Route;
 use crate::ops::cluster::forecast::is_stray;
 use crate::ops::metadata::committed_image;
 use crate::ops::offline::repeated_options;
@@ -406,8 +406,6 @@ pub(crate) fn propose_election(
     (problems, code): (&[Problem], &str),
 ) -> Option<NextStep> {
     let request = election_for(problems)?;
-    host.cluster()?.ask_again(context, |client| async move {
-        let route = Route { context, client: &client, host: None };
-        route.propose(&request, code).await
-    })?
+    host.cluster()?
+        .ask_again(context, |client| async move { Route::new(context, &client).propose(&request, code).await })?
 }

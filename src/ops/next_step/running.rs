@@ -98,7 +98,7 @@ impl Advisor<'_> {
                 let is_due = pressure.is_soon_full()
                     || matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_held_back_by(quota))
                     || was_cleaned_up(context, host, inflow.topic()?);
-                (is_due || trial(context, client, &found.1).await?.plan.loss.records == Some(0)).then_some(found)
+                (is_due || trial(context, client, &found.1).await?.live()?.loss.records == Some(0)).then_some(found)
             };
             let is_calm = ways.best.is_none() && ways.pending == 0;
             quota.flatten().or_else(|| is_calm.then(|| self.ask(limit)).flatten())

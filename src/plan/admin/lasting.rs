@@ -11,6 +11,11 @@ impl LivePlan {
         matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(raises_limit))
     }
 
+    /// Checks whether the verdict reminds of this change, unless it was applied as a lasting one.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.can_be_restored() && self.keep_request().is_some() && !self.only_keeps_more()
+    }
+
     /// Checks whether the plan limits a topic by size and by no time. That is a lasting fix for a full volume.
     pub(crate) fn limits_size(&self) -> bool {
         let is_limit = |it: &KeyChange| {

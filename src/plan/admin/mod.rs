@@ -1,5 +1,6 @@
 //! Plans that change a running cluster through the Kafka admin protocol.
 
+mod change;
 mod cluster;
 mod freed;
 mod groups;
@@ -11,6 +12,7 @@ mod request;
 mod results;
 mod transaction;
 
+pub(crate) use change::{AdminChange, AdminPlan, ChangeRequest, PlanFormat};
 pub(crate) use cluster::{ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment, ReplicaOrder};
 pub use freed::{BrokerFreed, FALLBACK_TIMEOUT_MS, FreeingProgress, ReplicaSize, freed_by_broker};
 pub use groups::{GroupPosition, GroupPositions, SavedCommit};

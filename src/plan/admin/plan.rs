@@ -196,6 +196,17 @@ impl LivePlan {
         self.loss.bytes == Some(0)
     }
 
+    /// Checks whether the cluster already is as the plan would leave it. A restore always drops its saved values.
+    pub(super) fn changes_nothing(&self) -> bool {
+        match &self.act {
+            _ if self.restores.is_some() => false,
+            LiveAction::TopicConfigs { changes, .. } => changes.iter().all(|it| it.value == it.before),
+            LiveAction::DeleteRecords { before, log_start, .. } => before <= log_start,
+            LiveAction::ProducerQuota { bytes_per_s, before, .. } => bytes_per_s == before,
+            _ => false,
+        }
+    }
+
     /// Returns the affected topic, if any.
     pub fn topic(&self) -> Option<&str> {
         match &self.act {

@@ -4,6 +4,7 @@ pub(crate) mod freed;
 pub mod freeing;
 mod next_check;
 pub(crate) mod report;
+pub(crate) mod review;
 
 pub use next_check::{next_check_countdown, next_check_text};
 
@@ -22,7 +23,7 @@ use crate::terms::{Timestamp, shell};
 /// What a restore of topic settings cannot do.
 pub(crate) const NOT_RESTORED: &str = "Records that Kafka has deleted do not come back.";
 
-pub(crate) const LOSES_RECORDS: &str = "Class C: valid records are lost.";
+pub(super) const LOSES_RECORDS: &str = "Class C: valid records are lost.";
 
 /// The command line lists this many groups or mirrored partitions and counts the rest.
 const MAX_RISKS: usize = 8;
@@ -161,7 +162,7 @@ pub fn what_if_arguments(plan: &LivePlan) -> Option<String> {
 }
 
 /// Returns the risk of a plan as a short label.
-pub(crate) fn risk_label(plan: &LivePlan) -> &'static str {
+fn risk_label(plan: &LivePlan) -> &'static str {
     match (plan.class(), &plan.act) {
         (Class::B, LiveAction::ProducerQuota { .. }) => "Affects all clients",
         (Class::B, LiveAction::GroupPositions(_)) => "Overwrites offsets",

@@ -5,7 +5,7 @@ use crate::plan::{KeyChange, LiveAction, LivePlan};
 use crate::present::text::{bytes, duration, offset, plural, rate, sentence};
 
 /// Returns what a plan does, as one sentence.
-pub(crate) fn plan_title(plan: &LivePlan) -> String {
+pub(super) fn plan_title(plan: &LivePlan) -> String {
     match &plan.act {
         LiveAction::TopicConfigs { topic, .. } if plan.restores.is_some() => {
             format!("Restore the previous config of topic {topic}.")
@@ -134,6 +134,19 @@ pub(crate) fn plan_effects(plan: &LivePlan) -> Vec<(&'static str, String)> {
         rows.extend(texts.into_iter().map(|text| (label, text)));
     }
     rows
+}
+
+/// Returns the command for Kafka's own tools, and how to write its input file if it needs one.
+pub(crate) fn kafka_instructions(plan: &LivePlan, options: &str) -> (String, Option<String>) {
+    let LiveAction::MoveReplica { partition, broker, to, .. } = &plan.act else {
+        return (plan.kafka_command(options), None);
+    };
+    let input = format!(
+        "First write move.json with topic {}, partition {} and its current replicas. In \"log_dirs\", \
+         give \"{to}\" for broker {broker} and \"any\" for each other replica.",
+        partition.topic, partition.partition
+    );
+    (LivePlan::kafka_move_command(options), Some(input))
 }
 
 /// A topic config that is in effect.

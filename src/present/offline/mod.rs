@@ -1,7 +1,9 @@
 //! Describes an offline plan and the result of applying it.
 
+pub(crate) mod brief;
 pub(crate) mod compare;
 pub(crate) mod decision;
+pub(super) mod details;
 pub(crate) mod effect;
 mod evacuation;
 pub(crate) mod metadata;
@@ -12,7 +14,7 @@ pub(crate) mod salvage;
 pub(crate) mod summary;
 
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
-use crate::terms::Offset;
+use crate::terms::{Offset, Order};
 
 /// The state of a partition in relation to its plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,6 +57,17 @@ pub(crate) fn reached_hand_over(plan: &RecoveryPlan) -> HandOver {
 /// Checks whether an apply changes files of this partition.
 pub(crate) fn is_changed(log: &PartitionPlan) -> bool {
     log.verdict.is_applied() && !log.steps.is_empty()
+}
+
+/// Returns the partitions that the plan changes, with their log dirs. Those that get shorter come first.
+fn changed_partitions(plan: &RecoveryPlan) -> Vec<(&LogDirPlan, &PartitionPlan)> {
+    let dirs = plan.log_dirs.iter();
+    let mut logs: Vec<_> = dirs
+        .flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)))
+        .filter(|(_, log)| is_changed(log))
+        .collect();
+    logs.order_by_cached_key(|(_, log)| !effect::shortens(log));
+    logs
 }
 
 /// Checks whether an apply changes more than checkpoints and markers.

@@ -1,4 +1,4 @@
-//! The title, risk, loss, effect and backup of an offline plan, for both front ends.
+//! The title, risk, loss, effect and backup of an offline plan, as parts of its review.
 
 use super::effect::{caveats, effect, next_startup, remains};
 use super::{has_work, metadata};
@@ -9,62 +9,31 @@ use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
 use crate::present::loss::{decision, partitions};
 use crate::present::plan_line::{PlanLine, Tone, line};
+use crate::present::review::Risk;
 use crate::present::{account, text};
 
-/// What an operator agrees to by applying a plan.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PlanReview {
-    pub(crate) title: String,
-    pub(crate) risk: Risk,
-    /// The loss account. It comes first, so that it is visible on a small screen.
-    pub(crate) loss: Vec<PlanLine>,
-    /// What else changes.
-    pub(crate) effect: Vec<PlanLine>,
-    /// What is still wrong afterwards. The command line prints the findings behind these lines instead.
-    pub(crate) remains: Vec<PlanLine>,
-    /// Whether the plan can be undone; `None` for an undo.
-    pub(crate) backup: Option<PlanLine>,
-    /// How much Kafka reads at the next startup.
-    pub(crate) next_startup: Vec<PlanLine>,
+/// Returns the review as a table. The loss comes first, so that it is visible on a small screen.
+pub(in crate::present) fn rows(plan: &RecoveryPlan, risk: PlanLine, loss: Vec<PlanLine>) -> Vec<PlanLine> {
+    [loss, effect(plan), vec![risk], Vec::from_iter(backup(plan)), next_startup(plan)].concat()
 }
 
-/// The risk of a plan.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Risk {
-    pub(crate) label: &'static str,
-    pub(crate) tone: Tone,
-    /// The class in the JSON output and in the host's policy.
-    class: Option<Class>,
-    explanation: &'static str,
+/// Returns the loss account, and says so if the plan itself deletes no record.
+pub(in crate::present) fn loss_lines(plan: &RecoveryPlan, loss: &LossAccount) -> Vec<PlanLine> {
+    let mut lines = account::lines(loss);
+    let deletes_nothing = loss.of_cause(Cause::Plan).next().is_none();
+    if deletes_nothing && has_work(plan) && plan.undoes.is_none() && !plan.accepts_losses() {
+        lines.insert(0, no_record_deleted());
+    }
+    lines
 }
 
-impl PlanReview {
-    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
-        let mut lines = account::lines(loss);
-        let deletes_nothing = loss.of_cause(Cause::Plan).next().is_none();
-        if deletes_nothing && has_work(plan) && plan.undoes.is_none() && !plan.accepts_losses() {
-            lines.insert(0, line("Deletes", Tone::Good, "No record."));
-        }
-        Self {
-            title: title(plan),
-            risk: Risk::of(plan, loss),
-            loss: lines,
-            effect: effect(plan),
-            remains: caveats(plan).into_iter().chain(remains(plan)).collect(),
-            backup: backup(plan),
-            next_startup: next_startup(plan),
-        }
-    }
+pub(super) fn no_record_deleted() -> PlanLine {
+    line("Deletes", Tone::Good, "No record.")
+}
 
-    /// Withdraws the promise that no record is lost, because those of a deleted topic can still be saved.
-    pub(crate) fn note_deleted_topic(&mut self, loss: &LossAccount) {
-        if self.risk.tone == Tone::Good {
-            self.loss = account::lines(loss);
-            self.risk.label = class_word(Some(Class::B));
-            self.risk.tone = Tone::Warn;
-            self.risk.explanation = "The records of a deleted topic are not saved yet.";
-        }
-    }
+/// Returns what is still wrong afterwards. The command line prints the findings behind these lines instead.
+pub(super) fn remaining(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    caveats(plan).into_iter().chain(remains(plan)).collect()
 }
 
 /// Returns what a plan does, as a title.
@@ -109,71 +78,57 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
     }
 }
 
-impl Risk {
-    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
-        let class = plan.class();
-        let any = |matches: fn(&PartitionPlan) -> bool| plan.partitions().any(matches);
-        let deleted = || loss.of_cause(Cause::Plan);
-        let (safe, like_kafka) = (class_word(Some(Class::A)), class_word(Some(Class::B)));
-        let good = |explanation| (safe, Tone::Good, explanation);
-        let data_loss = |explanation| (class_word(Some(Class::C)), Tone::Danger, explanation);
-        let (label, tone, explanation) = match (class, plan.act) {
-            _ if !has_work(plan) => ("No changes", Tone::Good, "The plan changes nothing."),
-            _ if plan.undoes.is_some() => ("Restores files", Tone::Warn, "The files come from the backup."),
-            _ if plan.accepts_losses() => {
-                data_loss("The records are gone already. Starting the broker makes that final.")
-            }
-            (None, _) => good("Only checkpoints and shutdown markers change."),
-            (_, PlanKind::Metadata(method)) => metadata::risk(method),
-            _ if plan.evacuation().is_some() => good("The source is only read."),
-            (Some(Class::C), PlanKind::Move) => ONLY_COPY,
-            (_, PlanKind::Move) => good(MOVED),
-            (_, PlanKind::CleanUp) => cleanup_risk(plan),
-            (Some(Class::A), _) if any(|log| log.verdict.salvage().is_some()) => {
-                good("The damaged bytes are repaired.")
-            }
-            (Some(Class::A), PlanKind::Mend) => good("No record is touched."),
-            (Some(Class::A), _) => good("Only files that can be rebuilt change, such as indexes."),
-            (Some(Class::B), _) if any(|log| decision(log) == Some(OnLoss::Leave)) => {
-                ("Damage remains", Tone::Warn, "No valid record is deleted, but the damage stays in the partition.")
-            }
-            (Some(Class::B), _) if any(|log| log.verdict.salvage().is_some()) => (
-                "Deletes no valid record",
-                Tone::Good,
-                "The damaged bytes are repaired. Only bytes that Kafka would remove too are trimmed.",
-            ),
-            (Some(Class::B), _) => (
-                like_kafka,
-                Tone::Warn,
-                "Kafka would remove the same bytes at startup. No valid record was found in them.",
-            ),
-            (Some(Class::C), PlanKind::Recover)
-                if deleted().next().is_some() && deleted().all(|it| it.state == RecordState::Replica) =>
-            {
-                DROPS_REPLICA
-            }
-            (Some(Class::C), PlanKind::Recover | PlanKind::Salvage)
-                if deleted().all(|it| it.state == RecordState::Damaged) =>
-            {
-                data_loss("The damaged records are dropped. Every valid batch is kept.")
-            }
-            (Some(Class::C), _) => data_loss("Valid records are deleted from this broker."),
-        };
-        // The lines under the label list losses that the plan does not cause.
-        let has_losses = loss.entries.iter().any(LossEntry::is_data_loss);
-        let is_overstated = has_losses && label == class_word(Some(Class::A));
-        Self {
-            label: if is_overstated { "Adds no loss" } else { label },
-            tone,
-            class: class.or(plan.undoes.as_ref().map(|_| Class::A)),
-            explanation,
+pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk {
+    let class = plan.class();
+    let any = |matches: fn(&PartitionPlan) -> bool| plan.partitions().any(matches);
+    let deleted = || loss.of_cause(Cause::Plan);
+    let (safe, like_kafka) = (class_word(Some(Class::A)), class_word(Some(Class::B)));
+    let good = |explanation| (safe, Tone::Good, explanation);
+    let data_loss = |explanation| (class_word(Some(Class::C)), Tone::Danger, explanation);
+    let (label, tone, explanation) = match (class, plan.act) {
+        _ if !has_work(plan) => ("No changes", Tone::Good, "The plan changes nothing."),
+        _ if plan.undoes.is_some() => ("Restores files", Tone::Warn, "The files come from the backup."),
+        _ if plan.accepts_losses() => data_loss("The records are gone already. Starting the broker makes that final."),
+        (None, _) => good("Only checkpoints and shutdown markers change."),
+        (_, PlanKind::Metadata(method)) => metadata::risk(method),
+        _ if plan.evacuation().is_some() => good("The source is only read."),
+        (Some(Class::C), PlanKind::Move) => ONLY_COPY,
+        (_, PlanKind::Move) => good(MOVED),
+        (_, PlanKind::CleanUp) => cleanup_risk(plan),
+        (Some(Class::A), _) if any(|log| log.verdict.salvage().is_some()) => good("The damaged bytes are repaired."),
+        (Some(Class::A), PlanKind::Mend) => good("No record is touched."),
+        (Some(Class::A), _) => good("Only files that can be rebuilt change, such as indexes."),
+        (Some(Class::B), _) if any(|log| decision(log) == Some(OnLoss::Leave)) => {
+            ("Damage remains", Tone::Warn, "No valid record is deleted, but the damage stays in the partition.")
         }
-    }
-
-    /// Returns the label, the class and the explanation as sentences.
-    pub(crate) fn text(&self) -> String {
-        let class = self.class.map_or_else(String::new, |class| format!(" (class {class:?})"));
-        format!("{}{class}. {}", self.label, self.explanation)
+        (Some(Class::B), _) if any(|log| log.verdict.salvage().is_some()) => (
+            "Deletes no valid record",
+            Tone::Good,
+            "The damaged bytes are repaired. Only bytes that Kafka would remove too are trimmed.",
+        ),
+        (Some(Class::B), _) => {
+            (like_kafka, Tone::Warn, "Kafka would remove the same bytes at startup. No valid record was found in them.")
+        }
+        (Some(Class::C), PlanKind::Recover)
+            if deleted().next().is_some() && deleted().all(|it| it.state == RecordState::Replica) =>
+        {
+            DROPS_REPLICA
+        }
+        (Some(Class::C), PlanKind::Recover | PlanKind::Salvage)
+            if deleted().all(|it| it.state == RecordState::Damaged) =>
+        {
+            data_loss("The damaged records are dropped. Every valid batch is kept.")
+        }
+        (Some(Class::C), _) => data_loss("Valid records are deleted from this broker."),
+    };
+    // The lines under the label list losses that the plan does not cause.
+    let has_losses = loss.entries.iter().any(LossEntry::is_data_loss);
+    let is_overstated = has_losses && label == class_word(Some(Class::A));
+    Risk {
+        label: if is_overstated { "Adds no loss" } else { label },
+        tone,
+        class: class.or(plan.undoes.as_ref().map(|_| Class::A)),
+        explanation: Some(explanation),
     }
 }
 
@@ -218,7 +173,7 @@ fn cleanup_risk(plan: &RecoveryPlan) -> RiskText {
     worst.map_or(good("Only checkpoints change."), |(_, risk)| risk)
 }
 
-fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
+pub(super) fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
     let (tone, text) = match &plan.quarantine {
         _ if plan.undoes.is_some() || !has_work(plan) => return None,
         _ if plan.evacuation().is_some() => {

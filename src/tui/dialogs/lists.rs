@@ -89,7 +89,7 @@ pub(super) fn applied_plans(
         let when = text::age(item.at, state.now);
         let can_undo = item.why_not.as_ref().map_or("yes", |_| "no");
         let (title, backup) = match change_of(state, item) {
-            Some(plan) => (text::capitalized(&readable_description(plan)), "settings".to_owned()),
+            Some(change) => (text::capitalized(&readable_description(&change.plan)), "settings".to_owned()),
             None => (title(item, state), text::bytes(item.bytes)),
         };
         let text = row(&title, &when, &backup, can_undo);
@@ -100,8 +100,8 @@ pub(super) fn applied_plans(
     if let Some(item) = items.get(cursor) {
         let (hash, when) = (short_hash(&item.plan), text::date_time(item.at, &state.setup.zone));
         let facts = match change_of(state, item) {
-            Some(plan) => {
-                let limit = plan.topic().map_or("", |_| admin::NOT_RESTORED);
+            Some(change) => {
+                let limit = change.plan.topic().map_or("", |_| admin::NOT_RESTORED);
                 format!(
                     "Plan {hash}, applied to the running cluster on {when}. The undo sets the old values again. {limit}"
                 )

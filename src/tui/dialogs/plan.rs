@@ -118,10 +118,10 @@ impl PlanView<'_> {
         };
         let (text, theme) = (&review.text, self.theme);
         let mut dialog = Dialog::new(&text.title, WIDTH);
-        let style = theme.tone(text.risk_tone);
-        let badge = format!(" {} ", text.risk);
+        let style = theme.tone(text.risk.tone);
+        let badge = format!(" {} ", text.risk.label);
         dialog.badge = Some(Span::styled(badge, Theme::badge(style)));
-        dialog.border = (text.risk_tone == Tone::Danger).then_some(style);
+        dialog.border = (text.risk.tone == Tone::Danger).then_some(style);
         self.add_body(&mut dialog, review);
         match self.prompt {
             Some(prompt) => {

@@ -1,62 +1,73 @@
 //! The facts about a plan for the running cluster that the plan itself does not hold.
 
+use std::sync::Arc;
+
 use super::DialogsView;
-use crate::app::plan_text::live::is_temporary;
-use crate::app::state::{LiveDialog, State, TemporaryChange};
+use crate::app::state::{LiveDialog, Overlay, State, TemporaryChange};
 use crate::plan::loss::LossAccount;
-use crate::plan::{BrokerResult, ClusterPlan, ClusterRequest, LivePlan, NothingFreed};
+use crate::plan::{AdminPlan, BrokerResult, ClusterRequest, LivePlan, NothingFreed};
 use crate::present::account::brief;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::report::change_text;
 use crate::present::admin::{OutcomeKind, freed, result_lines};
 
-/// The loss account of a plan for the running cluster, and the gate's answer.
-#[derive(Debug, Clone)]
-pub struct AdminCheck {
-    /// The hash of the plan.
-    pub(crate) hash: String,
-    pub(crate) loss: LossAccount,
+/// A plan for the running cluster, with the gate's answer.
+#[derive(Debug)]
+pub(crate) struct CheckedPlan {
+    pub(crate) plan: AdminPlan,
+    /// The shell command that does the same.
+    pub(crate) command: String,
     /// Why the gate refuses the plan.
     pub(crate) refusal: Option<String>,
+}
+
+/// The changes to the running cluster whose old values are saved.
+#[derive(Debug, Default)]
+pub(crate) struct ActiveChanges {
+    pub(crate) all: Vec<TemporaryChange>,
+    /// Those that are meant to stay.
+    pub(crate) lasting: Vec<TemporaryChange>,
 }
 
 /// A requested election.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterChange(pub(crate) ClusterRequest);
 
-/// The plan of a [`ClusterChange`], with its loss account and the gate's answer.
+/// The content of a released event that no program can make.
 #[derive(Debug, Clone)]
-pub struct ClusterReview {
-    pub(crate) hash: String,
-    pub(crate) plan: ClusterPlan,
-    pub(crate) loss: LossAccount,
-    /// The shell command that makes the same plan.
-    pub(crate) command: String,
-    /// Why the gate refuses the plan.
-    pub(crate) refusal: Option<String>,
-}
+pub struct AdminCheck(());
 
-/// What a change has done on each broker.
+/// The content of a released event that no program can make.
 #[derive(Debug, Clone)]
-pub struct BrokerResults {
-    /// The hash of the plan.
-    pub(crate) hash: String,
-    pub(crate) brokers: Vec<BrokerResult>,
-}
+pub struct ClusterReview(());
+
+/// The content of a released event that no program can make.
+#[derive(Debug, Clone)]
+pub struct BrokerResults(());
 
 impl State {
+    /// Returns the plan of the dialog on top, if it changes the running cluster.
+    pub(crate) fn shown_change(&self) -> Option<Arc<CheckedPlan>> {
+        let hash = match self.view.top()? {
+            Overlay::Live(dialog) => &dialog.hash,
+            Overlay::Plan(dialog) => &dialog.hash,
+            _ => return None,
+        };
+        self.view.dialogs.checked_plans.get(hash).cloned()
+    }
+
     /// Returns the changes in effect that the operator should restore from this dashboard.
     pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &TemporaryChange> {
         self.world.in_force.iter().filter(|it| {
             !it.plan.only_keeps_more()
-                && !self.view.dialogs.lasting.contains(&it.plan)
+                && self.view.dialogs.lasting.iter().all(|lasting| lasting.plan != it.plan)
                 && !self.world.is_of_another_cluster(it)
         })
     }
 
     /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
     pub(crate) fn may_last(&self, plan: &LivePlan) -> bool {
-        is_temporary(plan)
+        plan.is_temporary()
             && plan.topic().is_some()
             && self.emergency_settings().all(|it| it.plan.keep_request() != plan.keep_request())
     }
@@ -64,8 +75,8 @@ impl State {
     /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.
     pub(crate) fn may_keep(&self, dialog: &LiveDialog) -> bool {
         matches!(dialog.outcome, Some(Ok(_)))
-            && is_temporary(&dialog.plan)
-            && !self.view.dialogs.lasting.contains(&dialog.plan)
+            && dialog.plan.is_temporary()
+            && self.view.dialogs.lasting.iter().all(|lasting| lasting.plan != *dialog.plan)
     }
 
     /// Summarizes what a change has freed so far.
@@ -80,7 +91,8 @@ impl State {
         done: &[String],
     ) -> Vec<(OutcomeKind, &'static str, String)> {
         let (dialogs, freeing) = (&self.view.dialogs, self.freeing(&dialog.hash));
-        let loss = dialogs.admin_loss(&dialog.hash, &dialog.plan);
+        let checked = dialogs.checked_plans.get(&dialog.hash);
+        let loss = checked.map_or_else(|| LossAccount::of_admin_plan(&dialog.plan), |it| it.plan.loss.clone());
         let mut brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
         if freeing.is_some_and(|it| it.stays.is_none()) {
             // The countdown stands for these brokers.
@@ -102,11 +114,5 @@ impl DialogsView {
     pub(crate) fn results_of(&self, freeing: &Freeing) -> Vec<BrokerResult> {
         let reported = self.broker_results.get(&freeing.hash).cloned();
         reported.unwrap_or_else(|| BrokerResult::all(&freeing.so_far))
-    }
-
-    /// Returns the loss account of a plan. Without a check, that is what the plan alone shows.
-    pub(crate) fn admin_loss(&self, hash: &str, plan: &LivePlan) -> LossAccount {
-        let check = self.admin_checks.get(hash);
-        check.map_or_else(|| LossAccount::of_admin_plan(plan), |it| it.loss.clone())
     }
 }

@@ -13,11 +13,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::plan::cleanup::RowName;
-use crate::plan::{BrokerResult, HandOver, LivePlan, OnLoss, RecoveryPlan, TruncationTarget};
+use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
 
 use crate::terms::KafkaVersion;
 
+use self::admin::CheckedPlan;
 pub use self::admin::{AdminCheck, BrokerResults, ClusterChange, ClusterReview};
 pub use self::query::{Query, QueryAnswer, Rescue};
 use self::recover::RecoverForm;
@@ -26,7 +27,7 @@ use self::truncate::TruncateForm;
 use self::version::VersionForm;
 use super::advice::{Offer, PlanFacts, Refused, RepairChoices};
 use super::viewer::Viewer;
-use super::{LogRow, Logs, Overlay, ShownPlan};
+use super::{LogRow, Logs, Overlay, ShownPlan, TemporaryChange};
 
 /// A form that is open.
 #[derive(Debug, Clone)]
@@ -69,15 +70,13 @@ pub struct DialogsView {
     pub(crate) facts: Option<Arc<PlanFacts>>,
     /// The titles of applied plans, by hash.
     pub(crate) applied_titles: HashMap<String, String>,
-    /// What is known about the plans for the running cluster that this session has made, by hash.
-    pub(crate) admin_checks: HashMap<String, AdminCheck>,
+    /// The plans for the running cluster that this session has made, by hash.
+    pub(crate) checked_plans: HashMap<String, Arc<CheckedPlan>>,
     /// Whether the open plan for the running cluster will be applied as a lasting change.
     pub(crate) is_lasting: bool,
     /// The changes in effect that are meant to stay.
-    pub(crate) lasting: Vec<LivePlan>,
-    /// The newest plan of an election.
-    pub(crate) cluster_plan: Option<Arc<ClusterReview>>,
-    /// What those plans have freed, by hash.
+    pub(crate) lasting: Vec<TemporaryChange>,
+    /// What the applied changes have freed, by hash.
     pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
     /// The form that led to the open plan, to which Esc returns.
     pub(crate) origin: Option<Overlay>,

@@ -2,12 +2,15 @@
 
 use std::sync::Arc;
 
-use crate::app::plan_text::{PlanLine, PlanText};
+use crate::app::retention_pane::form::tries_limits;
+use crate::app::state::{ShownPlan, State};
 use crate::present::confirm::Confirmation;
+use crate::present::plan_line::PlanLine;
+use crate::present::review::{BriefReview, PlanReview, ReviewContext};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Review {
-    pub(crate) text: PlanText,
+    pub(crate) text: BriefReview,
     pub(crate) details: Arc<[PlanLine]>,
     /// The shell command that does the same.
     pub(crate) command: String,
@@ -46,7 +49,44 @@ pub(crate) enum EnabledBy {
     Command,
 }
 
+impl State {
+    /// Returns what this session adds to the review of any plan.
+    pub(crate) fn review_context(&self) -> ReviewContext<'_> {
+        let broker = self.world.broker.as_ref();
+        ReviewContext {
+            host: &self.setup.host,
+            node_id: broker.and_then(|broker| broker.node_id),
+            supervisor: broker.and_then(|broker| broker.supervisor.as_ref()),
+            is_lasting: self.view.dialogs.is_lasting,
+            ..ReviewContext::default()
+        }
+    }
+
+    pub(crate) fn offline_review_context(&self, shown: &ShownPlan) -> ReviewContext<'_> {
+        let undone = shown.plan.undoes.as_ref().and_then(|hash| self.view.dialogs.applied_titles.get(hash));
+        ReviewContext {
+            undone_title: undone.map(String::as_str),
+            tries_limits: tries_limits(shown),
+            ..self.review_context()
+        }
+    }
+}
+
 impl Review {
+    /// Returns the content of a dialog that has just opened.
+    pub(crate) fn new(review: &PlanReview<'_>, context: &ReviewContext<'_>, command: String) -> Self {
+        Self {
+            text: review.brief(context),
+            details: review.details(context).into(),
+            command,
+            confirmation: review.confirmation(context.host),
+            is_recovery: false,
+            unfolded: Unfolded::Nothing,
+            write_mode: None,
+            blocked_by: None,
+        }
+    }
+
     pub(crate) fn needs_write_mode(&self) -> bool {
         self.blocked_by == Some(Blocker::ReadOnly)
     }

@@ -3,15 +3,10 @@
 use std::sync::Arc;
 
 use crate::app::command;
-use crate::app::plan_text::{PlanLine, Tone, line};
+use crate::app::plan_text::PlanLine;
 use crate::app::state::{Field, LogId, State};
-use crate::log::FindingCode;
-use crate::plan::loss::{Copies, LossAccount};
-use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
-use crate::present::account;
-use crate::present::offline::effect::rounding;
+use crate::plan::{TruncationTarget, Verdict};
 use crate::present::text;
-use crate::present::text::with_period;
 use crate::terms::{Offset, Order};
 
 #[derive(Debug, Clone, Default)]
@@ -113,40 +108,5 @@ impl TruncateForm {
             return Err(format!("Nothing would be deleted. The offset must be below {end}, the log end offset."));
         }
         Ok(Some(target))
-    }
-}
-
-impl TruncateEffect {
-    /// Describes the plan of a truncation.
-    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
-        let mut all = plan.partitions();
-        let Some(log) = all.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
-            return Self::Invalid("This directory is not a partition that can be truncated.".to_owned());
-        };
-        let finding = |code| log.findings.iter().find(|finding| finding.code == code);
-        match &log.verdict {
-            Verdict::Truncate(_) => {}
-            Verdict::Refused { cause } | Verdict::Unreadable { cause } => {
-                let name = &log.dir_name;
-                return Self::Invalid(with_period(&format!("Cannot truncate {name}: {cause}")));
-            }
-            _ => {
-                let reason = finding(FindingCode::NoEffect).map(|finding| finding.text.clone());
-                return Self::Invalid(reason.unwrap_or_else(|| "Nothing would be deleted.".to_owned()));
-            }
-        }
-        let mut lines = account::record_lines(loss);
-        // The preview does not ask the other brokers, so the plan may say the opposite.
-        if loss.entries.iter().any(|it| it.other_copies == Copies::Unknown) {
-            for line in lines.iter_mut().filter(|it| it.label == "Replicas") {
-                "The plan shows whether another replica has them.".clone_into(&mut line.text);
-                line.tone = Tone::Plain;
-            }
-        }
-        if lines.is_empty() {
-            lines.push(line("Deletes", Tone::Good, "No record."));
-        }
-        lines.extend(rounding(log).map(|text| line("Rounded", Tone::Warn, text)));
-        Self::Ready(lines)
     }
 }

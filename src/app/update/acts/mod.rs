@@ -10,7 +10,7 @@ use crate::app::state::forms::OpenForm;
 use crate::app::state::{
     BrokerActivity, Choice, CommandLine, HandOverChoice, LogId, Overlay, Pending, ShownPlan, State, WorkKind,
 };
-use crate::app::{Effects, command, live_actions, operation};
+use crate::app::{AppEffect, Effects, command, live_actions, operation};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{AdminRequest, HandOver, PlanKind, StopState, TruncationTarget};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
@@ -62,8 +62,8 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             let on = operation::selected_volume(state);
             clean_up(state, CleanupRequest { ask, on, copies }, effects);
         }
-        Operation::Live(request) => live::plan(state, Effect::PlanLive(request), effects),
-        Operation::Failover(request) => live::plan(state, Effect::PlanFailover(request), effects),
+        Operation::Live(request) => live::plan_change(state, request, effects),
+        Operation::Failover(request) => live::plan(state, AppEffect::PlanFailover(request), effects),
         Operation::AskLive(line) => run_command(state, line, effects),
         Operation::ListKept => {
             state.view.pending = Pending::ShowKept;

@@ -6,16 +6,18 @@ use crate::app::action::{Action, PaneId};
 use crate::app::effect::{Effect, Scope};
 use crate::app::event::Level;
 use crate::app::operation::{Operation, Target};
-use crate::app::plan_text::{PlanText, plan_lines};
 use crate::app::state::advice::{Offer, Refused};
 use crate::app::state::forms::review::{Blocker, EnabledBy, Review, Unfolded};
 use crate::app::state::{BrokerActivity, Overlay, PlanDialog, Prompt, ShownPlan, State};
 use crate::app::update::overlays::shift;
-use crate::app::update::{forms, keys, leaders, live, notify, viewer};
+use crate::app::update::{forms, keys, live, notify, viewer};
 use crate::app::{Effects, lines, operation};
 use crate::plan::{HandOver, PlanKind};
 use crate::present::confirm::{Confirmation, Phrase};
+use crate::present::review::PlanReview;
 use crate::present::text::with_period;
+
+const ALREADY_APPLIED: &str = "This plan was already applied.";
 
 /// Opens the newest offline plan.
 pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Effects) {
@@ -23,15 +25,10 @@ pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Effe
         return;
     };
     let facts = state.view.dialogs.facts_of(shown);
+    let content = PlanReview::of_offline(&shown.plan, &shown.hash, &facts.loss);
     let review = Review {
-        text: PlanText::of(state, shown, &facts.loss),
-        details: plan_lines(state, shown).into(),
-        command: lines::plan_command(state, shown),
-        confirmation: Confirmation::of(&shown.plan, &facts.loss, &state.setup.host),
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
-        unfolded: Unfolded::Nothing,
-        write_mode: None,
-        blocked_by: None,
+        ..Review::new(&content, &state.offline_review_context(shown), lines::plan_command(state, shown))
     };
     let dialog = PlanDialog {
         hash: shown.hash.clone(),
@@ -110,7 +107,7 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
             live::toggle_lasting(state);
             live::next_throttle(state, effects);
         }
-        Action::Choose('A') if leaders::shown(state).is_none() => next_hand_over(state, effects),
+        Action::Choose('A') if state.shown_change().is_none() => next_hand_over(state, effects),
         Action::OpenCommand => keys::open_command(state),
         Action::SaveScreen => keys::save_screen(state, effects),
         _ => scroll(state, action),
@@ -131,7 +128,7 @@ fn scroll(state: &mut State, action: &Action) {
 }
 
 fn toggle_details(state: &mut State) {
-    let is_offline = matches!(state.view.top(), Some(Overlay::Plan(_))) && leaders::shown(state).is_none();
+    let is_offline = state.shown_change().is_none();
     let Some(review) = &mut state.view.dialogs.review else {
         return;
     };
@@ -217,11 +214,9 @@ fn check(state: &mut State) -> Option<String> {
 
 /// Returns why the plan in the dialog cannot be applied even in write mode.
 fn obstacle(state: &State) -> Option<String> {
-    if let Some(made) = leaders::shown(state) {
-        return leaders::obstacle(state, &made);
-    }
     match (state.view.top(), &state.world.plan) {
-        (Some(Overlay::Live(dialog)), _) => live::obstacle(state, dialog),
+        (Some(Overlay::Live(dialog)), _) if dialog.applied => Some(ALREADY_APPLIED.to_owned()),
+        _ if let Some(checked) = state.shown_change() => live::obstacle(state, &checked),
         (Some(Overlay::Plan(dialog)), Some(shown)) if shown.hash == dialog.hash => offline_obstacle(state, shown),
         _ => Some("A newer plan replaced this one. Type :plan to review it.".to_owned()),
     }
@@ -241,7 +236,7 @@ fn offline_obstacle(state: &State, shown: &ShownPlan) -> Option<String> {
         None if !shown.plan.needs_kafka_version() => None,
         None => state.world.broker.as_ref()?.act_refused.as_ref().map(cannot),
     };
-    because(shown.applied, "This plan was already applied.")
+    because(shown.applied, ALREADY_APPLIED)
         .or_else(|| because(shown.changes_nothing(), "There is nothing to apply."))
         .or_else(|| state.session.refusal())
         .or_else(gate)
@@ -328,11 +323,8 @@ fn apply(state: &mut State, effects: &mut Effects) {
     state.view.dialogs.origin = None;
     state.view.volumes.on_plan_applied();
     viewer::close(state, effects);
-    if matches!(state.view.top(), Some(Overlay::Live(_))) {
-        return live::apply(state, effects);
-    }
-    if let Some(made) = leaders::shown(state) {
-        return leaders::apply(state, &made, effects);
+    if let Some(checked) = state.shown_change() {
+        return live::apply(state, &checked.plan, effects);
     }
     let Some(shown) = &mut state.world.plan else {
         return;

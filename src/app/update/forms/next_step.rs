@@ -6,8 +6,8 @@ use crate::app::state::forms::recover::{RecoverForm, Step};
 use crate::app::state::forms::version::{Resume, VersionForm};
 use crate::app::state::forms::{FormRequest, OpenForm};
 use crate::app::state::{Field, Overlay, Pending};
-use crate::app::update::{acts, leaders, live};
-use crate::app::{Action, AppEffect, Effect, Effects, PaneId, State, operation};
+use crate::app::update::{acts, live};
+use crate::app::{Action, AppEffect, Effects, PaneId, State, operation};
 
 use super::{current, explain, push, recover, replace};
 
@@ -71,8 +71,8 @@ pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects:
         Offer::Plan { arguments, .. } => {
             recover::plan(state, FormRequest::Step(arguments), effects);
         }
-        Offer::Cluster { request, .. } => leaders::plan(state, request, effects),
-        Offer::Admin { request, .. } => live::plan(state, Effect::PlanLive(request), effects),
+        Offer::Cluster { request, .. } => live::plan_change(state, request, effects),
+        Offer::Admin { request, .. } => live::plan_change(state, request, effects),
         Offer::Version => {
             let form = VersionForm { version: Field::default(), error: None, then };
             push(state, OpenForm::Version(form), effects);

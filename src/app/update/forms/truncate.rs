@@ -12,6 +12,7 @@ use crate::app::update::overlays::shift;
 use crate::app::verdict::sentence;
 use crate::app::{Action, Effects, State, menu, operation};
 use crate::present::facts::Presence;
+use crate::present::offline::brief::truncation_preview;
 
 use super::{cancel_request, close, explain, leave, open, replace, request};
 
@@ -125,11 +126,12 @@ fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
 }
 
 pub(super) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormAnswer) {
-    form.effect = match answer {
-        FormAnswer::Preview(plan, facts) => TruncateEffect::of(&plan, &facts.loss),
-        FormAnswer::Truncation(plan) => TruncateEffect::of(&plan, &PlanFacts::of_plan("", &plan).loss),
-        FormAnswer::Failed(cause) => TruncateEffect::Invalid(sentence(&cause)),
+    let preview = match answer {
+        FormAnswer::Preview(plan, facts) => truncation_preview(&plan, &facts.loss),
+        FormAnswer::Truncation(plan) => truncation_preview(&plan, &PlanFacts::of_plan("", &plan).loss),
+        FormAnswer::Failed(cause) => Err(sentence(&cause)),
         _ => return,
     };
+    form.effect = preview.map_or_else(TruncateEffect::Invalid, TruncateEffect::Ready);
     replace(state, OpenForm::Truncate(form));
 }

@@ -6,6 +6,7 @@ use crate::cli::args::FailoverArgs;
 use crate::ops::mirror::failover::Failover;
 use crate::ops::mirror::plan::{NOTHING_TO_SET, plan_matches};
 use crate::ops::{Exit, OpError};
+use crate::plan::PlanFormat;
 use crate::present::mirror::failover::FailoverAction;
 use crate::present::text::sentence;
 
@@ -36,7 +37,9 @@ pub(super) fn set_offsets(
     } else {
         args.set.then(|| FailoverAction::Set(args.group.clone()))
     };
-    let stored = run.apply_stored(|plan| plan_matches(plan, failover.flow, request.as_ref(), &args.group))?;
+    let stored = run.apply_stored(PlanFormat::Live, |plan| {
+        plan.live().is_some_and(|live| plan_matches(live, failover.flow, request.as_ref(), &args.group))
+    })?;
     if stored.is_some() {
         return Ok(stored);
     }

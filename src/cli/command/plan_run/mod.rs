@@ -33,6 +33,7 @@ use crate::plan::loss::LossAccount;
 use crate::present::offline::decision::start_warning;
 use crate::present::offline::has_work;
 use crate::present::offline::salvage::loses_records;
+use crate::present::review::PlanReview;
 use crate::present::start_verdict::StartVerdict;
 
 /// One run of a command that makes or applies an offline plan.
@@ -306,7 +307,8 @@ impl<'a> PlanRun<'a> {
             return Ok((token, Confirmed::ByHash));
         }
         self.out.flush().map_err(OpError::from)?;
-        confirm::ask(shown.plan, shown.loss, &context.host)?;
+        writeln!(output::stderr()).map_err(OpError::from)?;
+        confirm::ask(&PlanReview::of_offline(shown.plan, shown.hash, shown.loss), &context.host)?;
         // The question may have waited for a long time.
         Ok((pass()?, Confirmed::Typed))
     }

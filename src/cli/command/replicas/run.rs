@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use super::text::write_report;
 use crate::check::step::NextStep;
+use crate::cli::admin_run::run_request;
 use crate::cli::args::{ReassignmentArgs, ReplicasArgs};
-use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::output;
 use crate::cli::report::{
     BrokerLine, CatchUpLine, JsonReport, Line, LiveRunLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
@@ -34,11 +34,11 @@ pub(in crate::cli) fn replicas(
     (args, more): (&ReplicasArgs, &ReassignmentArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    let live = BlockingClient::new(context)?;
     if !more.cancel_reassignment.is_empty() {
         let request = ClusterRequest::CancelReassignments(more.cancel_reassignment.clone());
-        return run_cluster_request(context, &request, (&more.answers, args.json), out);
+        return Ok(run_request(context, &live, request, &more.answers, args.json, out)?.exit);
     }
-    let live = BlockingClient::new(context)?;
     let mut scope = ReplicaScope { broker: args.broker, ..live.run(scope_of(&live.client, &args.topic)) };
     let mut report = if let Some(seconds) = args.wait_in_sync {
         scope.broker = Some(live.broker(args.broker)?);

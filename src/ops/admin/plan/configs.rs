@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::client::{Client, ConfigEntry};
 use crate::engine::{ActiveChange, LiveStore};
-use crate::ops::admin::account::{AdminPlan, name_offline_replicas};
+use crate::ops::admin::account::{LiveDraft, name_offline_replicas};
 use crate::ops::admin::facts::{key_change, topic_values};
 use crate::ops::admin::groups_below::groups_below;
 use crate::ops::admin::inherited::resolve_inherited;
@@ -21,7 +21,7 @@ pub(super) async fn set(
     topic: &str,
     set: &[(String, String)],
     reset: &[String],
-) -> Result<AdminPlan, OpError> {
+) -> Result<LiveDraft, OpError> {
     let values = topic_values(client, topic).await?;
     let set = set.iter().map(|(key, value)| key_change(&values, key, Some(value.clone())));
     let reset = reset.iter().map(|key| key_change(&values, key, None));
@@ -30,7 +30,7 @@ pub(super) async fn set(
 }
 
 /// Plans to restore the values from before krescue's last change of the topic.
-pub(super) async fn restore(context: &Context, client: &Client, topic: &str) -> Result<AdminPlan, OpError> {
+pub(super) async fn restore(context: &Context, client: &Client, topic: &str) -> Result<LiveDraft, OpError> {
     let kept = saved_topic_changes(context, topic);
     let cluster_id = client.metadata(Some(&[])).await?.cluster_id;
     // The newest change is the one in effect, so it is restored first.
@@ -53,7 +53,7 @@ async fn plan(
     mut values: BTreeMap<String, ConfigEntry>,
     changes: Vec<KeyChange>,
     restores: Option<String>,
-) -> Result<AdminPlan, OpError> {
+) -> Result<LiveDraft, OpError> {
     let metadata = client.metadata(Some(&[topic.to_owned()])).await?;
     reject_duplicates(&changes)?;
     resolve_inherited(client, &mut values, &changes).await;
@@ -91,7 +91,7 @@ async fn plan(
     }
     loss.unchecked.extend(deleted.is_partial.then_some(Unchecked::Config));
     name_offline_replicas(client, &metadata, &mut loss).await;
-    Ok(AdminPlan { plan, loss })
+    Ok(LiveDraft { plan, loss })
 }
 
 /// Returns the changes of a topic whose old values are saved, oldest first.

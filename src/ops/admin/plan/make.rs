@@ -2,7 +2,7 @@
 
 use super::{configs, cordon, moves, quotas, records, saved_topic_changes};
 use crate::client::{Alter, Client, ClientError};
-use crate::ops::admin::account::AdminPlan;
+use crate::ops::admin::account::LiveDraft;
 use crate::ops::admin::apply::config_changes_of;
 use crate::ops::admin::{abort, balance};
 use crate::ops::{Context, ErrorCode, OpError};
@@ -22,8 +22,8 @@ pub(crate) async fn plan_request(
     context: &Context,
     client: &Client,
     request: &AdminRequest,
-) -> Result<AdminPlan, OpError> {
-    let AdminPlan { mut plan, loss } = match request {
+) -> Result<LiveDraft, OpError> {
+    let LiveDraft { mut plan, loss } = match request {
         AdminRequest::Configs { topic, set, reset } => configs::set(client, topic, set, reset).await?,
         AdminRequest::Restore { topic } => configs::restore(context, client, topic).await?,
         AdminRequest::DeleteRecords { partition, to } => records::plan(client, partition, *to).await?,
@@ -62,7 +62,7 @@ pub(crate) async fn plan_request(
             other => other.into(),
         })?;
     }
-    Ok(AdminPlan { plan, loss })
+    Ok(LiveDraft { plan, loss })
 }
 
 /// Returns a topic's id, or `None` if the brokers do not report it.

@@ -1,7 +1,7 @@
 //! Plans to delete records from the start of a partition.
 
 use crate::client::{Client, OffsetSpec};
-use crate::ops::admin::account::{AdminPlan, name_offline_replicas};
+use crate::ops::admin::account::{LiveDraft, name_offline_replicas};
 use crate::ops::admin::facts::{sizes, unknown_partition};
 use crate::ops::admin::groups_below::groups_below;
 use crate::ops::admin::loss::DeletedRanges;
@@ -13,7 +13,7 @@ use crate::plan::{LiveAction, LiveLoss, LivePlan, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 
 /// Plans to delete the records before an offset or a time, or enough of them to free about a given size.
-pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: RecordsTo) -> Result<AdminPlan, OpError> {
+pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: RecordsTo) -> Result<LiveDraft, OpError> {
     let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
     let known = metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
     let leader = known.leader.ok_or_else(|| {
@@ -60,7 +60,7 @@ pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: Record
     let future = OffsetSpec::Since(clock::now().0.saturating_add(USUAL_SKEW_MS));
     let future = offset(client, leader, future, partition).await?;
     let unblocks = future.filter(|it| *it < before && before < high_watermark);
-    let mut made = AdminPlan::from(LivePlan {
+    let mut made = LiveDraft::from(LivePlan {
         schema: 1,
         topic_id: None,
         made_anew: false,

@@ -19,7 +19,7 @@ use crate::host::old_listeners::derive_listeners;
 use crate::host::{Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate};
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::read_text;
-use crate::ops::leaders::route::Route;
+use crate::ops::admin::route::Route;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::{BrokerListener, jvm_properties, read_client_properties};
 use crate::terms::shell;
@@ -127,6 +127,13 @@ pub(crate) fn client_of(list: Vec<Address>, properties: Option<&Properties>) -> 
     Client::of_properties(list, &all, SAMPLE_TIMEOUT)
 }
 
+impl LiveClient {
+    /// Returns the route that changes this cluster.
+    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
+        Route { context, client: &self.client, host: self.host.as_ref() }
+    }
+}
+
 impl BlockingClient {
     /// Adds a runtime to a client that has no local broker.
     ///
@@ -158,7 +165,7 @@ impl BlockingClient {
         Ok(Self { client, found_by, node_id, host, runtime: runtime()? })
     }
 
-    /// Returns the route for elections, reassignments and resets of groups.
+    /// Returns the route that changes this cluster.
     pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
         Route { context, client: &self.client, host: self.host.as_ref() }
     }

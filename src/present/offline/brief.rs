@@ -2,25 +2,92 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use super::{PlanLine, Tone, applied, line};
-use crate::app::state::shortens;
+use super::effect::{effect, next_startup, reread_bytes, rounding, shortens};
+use super::review::{self, no_record_deleted};
+use super::{changed_partitions, has_work};
+use crate::log::FindingCode;
 use crate::plan::cleanup::DeletionCost;
-use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState, Unchecked};
+use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
-use crate::present::account::brief;
+use crate::present::account::{self, brief};
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::{decision, names_text, partitions};
-use crate::present::offline::effect::reread_bytes;
-use crate::present::offline::has_work;
-use crate::present::offline::review::PlanReview;
-use crate::present::text::{bytes, plural, sentence};
+use crate::present::plan_line::{PlanLine, Tone, line};
+use crate::present::review::{BriefReview, ReviewContext, Risk};
+use crate::present::text::{bytes, plural, sentence, with_period};
 
 /// From this size on, a cleanup says how long its backup takes.
 const SLOW_BACKUP: u64 = 1 << 30;
 const MAX_NAMES_LEN: usize = 60;
 
+pub(in crate::present) fn review(
+    plan: &RecoveryPlan,
+    loss: &LossAccount,
+    risk: Risk,
+    context: &ReviewContext<'_>,
+) -> BriefReview {
+    let steps: usize = changed_partitions(plan).iter().map(|(_, log)| log.steps.len()).sum();
+    let fixes: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
+    let (own, other_losses) = own_loss(plan, loss);
+    let hold = context.supervisor.filter(|_| !plan.beside_broker).map(|it| {
+        let text = format!("{} may start the broker. To prevent that, run: {}", it.name, it.hold);
+        line("", Tone::Warn, text)
+    });
+    let mut effect = lines(plan, own);
+    if context.tries_limits {
+        effect.push(line("Setting", Tone::Plain, "Unchanged: that needs a running broker."));
+    }
+    let operations = match (steps + fixes) as u64 {
+        0 => "Details".to_owned(),
+        count => plural(count, "file operation", "file operations"),
+    };
+    BriefReview {
+        title: context.undone_title.map_or_else(|| review::title(plan), |title| format!("Undo: {title}")),
+        risk,
+        effect,
+        notes: Vec::from_iter(hold),
+        fold: match other_losses {
+            None => operations,
+            Some(losses) => format!("{operations}, and {losses}"),
+        },
+    }
+}
+
+/// Returns what the preview of a truncation would delete, or why it cannot be applied.
+pub(crate) fn truncation_preview(plan: &RecoveryPlan, loss: &LossAccount) -> Result<Vec<PlanLine>, String> {
+    let mut all = plan.partitions();
+    let Some(log) = all.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
+        return Err("This directory is not a partition that can be truncated.".to_owned());
+    };
+    let finding = |code| log.findings.iter().find(|finding| finding.code == code);
+    match &log.verdict {
+        Verdict::Truncate(_) => {}
+        Verdict::Refused { cause } | Verdict::Unreadable { cause } => {
+            let name = &log.dir_name;
+            return Err(with_period(&format!("Cannot truncate {name}: {cause}")));
+        }
+        _ => {
+            let reason = finding(FindingCode::NoEffect).map(|finding| finding.text.clone());
+            return Err(reason.unwrap_or_else(|| "Nothing would be deleted.".to_owned()));
+        }
+    }
+    let mut lines = account::record_lines(loss);
+    // The preview does not ask the other brokers, so the plan may say the opposite.
+    if loss.entries.iter().any(|it| it.other_copies == Copies::Unknown) {
+        for line in lines.iter_mut().filter(|it| it.label == "Replicas") {
+            "The plan shows whether another replica has them.".clone_into(&mut line.text);
+            line.tone = Tone::Plain;
+        }
+    }
+    if lines.is_empty() {
+        lines.push(no_record_deleted());
+    }
+    lines.extend(rounding(log).map(|text| line("Rounded", Tone::Warn, text)));
+    Ok(lines)
+}
+
 /// Returns the part of `loss` that `plan` causes or makes final, and a phrase for the other losses.
-pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<String>) {
+fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<String>) {
     // These plans decide about the whole broker. A new metadata log also sets the retention.
     let owns_all = plan.accepts_losses()
         || plan.undoes.is_some()
@@ -45,8 +112,8 @@ pub(super) fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount,
     (LossAccount { entries, unchecked }, others)
 }
 
-pub(super) fn lines(plan: &RecoveryPlan, review: &PlanReview, own: &LossAccount) -> Vec<PlanLine> {
-    let mut effect = review.effect.clone();
+fn lines(plan: &RecoveryPlan, mut own: LossAccount) -> Vec<PlanLine> {
+    let mut effect = effect(plan);
     let is_forward = has_work(plan) && plan.undoes.is_none();
     match plan.act {
         PlanKind::Recover if is_forward => effect = Vec::from_iter(repairs(plan)),
@@ -58,15 +125,14 @@ pub(super) fn lines(plan: &RecoveryPlan, review: &PlanReview, own: &LossAccount)
         _ => {}
     }
     // The line of a cleanup has counted the expired segments.
-    let mut own = own.clone();
     own.entries.retain(|it| it.state != RecordState::Expired);
     // One line comes before the loss, so that the loss is visible on a small screen.
     let rest = effect.split_off(effect.len().min(1));
     effect.extend(brief::lines(&own, "After the start"));
     effect.extend(rest);
-    effect.extend(review.remains.iter().cloned());
-    effect.extend(review.backup.iter().map(|it| backup(plan, it)));
-    effect.extend(review.next_startup.iter().filter_map(|it| startup(plan, it)));
+    effect.extend(review::remaining(plan));
+    effect.extend(backup(plan));
+    effect.extend(next_startup(plan).iter().filter_map(|it| startup(plan, it)));
     effect
 }
 
@@ -95,7 +161,7 @@ fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
     let (mut stale, mut uploaded, mut expired, mut oldest, mut replicas) = (0, 0, 0, 0, 0);
     let mut expiring = Vec::new();
     let is_kafkas = |log: &&PartitionPlan| !log.is_outside();
-    for log in applied(plan).into_iter().map(|it| it.1).filter(is_kafkas) {
+    for log in changed_partitions(plan).into_iter().map(|it| it.1).filter(is_kafkas) {
         if let Verdict::Delete(it) = &log.verdict {
             match it.cost {
                 DeletionCost::Leftover(_) => stale += 1,
@@ -135,12 +201,13 @@ fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
     (!parts.is_empty()).then(|| line(label, Tone::Plain, sentence(&parts.join(", "))))
 }
 
-fn backup(plan: &RecoveryPlan, full: &PlanLine) -> PlanLine {
+fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let full = review::backup(plan)?;
     let is_slow = plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
     if plan.quarantine.is_none() || plan.has_move() || plan.evacuation().is_some() || is_slow {
-        return full.clone();
+        return Some(full);
     }
-    line(full.label, full.tone, "Kept, for an undo.")
+    Some(line(full.label, full.tone, "Kept, for an undo."))
 }
 
 /// A recovery always has this line, because a key changes it.

@@ -1,37 +1,38 @@
 //! The details of a plan: its whole review, every entry of its loss account, each partition, and every file operation.
 
-use crate::app::state::{ShownPlan, State, shortens};
-use crate::plan::loss::Cause;
-use crate::plan::{HandOver, LogDirPlan, PartitionPlan, Verdict};
+use super::changed_partitions;
+use super::effect::{dir_label, effect, next_startup, remaining_problem, shortens};
+use super::review::{backup, loss_lines, remaining};
+use crate::plan::loss::{Cause, LossAccount};
+use crate::plan::{HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::command_line::short_hash;
-use crate::present::offline::effect::{dir_label, remaining_problem};
-use crate::present::offline::review::PlanReview;
+use crate::present::plan_line::{PlanLine, Tone, line};
+use crate::present::review::ReviewContext;
 use crate::present::{account, recovery, text};
 
-use super::{PlanLine, Tone, applied, line};
-
-/// Returns the details of a plan.
-pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
-    let plan = &shown.plan;
-    let facts = state.view.dialogs.facts_of(shown);
-    let review = PlanReview::of(plan, &facts.loss);
-    let backup = Vec::from_iter(review.backup);
-    let mut entries = account::detail_lines(&facts.loss);
+pub(in crate::present) fn lines(
+    plan: &RecoveryPlan,
+    hash: &str,
+    loss: &LossAccount,
+    context: &ReviewContext<'_>,
+) -> Vec<PlanLine> {
+    let remains = remaining(plan);
+    let mut entries = account::detail_lines(loss);
     // The only loss of its cause is given once, with its own copies and groups.
-    let mut loss = review.loss;
+    let mut losses = loss_lines(plan, loss);
     for cause in [Cause::Plan, Cause::AlreadyLost] {
         let label = account::label(cause);
-        if facts.loss.of_cause(cause).count() == 1
-            && let Some(short) = loss.iter_mut().find(|it| it.label == label)
+        if loss.of_cause(cause).count() == 1
+            && let Some(short) = losses.iter_mut().find(|it| it.label == label)
             && let Some(at) = entries.iter().position(|it| it.label == label)
         {
             *short = entries.remove(at);
         }
     }
-    let mut lines = [loss, review.effect, review.remains.clone(), backup, review.next_startup].concat();
+    let mut lines = [losses, effect(plan), remains.clone(), Vec::from_iter(backup(plan)), next_startup(plan)].concat();
     lines.push(line("", Tone::Plain, ""));
     lines.extend(entries);
-    for (dir, log) in applied(plan) {
+    for (dir, log) in changed_partitions(plan) {
         let place = format!("{} on {}", log.dir_name, dir_label(plan, &dir.path));
         lines.push(line("Partition", Tone::Warn, place));
         lines.extend(outcome(log));
@@ -47,18 +48,16 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
         lines.extend(operations.map(|text| line("", Tone::Plain, format!("  {text}"))));
     }
     let problems = plan.partitions().filter_map(remaining_problem);
-    lines.extend(problems.filter(|it| !review.remains.contains(it)));
-    let broker = state.world.broker.as_ref();
-    if let Some(supervisor) = broker.and_then(|broker| broker.supervisor.as_ref()) {
+    lines.extend(problems.filter(|it| !remains.contains(it)));
+    if let Some(supervisor) = context.supervisor {
         lines.push(line("Before", Tone::Plain, &supervisor.hold));
         lines.push(line("After", Tone::Plain, &supervisor.release));
     }
-    let node = broker.and_then(|broker| broker.node_id);
-    let node = node.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
+    let node = context.node_id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
     let identity = format!(
         "{} for {node} on {}, Kafka {} ({})",
-        short_hash(&shown.hash),
-        state.setup.host,
+        short_hash(hash),
+        context.host,
         plan.kafka_version,
         plan.version_source
     );

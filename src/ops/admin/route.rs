@@ -1,0 +1,150 @@
+//! The route of every change to the running cluster, from the command line and from the dashboard.
+//!
+//! ```text
+//! request ──► plan ──► store ──► review, confirm ──► gate ──► apply, audit
+//! ```
+
+use std::sync::Arc;
+
+use super::account::LiveDraft;
+use super::apply::{self, AppliedPlan, MoveEnd};
+use super::gate::Gate;
+use super::plan::plan_request;
+use super::workflow::{client_options, krescue_command};
+use crate::client::{Client, ClusterMetadata};
+use crate::engine::{ClusterStore, Confirmed, LiveStore};
+use crate::ops::cluster::HostBroker;
+use crate::ops::leaders::{elect, keep, reassignments, reset};
+use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::loss::LossAccount;
+use crate::plan::{AdminChange, AdminPlan, ChangeRequest, ClusterPlan, ClusterRequest, PlanFormat};
+use crate::present::admin::review::action_text;
+use crate::present::command_line::short_hash;
+use crate::present::leaders;
+
+/// A running cluster, as seen from this host.
+#[derive(Clone, Copy)]
+pub(crate) struct Route<'a> {
+    pub(crate) context: &'a Context,
+    pub(crate) client: &'a Client,
+    /// This host's broker. While it is stopped, its files show what an election gives up.
+    pub(crate) host: Option<&'a HostBroker>,
+}
+
+impl<'a> Route<'a> {
+    /// Returns a route that does not read this host's files.
+    pub(crate) fn new(context: &'a Context, client: &'a Client) -> Self {
+        Self { context, client, host: None }
+    }
+
+    pub(crate) async fn plan(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
+        Ok(match request {
+            ChangeRequest::Live(request) => {
+                let LiveDraft { plan, loss } = plan_request(self.context, self.client, request).await?;
+                AdminPlan::new(AdminChange::Live(Arc::new(plan)), loss)
+            }
+            ChangeRequest::Cluster(request) => {
+                let (plan, loss) = self.plan_cluster(request).await?;
+                AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), loss)
+            }
+        })
+    }
+
+    pub(crate) async fn plan_cluster(self, request: &ClusterRequest) -> Result<(ClusterPlan, LossAccount), OpError> {
+        let metadata = self.client.metadata(None).await?;
+        let draft = match request {
+            ClusterRequest::Elect(named) | ClusterRequest::ElectBroker(_, named) => {
+                elect::plan(self, &metadata, named, request.chosen_broker()).await?
+            }
+            ClusterRequest::KeepConfigs(_) | ClusterRequest::KeepQuota(_) => {
+                keep::plan(self, &metadata, request).await?
+            }
+            ClusterRequest::ResetGroups(named) => reset::plan(self, named, &[]).await?,
+            ClusterRequest::ResetCommits { groups, only } => reset::plan(self, groups, only).await?,
+            ClusterRequest::CancelReassignments(named) => reassignments::plan(self.client, &metadata, named).await?,
+        };
+        let plan = ClusterPlan {
+            cluster_id: metadata.cluster_id,
+            request: request.clone(),
+            action: draft.action,
+            class: draft.class,
+            notes: draft.notes,
+        };
+        Ok((plan, draft.loss))
+    }
+
+    /// `words` are the arguments of the command that makes the plan again; `None` in the dashboard.
+    pub(crate) fn gate(self, plan: &'a AdminPlan, words: Option<&'a str>) -> Gate<'a> {
+        Gate { context: self.context, client: self.client, plan, words }
+    }
+
+    /// Passes the gate, applies a plan and audits it. `words` are as for [`Self::gate`].
+    pub(crate) async fn apply(
+        self,
+        plan: &AdminPlan,
+        confirmed: Confirmed,
+        words: Option<&str>,
+        end: MoveEnd<'_>,
+    ) -> Result<AppliedPlan, OpError> {
+        apply::run(self.gate(plan, words), confirmed, &self.kafka_command(plan), end).await
+    }
+
+    /// Returns the command of Kafka's own tools that makes the same change as `plan`.
+    pub(crate) fn kafka_command(self, plan: &AdminPlan) -> String {
+        let options = client_options(self.context, self.client);
+        match &plan.change {
+            AdminChange::Live(plan) => plan.kafka_command(&options),
+            AdminChange::Cluster(plan) => leaders::kafka_command(plan, &options),
+        }
+    }
+
+    /// Returns this host's broker if it belongs to the cluster and is not running.
+    pub(crate) fn stopped_host(&self, metadata: &ClusterMetadata) -> Option<&HostBroker> {
+        self.host.filter(|host| {
+            host.cluster_id.is_some()
+                && host.cluster_id == metadata.cluster_id
+                && metadata.brokers.iter().all(|it| it.id != host.node_id)
+        })
+    }
+}
+
+/// Stores a plan with its account, so that its hash can apply it. A read-only session stores nothing.
+pub(crate) fn store_plan(context: &Context, plan: &AdminPlan) -> Result<(), OpError> {
+    if context.forbidden().is_some() {
+        return Ok(());
+    }
+    let state_dir = &context.state_dir()?.value;
+    match &plan.change {
+        AdminChange::Live(live) => {
+            let store = LiveStore::new(state_dir);
+            store.keep(live)?;
+            store.save_loss(&plan.hash, &plan.loss)?;
+        }
+        AdminChange::Cluster(cluster) => ClusterStore::new(state_dir).keep(cluster, &plan.loss)?,
+    }
+    Ok(())
+}
+
+/// Returns the stored plan whose hash starts with `prefix`.
+pub(crate) fn find_plan(context: &Context, format: PlanFormat, prefix: &str) -> Result<AdminPlan, OpError> {
+    let state_dir = &context.state_dir()?.value;
+    Ok(match format {
+        PlanFormat::Live => {
+            let store = LiveStore::new(state_dir);
+            let (hash, plan) = store.find(prefix)?;
+            AdminPlan { loss: store.loss_of(&hash, &plan), hash, change: AdminChange::Live(Arc::new(plan)) }
+        }
+        PlanFormat::Cluster => {
+            let (plan, loss) = ClusterStore::new(state_dir).find(prefix)?;
+            AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), loss)
+        }
+    })
+}
+
+/// Returns the error for a stored plan that does something other than the command with these `words`.
+pub(crate) fn other_command(context: &Context, plan: &AdminPlan, words: &str) -> OpError {
+    let (hash, what) = (short_hash(&plan.hash), action_text(plan));
+    OpError::usage(format!("plan {hash} belongs to a different command ({what})")).code(ErrorCode::PlanMismatch).hint(
+        format!("Nothing was changed. Show this command's own plan and hash: {}", krescue_command(context, words)),
+    )
+}

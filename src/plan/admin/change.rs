@@ -1,0 +1,200 @@
+//! The one request and the one plan that the route and the front ends know for a change to the running cluster.
+//!
+//! Plans are stored in two released formats, [`LivePlan`] and [`ClusterPlan`].
+
+use std::sync::Arc;
+
+use super::{AdminRequest, ClusterPlan, ClusterRequest, LivePlan};
+use crate::plan::Class;
+use crate::plan::loss::LossAccount;
+
+/// The format in which a plan is stored. Each has its own folder in the state dir.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PlanFormat {
+    Live,
+    Cluster,
+}
+
+/// A requested change to the running cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum ChangeRequest {
+    Live(AdminRequest),
+    Cluster(ClusterRequest),
+}
+
+impl From<AdminRequest> for ChangeRequest {
+    fn from(request: AdminRequest) -> Self {
+        Self::Live(request)
+    }
+}
+
+impl From<ClusterRequest> for ChangeRequest {
+    fn from(request: ClusterRequest) -> Self {
+        Self::Cluster(request)
+    }
+}
+
+impl ChangeRequest {
+    pub(crate) fn format(&self) -> PlanFormat {
+        match self {
+            Self::Live(_) => PlanFormat::Live,
+            Self::Cluster(_) => PlanFormat::Cluster,
+        }
+    }
+
+    /// Returns the subcommand and the arguments of this request, unquoted.
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        match self {
+            Self::Live(request) => request.arguments(),
+            Self::Cluster(request) => request.arguments(),
+        }
+    }
+
+    /// Checks whether a stored plan does what was requested.
+    pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
+        match self {
+            Self::Live(request) => plan.live().is_some_and(|live| request.is_met_by(live)),
+            Self::Cluster(request) => plan.request() == Some(request),
+        }
+    }
+}
+
+/// The part of a plan that its hash covers.
+#[derive(Debug, Clone)]
+pub(crate) enum AdminChange {
+    Live(Arc<LivePlan>),
+    Cluster(Arc<ClusterPlan>),
+}
+
+/// A plan for the running cluster, with its loss account.
+#[derive(Debug, Clone)]
+pub(crate) struct AdminPlan {
+    pub(crate) hash: String,
+    pub(crate) change: AdminChange,
+    pub(crate) loss: LossAccount,
+}
+
+impl From<LivePlan> for AdminPlan {
+    fn from(plan: LivePlan) -> Self {
+        Self::without_account(plan.hash(), Arc::new(plan))
+    }
+}
+
+impl AdminPlan {
+    pub(crate) fn new(change: AdminChange, loss: LossAccount) -> Self {
+        let hash = match &change {
+            AdminChange::Live(plan) => plan.hash(),
+            AdminChange::Cluster(plan) => plan.hash(),
+        };
+        Self { hash, change, loss }
+    }
+
+    /// Returns a plan with the losses that it shows by itself.
+    pub(crate) fn without_account(hash: String, plan: Arc<LivePlan>) -> Self {
+        Self { hash, loss: LossAccount::of_admin_plan(&plan), change: AdminChange::Live(plan) }
+    }
+
+    pub(crate) fn format(&self) -> PlanFormat {
+        match self.change {
+            AdminChange::Live(_) => PlanFormat::Live,
+            AdminChange::Cluster(_) => PlanFormat::Cluster,
+        }
+    }
+
+    /// Returns the plan as the released type, if that can hold it.
+    pub(crate) fn live(&self) -> Option<&Arc<LivePlan>> {
+        match &self.change {
+            AdminChange::Live(plan) => Some(plan),
+            AdminChange::Cluster(_) => None,
+        }
+    }
+
+    /// Returns the request that the plan answers, if its format stores that.
+    pub(crate) fn request(&self) -> Option<&ClusterRequest> {
+        match &self.change {
+            AdminChange::Live(_) => None,
+            AdminChange::Cluster(plan) => Some(&plan.request),
+        }
+    }
+
+    pub(crate) fn class(&self) -> Class {
+        match &self.change {
+            AdminChange::Live(plan) => plan.class(),
+            AdminChange::Cluster(plan) => plan.class,
+        }
+    }
+
+    /// Returns the id of the cluster that the plan was made for.
+    pub(crate) fn cluster_id(&self) -> Option<&str> {
+        match &self.change {
+            AdminChange::Live(plan) => plan.cluster_id.as_deref(),
+            AdminChange::Cluster(plan) => plan.cluster_id.as_deref(),
+        }
+    }
+
+    pub(crate) fn notes(&self) -> &[String] {
+        match &self.change {
+            AdminChange::Live(plan) => &plan.notes,
+            AdminChange::Cluster(plan) => &plan.notes,
+        }
+    }
+
+    /// Checks whether the cluster already is as the plan would leave it.
+    pub(crate) fn changes_nothing(&self) -> bool {
+        match &self.change {
+            AdminChange::Live(plan) => plan.changes_nothing(),
+            AdminChange::Cluster(plan) => plan.changes_nothing(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::{ClusterAction, LiveAction, LiveLoss, LiveMirrors, QuotaLimit};
+
+    fn quota(before: Option<u64>, restores: Option<String>) -> AdminPlan {
+        AdminPlan::from(LivePlan {
+            schema: 1,
+            cluster_id: None,
+            topic_id: None,
+            made_anew: false,
+            act: LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(5), before },
+            restores,
+            loss: LiveLoss::default(),
+            groups: Vec::new(),
+            groups_unasked: Vec::new(),
+            notes: Vec::new(),
+            mirrors: LiveMirrors::default(),
+        })
+    }
+
+    fn keep_quota(plans: Vec<String>) -> AdminPlan {
+        let plan = ClusterPlan {
+            cluster_id: None,
+            request: ClusterRequest::KeepQuota(None),
+            action: ClusterAction::Keep { plans, settings: Vec::new() },
+            class: Class::A,
+            notes: Vec::new(),
+        };
+        AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), LossAccount::default())
+    }
+
+    #[test]
+    fn a_request_is_met_only_by_its_own_plan() {
+        let plans = [quota(None, None), keep_quota(Vec::new())];
+        let met = |request: ChangeRequest| plans.each_ref().map(|plan| request.is_met_by(plan));
+        assert_eq!(met(AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(5) }.into()), [true, false]);
+        assert_eq!(met(ClusterRequest::KeepQuota(None).into()), [false, true]);
+        assert_eq!(met(ClusterRequest::KeepQuota(Some("other".to_owned())).into()), [false, false]);
+    }
+
+    #[test]
+    fn a_plan_for_the_current_state_changes_nothing_unless_it_is_a_restore() {
+        assert!(quota(Some(5), None).changes_nothing());
+        assert!(!quota(Some(6), None).changes_nothing());
+        assert!(!quota(Some(5), Some("hash".to_owned())).changes_nothing());
+        assert!(keep_quota(Vec::new()).changes_nothing());
+        assert!(!keep_quota(vec!["hash".to_owned()]).changes_nothing());
+    }
+}

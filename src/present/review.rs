@@ -1,0 +1,182 @@
+//! The review of a plan: what an operator agrees to by applying it. Both front ends show this, for every kind of plan.
+//!
+//! The command line prints [`PlanReview::rows`]. A dialog has less space, so it opens with [`PlanReview::brief`] and
+//! keeps [`PlanReview::details`] behind a key.
+
+use super::confirm::{Confirmation, class_word};
+use super::facts::Supervisor;
+use super::plan_line::{PlanLine, Tone, line};
+use super::{account, admin, offline};
+use crate::plan::loss::LossAccount;
+use crate::plan::{AdminPlan, Class, RecoveryPlan};
+
+/// A plan with its loss account and its risk.
+pub(crate) struct PlanReview<'a> {
+    plan: ReviewedPlan<'a>,
+    hash: &'a str,
+    loss: &'a LossAccount,
+    risk: Risk,
+    /// Whether the plan ends the chance to save the records of a deleted topic.
+    ends_deleted_topic: bool,
+}
+
+#[derive(Clone, Copy)]
+enum ReviewedPlan<'a> {
+    Offline(&'a RecoveryPlan),
+    Admin(&'a AdminPlan),
+}
+
+/// The risk of a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Risk {
+    pub(crate) label: &'static str,
+    pub(crate) tone: Tone,
+    /// The class in the JSON output and in the host's policy.
+    pub(super) class: Option<Class>,
+    pub(super) explanation: Option<&'static str>,
+}
+
+/// The text that a plan dialog shows before its details are unfolded.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct BriefReview {
+    pub(crate) title: String,
+    pub(crate) risk: Risk,
+    /// A few labelled lines: what the plan does, then what that loses.
+    pub(crate) effect: Vec<PlanLine>,
+    /// Unlabelled remarks below the effect.
+    pub(crate) notes: Vec<PlanLine>,
+    /// The heading of the folded details.
+    pub(crate) fold: String,
+}
+
+/// What a dialog knows about the host and the request, beside the plan.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct ReviewContext<'a> {
+    pub(crate) host: &'a str,
+    pub(crate) node_id: Option<i32>,
+    pub(crate) supervisor: Option<&'a Supervisor>,
+    /// The title of the plan that this one undoes.
+    pub(crate) undone_title: Option<&'a str>,
+    /// Whether a cleanup deletes by other limits than the topics have.
+    pub(crate) tries_limits: bool,
+    /// Whether a change to the running cluster is meant to stay.
+    pub(crate) is_lasting: bool,
+}
+
+impl<'a> PlanReview<'a> {
+    pub(crate) fn of_offline(plan: &'a RecoveryPlan, hash: &'a str, loss: &'a LossAccount) -> Self {
+        let risk = offline::review::risk(plan, loss);
+        Self { plan: ReviewedPlan::Offline(plan), hash, loss, risk, ends_deleted_topic: false }
+    }
+
+    pub(crate) fn of_admin(plan: &'a AdminPlan) -> Self {
+        let risk = admin::review::risk(plan);
+        Self { plan: ReviewedPlan::Admin(plan), hash: &plan.hash, loss: &plan.loss, risk, ends_deleted_topic: false }
+    }
+
+    /// Withdraws the promise that no record is lost, because those of a deleted topic can still be saved.
+    pub(crate) fn note_deleted_topic(&mut self) {
+        if self.risk.tone == Tone::Good {
+            self.ends_deleted_topic = true;
+            self.risk.label = class_word(Some(Class::B));
+            self.risk.tone = Tone::Warn;
+            self.risk.explanation = Some("The records of a deleted topic are not saved yet.");
+        }
+    }
+
+    pub(crate) fn risk(&self) -> &Risk {
+        &self.risk
+    }
+
+    /// Returns the whole review as a table. With `lists_entries`, the loss has one row for each entry.
+    pub(crate) fn rows(&self, lists_entries: bool) -> Vec<PlanLine> {
+        let risk = line("Risk", self.risk.tone, self.risk.text());
+        let loss = match self.plan {
+            ReviewedPlan::Admin(_) if !lists_entries || self.loss.is_empty() => account::admin_lines(self.loss),
+            ReviewedPlan::Offline(_) if !lists_entries && self.ends_deleted_topic => account::lines(self.loss),
+            ReviewedPlan::Offline(plan) if !lists_entries => offline::review::loss_lines(plan, self.loss),
+            _ => account::detail_lines(self.loss),
+        };
+        match self.plan {
+            ReviewedPlan::Offline(plan) => offline::review::rows(plan, risk, loss),
+            ReviewedPlan::Admin(plan) => admin::review::rows(plan, risk, loss),
+        }
+    }
+
+    pub(crate) fn brief(&self, context: &ReviewContext<'_>) -> BriefReview {
+        let risk = self.risk.clone();
+        match self.plan {
+            ReviewedPlan::Offline(plan) => offline::brief::review(plan, self.loss, risk, context),
+            ReviewedPlan::Admin(plan) => admin::review::brief(plan, risk, context),
+        }
+    }
+
+    pub(crate) fn details(&self, context: &ReviewContext<'_>) -> Vec<PlanLine> {
+        match self.plan {
+            ReviewedPlan::Offline(plan) => offline::details::lines(plan, self.hash, self.loss, context),
+            ReviewedPlan::Admin(plan) => admin::review::details(plan),
+        }
+    }
+
+    pub(crate) fn confirmation(&self, host: &str) -> Confirmation {
+        match self.plan {
+            ReviewedPlan::Offline(plan) => Confirmation::of(plan, self.loss, host),
+            ReviewedPlan::Admin(plan) => admin::review::confirmation(plan, host),
+        }
+    }
+
+    /// Returns the warning that precedes the confirmation of a plan which loses data.
+    pub(crate) fn warning(&self) -> Option<String> {
+        let without_entries = || match self.plan {
+            ReviewedPlan::Offline(_) => self.risk.text(),
+            ReviewedPlan::Admin(_) => admin::LOSES_RECORDS.to_owned(),
+        };
+        (self.risk.class == Some(Class::C)).then(|| account::plan_warning(self.loss).unwrap_or_else(without_entries))
+    }
+}
+
+impl Risk {
+    /// Returns the label, the class and the explanation.
+    fn text(&self) -> String {
+        let class = self.class.map_or_else(String::new, |class| format!(" (class {class:?})"));
+        let explanation = self.explanation.map_or_else(String::new, |text| format!(". {text}"));
+        format!("{}{class}{explanation}", self.label)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::plan::{AdminChange, ClusterAction, ClusterPlan, ClusterRequest};
+
+    fn election(class: Class) -> AdminPlan {
+        let plan = ClusterPlan {
+            cluster_id: None,
+            request: ClusterRequest::Elect(Vec::new()),
+            action: ClusterAction::Elect { elections: Vec::new(), orders: Vec::new() },
+            class,
+            notes: Vec::new(),
+        };
+        AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), LossAccount::default())
+    }
+
+    #[test]
+    fn the_table_and_the_dialog_show_the_same_risk() {
+        for (class, tone) in [(Class::A, Tone::Good), (Class::B, Tone::Warn), (Class::C, Tone::Danger)] {
+            let plan = election(class);
+            let review = PlanReview::of_admin(&plan);
+            let row = review.rows(false).into_iter().find(|row| row.label == "Risk").unwrap();
+            let badge = review.brief(&ReviewContext::default()).risk;
+            assert_eq!((row.tone, badge.tone), (tone, tone));
+            assert!(row.text.starts_with(badge.label), "{}", row.text);
+        }
+    }
+
+    #[test]
+    fn only_class_c_warns_and_it_does_so_even_without_an_entry_in_the_account() {
+        let warns = |class| PlanReview::of_admin(&election(class)).warning().is_some();
+        assert_eq!([Class::A, Class::B, Class::C].map(warns), [false, false, true]);
+    }
+}
