@@ -4,6 +4,7 @@
 //! every byte that it would change.
 
 mod admin;
+mod backup;
 pub(crate) mod balance;
 mod broker_epoch;
 pub mod cleanup;
@@ -52,6 +53,7 @@ pub use admin::{
     ReplicaSize, SavedCommit, freed_by_broker, parse_topic_setting,
 };
 pub use admin::{ReplicaMove, ReplicaMoves, TransactionAbort};
+pub(crate) use backup::WayBack;
 pub use cold_start::{
     ColdStartPlan, DownHost, HostVote, LaggingReplica, NewestLog, QuorumOutlook, ReplicaEnd, StartupSlot,
     plan_cold_start,

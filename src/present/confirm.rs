@@ -224,7 +224,7 @@ impl Confirmation {
                 long.shortened(Phrase::Exactly(format!("free {size}")), None)
             }
             // The operator has just chosen the partition, and the backup allows an undo.
-            (PlanKind::Truncate, Some(Class::C), [name], Some(count)) if plan.quarantine.is_some() => {
+            (PlanKind::Truncate, Some(Class::C), [name], Some(count)) if plan.keeps_backup() => {
                 let meaning = format!("the number of records that {name} loses");
                 long.shortened(Phrase::Exactly(count.to_string()), Some(meaning))
             }

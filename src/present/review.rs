@@ -51,6 +51,7 @@ pub(crate) struct BriefReview {
 
 /// What a dialog knows about the host and the request, beside the plan.
 #[derive(Debug, Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "facts about different kinds of plan")]
 pub(crate) struct ReviewContext<'a> {
     pub(crate) host: &'a str,
     pub(crate) node_id: Option<i32>,

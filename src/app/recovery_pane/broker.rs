@@ -246,8 +246,7 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<Note> {
         return notes;
     };
     let was_refused = matches!(ended.outcome, JobOutcome::Refused { .. });
-    let has_backup = !was_refused && ended.did.is_some_and(|did| did.quarantine_bytes > 0);
-    if let Some(path) = ended.quarantine.as_ref().filter(|_| has_backup) {
+    if let Some(path) = ended.quarantine.as_ref().filter(|_| !was_refused) {
         notes.push(Note::new("Backup", format!("Saved in {}", path.display())));
     }
     if let Some(after) = ended.hand_over.filter(|_| ended.outcome == JobOutcome::Done) {

@@ -180,7 +180,7 @@ impl PlanText<'_> {
 
     fn way_back(&self, applied: &Applied) -> Option<String> {
         let plan = self.plan;
-        if plan.undoes.is_none() && plan.quarantine.is_some() && applied.began {
+        if plan.keeps_backup() && applied.began {
             return Some(undo_command(self.context, self.hash));
         }
         move_back_command(self.context, plan).filter(|_| applied.exit == Exit::Ok)

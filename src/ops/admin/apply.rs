@@ -121,16 +121,16 @@ pub(crate) struct AppliedPlan {
     pub(crate) reports: Vec<ClientReport>,
 }
 
-/// Applies the plan of `gate` if it passes. `line` is the equivalent command for Kafka's own tools.
+/// Applies the plan of `gate` if it passes. `kafka_command` does the same with Kafka's own tools, for the audit log.
 pub(super) async fn run(
     gate: Gate<'_>,
     confirmed: Confirmed,
-    line: &str,
+    kafka_command: &str,
     end: MoveEnd<'_>,
 ) -> Result<AppliedPlan, OpError> {
     gate.pass(confirmed).await?;
     let (context, plan) = (gate.context, gate.plan);
-    let apply = Apply { gate, confirmed, line, who: context.who(), state_dir: &context.state_dir()?.value };
+    let apply = Apply { gate, confirmed, kafka_command, who: context.who(), state_dir: &context.state_dir()?.value };
     let mut applied = match &plan.change {
         AdminChange::Live(live) => apply.change_live(live, end).await?,
         AdminChange::Cluster(cluster) => apply.change_cluster(cluster).await?,
@@ -147,7 +147,7 @@ pub(super) async fn run(
 struct Apply<'a> {
     gate: Gate<'a>,
     confirmed: Confirmed,
-    line: &'a str,
+    kafka_command: &'a str,
     who: Who,
     state_dir: &'a Path,
 }
@@ -160,7 +160,7 @@ impl Apply<'_> {
             AdminChange::Cluster(cluster) => (leaders::audit_text(cluster), None),
         };
         let cluster_id = plan.cluster_id().map(str::to_owned);
-        let action = AuditAction::Live { cluster_id, what, line: self.line.to_owned(), outcome };
+        let action = AuditAction::Live { cluster_id, what, line: self.kafka_command.to_owned(), outcome };
         audit_change(self.state_dir, (&self.who, clock::now()), (&plan.hash, undoes, loss), self.confirmed, action)
     }
 

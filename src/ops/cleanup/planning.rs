@@ -1,4 +1,4 @@
-//! Makes the plan of a cleanup, and holds the rules about its backup and its clock.
+//! Makes the plan of a cleanup, gathers the facts about its backup, and holds the rules about its clock.
 
 #[cfg(feature = "tui")]
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use crate::disk::VolumeSpace;
 use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
 use crate::host::Host;
 use crate::ops::{Context, DataOrigin, OpError};
-use crate::plan::cleanup::{Also, BackupPlace, CleanupGoal};
+use crate::plan::cleanup::{Also, BackupObstacle, BackupPlace, CleanupBackup, CleanupGoal};
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::{
@@ -80,21 +80,23 @@ impl CleanupInspection {
     /// the operator did not choose the quarantine. A plan with a move never has a backup.
     pub(crate) fn plan(&mut self, context: &Context, host: &Host) -> Result<CleanupDraft, CleanupError> {
         let mut made = self.preview()?;
-        let keeps_data = made.made.plan.deletes_kept_data();
         let moves = plan_moves(context, host, self.selection.marked())?;
-        match (self.quarantine_on_same_volume(&made), &moves) {
-            (None, None) => return Ok(made),
-            (Some(dir), None) if context.settings.quarantine.is_some() || self.needs_backup(&made) => {
-                return Err(CleanupError::QuarantineOnSameVolume(dir.to_owned()));
+        if let Some(dir) = &self.spec.quarantine {
+            let backup = CleanupBackup {
+                is_needed: context.settings.quarantine.is_some() || self.needs_backup(&made),
+                deletes_kept_data: made.made.plan.deletes_kept_data(),
+                has_move: moves.is_some(),
+                has_room: self.quarantine_on_same_volume(&made).is_none(),
+            };
+            let is_kept = backup.is_kept().map_err(|obstacle| match obstacle {
+                BackupObstacle::Move => CleanupError::MoveWithBackup,
+                BackupObstacle::NoRoom => CleanupError::QuarantineOnSameVolume(dir.clone()),
+            })?;
+            if !is_kept {
+                self.spec.quarantine = None;
+                drop(made);
+                made = self.preview()?;
             }
-            (_, Some(_)) if keeps_data && self.spec.quarantine.is_some() => {
-                return Err(CleanupError::MoveWithBackup);
-            }
-            _ => {}
-        }
-        if self.spec.quarantine.take().is_some() {
-            drop(made);
-            made = self.preview()?;
         }
         if let Some(moves) = moves {
             let refused = moves.partitions().find_map(|log| match &log.verdict {

@@ -77,7 +77,7 @@ impl Step {
     /// Returns the same step without a backup, unless it has none.
     fn without_backup(&self) -> Option<Self> {
         let current = self.context.settings.quarantine.as_ref();
-        if !self.request.keeps_backup() || current.is_some_and(|it| it.value == Quarantine::None) {
+        if !self.request.takes_quarantine() || current.is_some_and(|it| it.value == Quarantine::None) {
             return None;
         }
         let mut step = self.clone();
@@ -88,7 +88,8 @@ impl Step {
 
     fn propose(self, action: &str, code: Option<String>) -> Proposal {
         let quarantine = self.context.settings.quarantine.as_ref();
-        let has_no_backup = self.request.keeps_backup() && quarantine.is_some_and(|it| it.value == Quarantine::None);
+        let has_no_backup =
+            self.request.takes_quarantine() && quarantine.is_some_and(|it| it.value == Quarantine::None);
         let kind = StepKind::Plan {
             action: format!("{action}{}", if has_no_backup { ", without a backup" } else { "" }),
             arguments: self.request.arguments(&self.context),

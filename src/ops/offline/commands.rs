@@ -110,7 +110,7 @@ pub(crate) fn killed_job_advice(context: &Context, state_dir: &Path, spec: &JobS
         return format!("{killed} Its plan {hash} cannot be read, so make a new plan.");
     };
     let resume = resume_command(context, &stored.plan, &stored.hash);
-    if stored.plan.undoes.is_some() || stored.plan.quarantine.is_none() {
+    if !stored.plan.keeps_backup() {
         return format!("{killed} Resume it with `{resume}`.");
     }
     let undo = undo_command(context, &stored.hash);

@@ -199,7 +199,7 @@ impl Request {
     }
 
     /// Checks whether the command takes `--quarantine`.
-    pub(crate) fn keeps_backup(&self) -> bool {
+    pub(crate) fn takes_quarantine(&self) -> bool {
         !matches!(self, Self::Move { .. } | Self::Balance { .. } | Self::Undo(_))
     }
 
@@ -210,7 +210,7 @@ impl Request {
         words.extend(self.choices());
         let is_said = matches!(self, Self::Cleanup { request, .. } if request.copies == Copies::None);
         let quarantine = flag(context.settings.quarantine.as_ref());
-        match quarantine.filter(|_| self.keeps_backup() && !is_said) {
+        match quarantine.filter(|_| self.takes_quarantine() && !is_said) {
             Some(Quarantine::Dir(dir)) => words.extend(option("--quarantine", dir.display())),
             Some(Quarantine::None) => words.extend(option("--quarantine", "none")),
             None => {}

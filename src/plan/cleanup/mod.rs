@@ -13,7 +13,7 @@
 //! watermark.
 
 mod alternatives;
-mod backup_place;
+mod backup;
 mod choose;
 mod deletion;
 mod freeable;
@@ -34,7 +34,7 @@ pub use alternatives::{
     Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives, retention_alternatives,
 };
 pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
-pub(crate) use backup_place::BackupPlace;
+pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub use deletion::{Deletion, DeletionCost};
 pub use freeable::{freeable, past_retention};

@@ -1,5 +1,6 @@
 //! The text of the free-space form and of the `cleanup` command.
 
+pub(crate) mod backup;
 pub(crate) mod lasting;
 pub(crate) mod list;
 pub(crate) mod live;

@@ -204,7 +204,7 @@ fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
 fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
     let full = review::backup(plan)?;
     let is_slow = plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
-    if plan.quarantine.is_none() || plan.has_move() || plan.evacuation().is_some() || is_slow {
+    if !plan.keeps_backup() || is_slow {
         return Some(full);
     }
     Some(line(full.label, full.tone, "Kept, for an undo."))

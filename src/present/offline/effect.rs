@@ -55,10 +55,7 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let files = others.flat_map(|log| log.steps.iter().map(|it| format!("{}{}", log.dir_name, it.file)));
     let files: Vec<String> = files.collect();
     if !files.is_empty() {
-        let (verb, to) = match plan.quarantine {
-            Some(_) => ("Moves", " to the backup"),
-            None => ("Deletes", ""),
-        };
+        let (verb, to) = if plan.keeps_backup() { ("Moves", " to the backup") } else { ("Deletes", "") };
         let names: Vec<&str> = files.iter().map(String::as_str).collect();
         lines.push(line("Other files", Tone::Warn, format!("{verb} {}{to}.", names_text(&names))));
     }

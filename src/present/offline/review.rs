@@ -4,7 +4,7 @@ use super::effect::{caveats, effect, next_startup, remains};
 use super::{has_work, metadata};
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
-use crate::plan::{Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Step, TruncationTarget, Verdict};
+use crate::plan::{Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Step, TruncationTarget, Verdict, WayBack};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
 use crate::present::loss::{decision, partitions};
@@ -174,23 +174,22 @@ fn cleanup_risk(plan: &RecoveryPlan) -> RiskText {
 }
 
 pub(super) fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
-    let (tone, text) = match &plan.quarantine {
-        _ if plan.undoes.is_some() || !has_work(plan) => return None,
-        _ if plan.evacuation().is_some() => {
-            (Tone::Plain, "None is needed, because the source stays as it is.".to_owned())
-        }
-        _ if plan.has_move() && !plan.deletes_kept_data() => {
-            (Tone::Plain, "None. To undo the move, move the partition back.".to_owned())
-        }
-        Some(dir) if plan.act == PlanKind::CleanUp => {
+    if !has_work(plan) {
+        return None;
+    }
+    let (tone, text) = match plan.backup() {
+        WayBack::OfUndo => return None,
+        WayBack::SourceStays => (Tone::Plain, "None is needed, because the source stays as it is.".to_owned()),
+        WayBack::MoveBack => (Tone::Plain, "None. To undo the move, move the partition back.".to_owned()),
+        WayBack::Kept(dir) if plan.act == PlanKind::CleanUp => {
             let bytes = plan.partitions().map(copied_bytes).sum();
             let (size, time) = (text::bytes(bytes), backup_time(bytes));
             let cost = format!("Copying {size} takes about {time}.");
             (Tone::Plain, format!("In {}, so the plan can be undone. {cost}", dir.display()))
         }
-        Some(dir) => (Tone::Plain, format!("In {}, so the plan can be undone.", dir.display())),
-        _ if plan.class() == Some(Class::C) => (Tone::Danger, NO_BACKUP.to_owned()),
-        _ => (Tone::Plain, NO_BACKUP.to_owned()),
+        WayBack::Kept(dir) => (Tone::Plain, format!("In {}, so the plan can be undone.", dir.display())),
+        WayBack::None if plan.class() == Some(Class::C) => (Tone::Danger, NO_BACKUP.to_owned()),
+        WayBack::None => (Tone::Plain, NO_BACKUP.to_owned()),
     };
     Some(line("Backup", tone, text))
 }
@@ -202,7 +201,7 @@ fn copied_bytes(log: &PartitionPlan) -> u64 {
 }
 
 /// Returns the time that a backup of `bytes` costs.
-pub(crate) fn backup_time(bytes: u64) -> String {
+pub(in crate::present) fn backup_time(bytes: u64) -> String {
     /// The assumed rate of a copy between two volumes, in bytes per second.
     const COPY_RATE: u64 = 100 << 20;
     text::duration(bytes.div_ceil(COPY_RATE))

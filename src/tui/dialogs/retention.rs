@@ -9,7 +9,7 @@ use crate::app::state::Field;
 use crate::app::state::segments::{CurrentLimit, FormRow, FormStatus, Obstacle, RetentionForm};
 use crate::app::{Action, State};
 use crate::plan::retention::WhatIfScope;
-use crate::present::cleanup::request::Copies;
+use crate::present::cleanup::backup::BackupField;
 use crate::present::facts::Presence;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
 use crate::present::text;
@@ -104,13 +104,12 @@ impl FormView<'_> {
         self.add_field(body, FormRow::Size, &form.size, size);
         if self.state.world.presence() == Some(&Presence::Down) {
             let room = form.backup_room(self.state.view.segments.backup_place.as_ref());
-            let (value, note) = room.text(form.copies);
+            let BackupField { value, note, tone } = BackupField::of(form.copies, room);
             let note = match form.focus {
                 FormRow::Backup => format!("{note} (Space changes this)"),
                 _ => note,
             };
-            let style = if form.copies == Copies::None || !room.fits() { theme.warn } else { theme.text };
-            self.add_field(body, FormRow::Backup, &Field::proposed(value), Span::styled(note, style));
+            self.add_field(body, FormRow::Backup, &Field::proposed(value), Span::styled(note, theme.tone(tone)));
         }
     }
 

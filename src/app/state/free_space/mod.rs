@@ -1,11 +1,9 @@
 //! The state of the form that frees space: its fields, and which lines of the offer are marked.
 
-mod backup;
 mod live;
 mod marked;
 mod selection;
 
-pub(crate) use backup::BackupRoom;
 pub(crate) use live::LiveList;
 
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};

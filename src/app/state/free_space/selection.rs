@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::live::files_of;
-use super::{BackupRoom, FreeDialog, FreeFocus, FreeStage, LiveList};
-use crate::plan::cleanup::{Also, Choices, DeletionCost, Way};
+use super::{FreeDialog, FreeFocus, FreeStage, LiveList};
+use crate::plan::cleanup::{Also, BackupObstacle, BackupRoom, Choices, CleanupBackup, DeletionCost, Way};
 use crate::plan::{Class, parse_partition};
 use crate::present::cleanup::list::{List, Row};
 use crate::present::cleanup::offer::{FreeLine, FreeOffer, ranked_lines};
@@ -132,10 +132,16 @@ impl FreeDialog {
             && !self.lines.iter().any(is_unranked)
     }
 
-    /// Checks whether the selection deletes something that a backup would hold.
-    pub(crate) fn has_backup(&self) -> bool {
-        let mut ways = self.marked_ways();
-        self.class() > Some(Class::A) || ways.any(|it| matches!(it.also(), None | Some(Also::Replicas)))
+    /// Returns the facts that decide about the backup of the selection.
+    pub(crate) fn backup(&self) -> CleanupBackup {
+        let has_files = self.marked_ways().any(|way| way.also().is_none());
+        let has_replica = self.marked_ways().any(|way| way.also() == Some(Also::Replicas));
+        CleanupBackup {
+            is_needed: self.class() > Some(Class::A) || has_files || has_replica,
+            deletes_kept_data: self.lost() > 0 || has_files,
+            has_move: self.marked_ways().any(Way::is_move),
+            has_room: self.backup_room().fits(),
+        }
     }
 
     pub(crate) fn backup_room(&self) -> BackupRoom {
@@ -145,7 +151,7 @@ impl FreeDialog {
 
     /// Sets the backup for the selection, unless the operator has chosen one.
     pub(crate) fn propose_backup(&mut self) {
-        let proposal = self.class().map(|_| self.backup_room().proposal());
+        let proposal = self.class().map(|_| Copies::proposed_for(self.backup_room()));
         self.copies = self.fields.backup.or(proposal).unwrap_or_default();
     }
 
@@ -162,21 +168,12 @@ impl FreeDialog {
     }
 
     /// Returns why the selection cannot be planned with the chosen backup.
-    pub(crate) fn backup_obstacle(&self) -> Option<&'static str> {
+    pub(crate) fn backup_obstacle(&self) -> Option<BackupObstacle> {
         let has_quarantine = self.fields.candidates.as_ref().is_none_or(|it| it.quarantine.is_some());
         if self.copies == Copies::None || !has_quarantine {
             return None;
         }
-        if self.marked_ways().any(Way::is_move) {
-            let is_final = self.lost() > 0 || self.marked_ways().any(|it| it.also().is_none());
-            return is_final.then_some(
-                "A plan with a move keeps no copy. Apply the moves first, or set Backup to \"keep no copy\".",
-            );
-        }
-        (self.has_backup() && !self.backup_room().fits()).then_some(
-            "A copy needs space on another volume. Set Backup to \"keep no copy\", or start krescue with \
-             KRESCUE_QUARANTINE=DIR.",
-        )
+        self.backup().is_kept().err()
     }
 
     /// Returns all rows with the facts that describe them.

@@ -5,9 +5,8 @@ use tui_input::{Input, InputRequest};
 use super::{Impact, WhatIfEdit, WhatIfExtent, WhatIfField};
 use crate::app::kit::cursor;
 use crate::app::state::Field;
-use crate::app::state::free_space::BackupRoom;
 use crate::app::{Action, PaneId};
-use crate::plan::cleanup::BackupPlace;
+use crate::plan::cleanup::{BackupPlace, BackupRoom};
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIfScope};
 use crate::present::cleanup::request::Copies;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
@@ -169,7 +168,7 @@ impl RetentionForm {
 
     pub(crate) fn propose_backup(&mut self, place: Option<&BackupPlace>) {
         if !self.is_backup_chosen {
-            self.copies = self.backup_room(place).proposal();
+            self.copies = Copies::proposed_for(self.backup_room(place));
         }
     }
 

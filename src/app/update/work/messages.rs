@@ -30,8 +30,8 @@ pub(super) fn job_ended(
 ) -> (Level, String) {
     let done = || applied.map_or_else(|| "The job finished.".to_owned(), |it| changes(it, freed));
     let undo = match applied {
-        Some((shown, _)) if can_undo(shown) && shown.plan.beside_broker => " An undo needs a stopped broker.",
-        Some((shown, _)) if can_undo(shown) => " Press U to undo.",
+        Some((shown, _)) if shown.plan.keeps_backup() && shown.plan.beside_broker => " An undo needs a stopped broker.",
+        Some((shown, _)) if shown.plan.keeps_backup() => " Press U to undo.",
         _ => "",
     };
     match outcome {
@@ -99,13 +99,6 @@ fn partition_outcome(log: &PartitionPlan) -> Option<String> {
         None if !is_truncated => None,
         _ => Some(format!("The log end offset of {name} is now {}.", offset(log.log_end_offset?))),
     }
-}
-
-/// A cleanup can be undone only as far as it kept copies.
-fn can_undo(shown: &ShownPlan) -> bool {
-    let plan = &shown.plan;
-    let has_copies = plan.act != PlanKind::CleanUp || shown.sum.quarantine_bytes > 0;
-    plan.undoes.is_none() && plan.quarantine.is_some() && has_copies
 }
 
 /// Returns the log line of an event. Routine steps and findings that the rows already have get none.

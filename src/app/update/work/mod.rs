@@ -217,7 +217,7 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
         outcome: outcome.clone(),
         did,
         hand_over: applied.map(|shown| reached_hand_over(&shown.plan)),
-        quarantine: applied.and_then(|shown| shown.plan.quarantine.clone()),
+        quarantine: applied.and_then(|shown| shown.plan.backup_dir().map(Into::into)),
         at: state.now,
     });
     let was_refused = matches!(outcome, JobOutcome::Refused { .. });

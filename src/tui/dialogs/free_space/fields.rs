@@ -7,8 +7,7 @@ use super::Page;
 use crate::app::state::free_space::{FreeFocus, LiveList};
 use crate::app::state::row_of;
 use crate::app::volume_pane;
-use crate::plan::cleanup::Way;
-use crate::present::cleanup::request::Copies;
+use crate::present::cleanup::backup::BackupField;
 use crate::present::text;
 use crate::tui::drawn::Target;
 use crate::tui::kit::field_spans;
@@ -75,25 +74,14 @@ impl Page<'_> {
     }
 
     fn backup(&self) -> Vec<Span<'static>> {
-        let (form, theme) = (self.form, self.theme);
-        let room = form.backup_room();
+        let form = self.form;
         let mut live = form.fields.live.iter().flat_map(LiveList::selected);
-        let plain = |value, text: &str| ((value, text.to_owned()), theme.text);
-        let ((value, text), style) = match form.copies {
-            _ if live.any(|it| it.request().is_some()) => plain("none", "Kafka makes this change itself."),
-            Copies::None if form.class().is_some() && !form.has_backup() => {
-                plain("not needed", "Stale files are deleted without a copy.")
-            }
-            Copies::None => (room.text(Copies::None), theme.warn),
-            Copies::Kept if form.class().is_none() => plain("keep a copy", ""),
-            Copies::Kept if form.marked_ways().any(Way::is_move) => {
-                let value = if form.has_backup() { "keep a copy" } else { "not needed" };
-                plain(value, "A plan with a move cannot be undone.")
-            }
-            Copies::Kept if room.fits() => (room.text(Copies::Kept), theme.text),
-            Copies::Kept => (room.text(Copies::Kept), theme.warn),
+        let field = if live.any(|it| it.request().is_some()) {
+            BackupField::of_admin_change()
+        } else {
+            BackupField::of_selection(form.copies, form.backup_room(), form.class().map(|_| form.backup()))
         };
-        let value = self.choice(value, FreeFocus::Backup);
-        vec![value, Span::styled(format!("  {text}"), style)]
+        let value = self.choice(field.value, FreeFocus::Backup);
+        vec![value, Span::styled(format!("  {}", field.note), self.theme.tone(field.tone))]
     }
 }

@@ -29,6 +29,7 @@ use crate::app::state::{FreeDialog, FreeStage, State};
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
 use crate::present::cleanup::Note;
+use crate::present::cleanup::backup::obstacle_text;
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
@@ -349,8 +350,8 @@ impl Page<'_> {
             let text = "A move needs a stopped broker. The offline log dir needs a restart anyway: stop the \
                         broker, then press F again.";
             pinned.text(text, self.theme.warn);
-        } else if let Some(text) = self.form.backup_obstacle() {
-            pinned.text(text, self.theme.warn);
+        } else if let Some(obstacle) = self.form.backup_obstacle() {
+            pinned.text(obstacle_text(obstacle), self.theme.warn);
         }
     }
 }

@@ -1,0 +1,76 @@
+//! The backup field of the forms for free space and for retention.
+
+use super::request::Copies;
+use crate::plan::cleanup::{BackupObstacle, BackupRoom, CleanupBackup};
+use crate::present::offline::review::backup_time;
+use crate::present::plan_line::Tone;
+
+const KEEP: &str = "keep a copy";
+const NOT_NEEDED: &str = "not needed";
+
+/// The value of the field, and what it means.
+pub(crate) struct BackupField {
+    pub(crate) value: &'static str,
+    pub(crate) note: String,
+    pub(crate) tone: Tone,
+}
+
+impl Copies {
+    /// Proposes a backup only if the plan can have one, as the next step does.
+    pub(crate) fn proposed_for(room: BackupRoom) -> Self {
+        if room.fits() { Self::Kept } else { Self::None }
+    }
+}
+
+impl BackupField {
+    fn new(value: &'static str, tone: Tone, note: impl Into<String>) -> Self {
+        Self { value, note: note.into(), tone }
+    }
+
+    /// Returns the field for the deletion of segments.
+    pub(crate) fn of(copies: Copies, room: BackupRoom) -> Self {
+        match (copies, room.fits()) {
+            // Only the plan knows the size of the copy.
+            (Copies::Kept, true) if room.bytes > 0 => {
+                Self::new(KEEP, Tone::Plain, format!("Copying takes about {}.", backup_time(room.bytes)))
+            }
+            (Copies::Kept, true) => Self::new(KEEP, Tone::Plain, "allows undo"),
+            (Copies::Kept, false) => Self::new(KEEP, Tone::Warn, "needs --quarantine DIR on another volume"),
+            (Copies::None, true) => Self::new("keep no copy", Tone::Warn, "cannot be undone"),
+            (Copies::None, false) => Self::new("keep no copy", Tone::Warn, "cannot be undone: no spare volume"),
+        }
+    }
+
+    /// Returns the field for the rows that are selected; `None` if there are none.
+    pub(crate) fn of_selection(copies: Copies, room: BackupRoom, selected: Option<CleanupBackup>) -> Self {
+        match (copies, selected) {
+            (Copies::None, Some(backup)) if !backup.is_needed => {
+                Self::new(NOT_NEEDED, Tone::Plain, "Stale files are deleted without a copy.")
+            }
+            (Copies::Kept, None) => Self::new(KEEP, Tone::Plain, ""),
+            (Copies::Kept, Some(backup)) if backup.has_move => {
+                let value = if backup.is_needed { KEEP } else { NOT_NEEDED };
+                Self::new(value, Tone::Plain, "A plan with a move cannot be undone.")
+            }
+            _ => Self::of(copies, room),
+        }
+    }
+
+    /// Returns the field for a change to the running cluster.
+    pub(crate) fn of_admin_change() -> Self {
+        Self::new("none", Tone::Plain, "Kafka makes this change itself.")
+    }
+}
+
+/// Says how to get past `obstacle` in the form.
+pub(crate) fn obstacle_text(obstacle: BackupObstacle) -> &'static str {
+    match obstacle {
+        BackupObstacle::Move => {
+            "A plan with a move keeps no copy. Apply the moves first, or set Backup to \"keep no copy\"."
+        }
+        BackupObstacle::NoRoom => {
+            "A copy needs space on another volume. Set Backup to \"keep no copy\", or start krescue with \
+             KRESCUE_QUARANTINE=DIR."
+        }
+    }
+}
