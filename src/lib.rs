@@ -87,10 +87,11 @@
 //! | `client` | Speaks the Kafka protocol and validates every response | terms, format |
 //! | `observe` | Watches server logs, processes and the cluster. Decides nothing | terms, format, client, mirror |
 //! | `settings` | Reads the environment and the configuration files | terms, format, plan |
-//! | `present` | View models and text for both front ends. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe |
-//! | `host` | Finds and opens a broker, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, present, ops (the context and the connections) |
+//! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, cluster, plan, observe, present (view models and units) |
+//! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check |
+//! | `host` | Finds and opens a broker, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, check, present, ops (the context and the connections) |
 //! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, host |
-//! | `app` | The dashboard's state and its updates. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, present |
+//! | `app` | The dashboard's state and its updates. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, present |
 //! | `tui` | Draws the state and turns keys into actions. No I/O | all that `app` uses, app |
 //! | `dashboard` | The event loop: threads and channels over `ops` | all that `ops` uses, ops, app, tui |
 //! | `cli` | Arguments, prompts, and text and JSON output | all that `ops` uses, ops |

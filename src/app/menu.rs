@@ -97,7 +97,7 @@ pub(super) fn dialog(state: &State) -> Overlay {
 /// Returns the key that agrees with those of the panes. The action's letter in [`menu`] works too.
 fn shown_key(state: &State, act: &Operation) -> Option<char> {
     let advice = state.world.logs.advice();
-    let has_other_step = advice.is_some_and(|it| it.offer.is_some() && !it.is_recovery);
+    let has_other_step = advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery);
     Some(match act {
         Operation::Recover(Target::All) if !has_other_step => 'R',
         Operation::Scan => 'S',

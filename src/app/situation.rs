@@ -26,10 +26,10 @@ impl Situation {
         let is_running = matches!(state.shown().presence(), Some(Presence::Running { .. }));
         // A running broker without a known problem needs no action, even while its health is unknown.
         let is_open = verdict.is(Label::Checking) || verdict.is(Label::Unknown);
-        let offer = OFFERS.iter().find(|(key, _)| verdict.next.key == Some(*key));
+        let offer = OFFERS.iter().find(|(key, _)| verdict.key == Some(*key));
         Self {
             urgency: if is_running && is_open { Urgency::Fine } else { verdict.urgency },
-            text: format!("{}: {}", verdict.label, verdict.reason),
+            text: format!("{}: {}", verdict.label, verdict.reason()),
             offer: offer.map_or("", |(_, offer)| offer),
         }
     }

@@ -55,7 +55,7 @@ fn used_percent(row: &VolumeRow) -> Option<u64> {
 
 /// Returns when the volume is full at the rates of the last 10 minutes and the last 24 hours.
 pub fn full_in(row: &VolumeRow) -> String {
-    if row.is_full() || row.full_in.contains(&Some(0)) {
+    if row.is_exhausted() || row.full_in.contains(&Some(0)) {
         return "FULL".to_owned();
     }
     let times = row.full_in.iter().zip(row.growth).map(|pair| match pair {
@@ -109,7 +109,7 @@ fn load(state: &State, row: &VolumeRow) -> Option<Load> {
 /// Returns the causes that the last walk found on the volume of `row`, with the newest space and forecast.
 pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
     let mut pressure = state.view.volumes.loads.pressure(row)?;
-    if state.shown().presence() != Some(&Presence::Down) && !row.is_full() {
+    if state.shown().presence() != Some(&Presence::Down) && !row.is_exhausted() {
         pressure.full_in = Projection::of(state, row).map(|it| it.seconds);
     }
     Some(pressure)
@@ -130,7 +130,7 @@ impl Projection {
         }
         let forecast = load(state, row)?.forecast()?;
         Some(Self {
-            seconds: forecast.full_in.filter(|_| !row.is_full())?,
+            seconds: forecast.full_in.filter(|_| !row.is_exhausted())?,
             growth: Growth {
                 bytes_per_s: i64::try_from(forecast.bytes_per_s).unwrap_or(i64::MAX),
                 source: GrowthSource::Samples,
@@ -155,7 +155,7 @@ impl Projection {
         let has_measurement = row.growth.iter().flatten().any(is_measured);
         let project = |(seconds, growth): (Option<u64>, Option<Growth>)| {
             Some(Self {
-                seconds: seconds.filter(|_| !row.is_full())?,
+                seconds: seconds.filter(|_| !row.is_exhausted())?,
                 growth: growth.filter(|it| is_measured(it) || !has_measurement)?,
             })
         };
@@ -303,7 +303,7 @@ fn is_out_of_inodes(row: &VolumeRow) -> bool {
 pub(crate) fn condition(row: &VolumeRow) -> (Urgency, &'static str) {
     match row.state {
         state if has_failed(row) => (Urgency::Danger, state.label()),
-        _ if row.is_full() => (Urgency::Danger, "full"),
+        _ if row.is_exhausted() => (Urgency::Danger, "full"),
         _ if is_out_of_inodes(row) => (Urgency::Danger, "out of inodes"),
         DirState::Online => (Urgency::Fine, row.state.label()),
         state => (Urgency::Work, state.label()),
@@ -392,10 +392,13 @@ pub fn failed(world: &World) -> Option<(Urgency, String)> {
 
 /// Returns which volume has no space or no inodes left for the broker.
 pub fn full(world: &World) -> Option<(Urgency, String)> {
-    let row = rows(world).find(|row| row.is_full() || is_out_of_inodes(row))?;
+    let row = rows(world).find(|row| row.is_exhausted() || is_out_of_inodes(row))?;
     let name = label(world, &row.facts.dir);
-    let text =
-        if row.is_full() { format!("{name} is full ({} free)", free(row)) } else { format!("{name} is out of inodes") };
+    let text = if row.is_exhausted() {
+        format!("{name} is full ({} free)", free(row))
+    } else {
+        format!("{name} is out of inodes")
+    };
     Some((Urgency::Danger, text))
 }
 
@@ -426,7 +429,7 @@ pub fn fullest(world: &World) -> Option<String> {
 pub(crate) fn fullest_dir(world: &World) -> Option<&Path> {
     let need = |row: &&VolumeRow| {
         let free = Reverse(row.facts.space.map(|space| space.free));
-        (row.is_full(), is_out_of_inodes(row), used_percent(row), free)
+        (row.is_exhausted(), is_out_of_inodes(row), used_percent(row), free)
     };
     rows(world).rev().max_by_key(need).map(|row| &*row.facts.dir)
 }
@@ -434,7 +437,7 @@ pub(crate) fn fullest_dir(world: &World) -> Option<&Path> {
 /// Returns one line for each of the `most` worst log dirs, and a line that counts the rest.
 pub fn summary(world: &World, most: usize) -> Vec<(Urgency, String)> {
     let mut rows: Vec<&VolumeRow> = rows(world).collect();
-    rows.order_by_key(|row| Reverse((row.state, row.is_full(), used_percent(row))));
+    rows.order_by_key(|row| Reverse((row.state, row.is_exhausted(), used_percent(row))));
     let line = |row: &&VolumeRow| {
         let (urgency, condition) = condition(row);
         let name = label(world, &row.facts.dir);

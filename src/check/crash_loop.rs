@@ -76,34 +76,43 @@ pub struct Kill {
 /// Returns the forecast for a startup that is in progress or has just ended.
 pub fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
     let mut foresight = Forecast { killed: kill(prospect), limit: possible_kill(prospect), ..Forecast::default() };
-    foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref());
+    foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref()).map(|it| format!("{LABEL}{it}"));
     foresight.advice = advice(prospect, foresight.killed.as_ref());
     foresight
 }
 
 /// Returns the forecast for a report. `rate` is krescue's read rate on this host, if it was measured.
 pub fn forecast_report(report: &BootReport, history: &History, rate: Option<u64>) -> Forecast {
-    let loading = report.phase <= BootPhase::Loading;
-    let mut foresight = forecast(&ForecastInput {
+    let mut foresight = forecast(&input_of(report, history, rate));
+    foresight.limit.take_if(|_| report.phase > BootPhase::Loading);
+    foresight
+}
+
+fn input_of<'a>(report: &BootReport, history: &'a History, rate: Option<u64>) -> ForecastInput<'a> {
+    ForecastInput {
         history,
         began: report.began,
         now: report.at,
-        left: report.progress.and_then(|progress| progress.left).filter(|_| loading),
+        left: report.progress.and_then(|progress| progress.left).filter(|_| report.phase <= BootPhase::Loading),
         offline: offline(report, rate),
-    });
-    foresight.limit.take_if(|_| !loading);
-    foresight
+    }
 }
 
 /// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
 pub fn while_down(history: &History) -> Option<String> {
-    let failed = &history.failed;
-    (failed.len() >= 2).then(|| format!("{LABEL}{} failed startups in a row, {}", failed.len(), ends(failed)))
+    failures_in_a_row(history).map(|it| format!("{LABEL}{it}"))
 }
 
-/// Returns the description of a crash loop for a screen that shows the label by itself.
-pub(crate) fn without_label(text: &str) -> &str {
-    text.strip_prefix(LABEL).unwrap_or(text)
+/// Works like [`while_down`], without the label.
+pub(crate) fn failures_in_a_row(history: &History) -> Option<String> {
+    let failed = &history.failed;
+    (failed.len() >= 2).then(|| format!("{} failed startups in a row, {}", failed.len(), ends(failed)))
+}
+
+/// Describes the crash loop that a running startup is part of, without the label.
+pub(crate) fn crash_loop_of(report: &BootReport, history: &History) -> Option<String> {
+    let input = input_of(report, history, None);
+    crash_loop(&input, kill(&input).as_ref())
 }
 
 /// Returns how many seconds krescue takes to read what the startup reads. It cannot beat a disk-bound broker.
@@ -258,7 +267,7 @@ fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
     let within = span
         .and_then(|ms| u64::try_from(ms / 1000).ok())
         .map_or_else(String::new, |seconds| format!(" in {}", text::duration(seconds)));
-    let mut sentence = format!("{LABEL}{} failed startups{within}, {}", failed.len(), ends(failed));
+    let mut sentence = format!("{} failed startups{within}, {}", failed.len(), ends(failed));
     let supervision = &prospect.history.supervision;
     if let Some(kills) = supervision.cgroup.as_ref().and_then(|group| group.oom_kills)
         && kills > 0

@@ -2,27 +2,22 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::check::health::Health;
 use crate::check::health::diagnosis::Diagnosis;
-use crate::check::health::{Health, Label};
+use crate::check::label::Label;
 use crate::check::step::NextStep;
+use crate::check::verdict::{Assessment, Impact, StartVerdict};
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::{LossAccount, has_lost_tail};
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::Pressure;
-use crate::present::start_verdict::{Assessment, Impact, StartVerdict};
 use crate::present::startup::last_stop::LastStop;
-use crate::present::text::{bytes, plural};
-
-/// Says how much the saved scan spared, if anything. `full_scan` says how to read it.
-pub(crate) fn skipped_text(skipped_bytes: u64, full_scan: &str) -> Option<String> {
-    let skipped = (skipped_bytes > 0).then(|| bytes(skipped_bytes))?;
-    Some(format!("Skipped {skipped} that prescan had checked. For a full scan, {full_scan}"))
-}
 
 /// How far a check has come.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) enum Stage {
     /// The preflight rules have run. No partition has been scanned.
+    #[default]
     Rules,
     /// The verdict is final. The next step is being chosen.
     Scanned,
@@ -30,11 +25,12 @@ pub(crate) enum Stage {
 }
 
 /// What the broker was doing when it was checked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum BrokerState {
     Stopped,
     Starting,
     Running,
+    #[default]
     Unknown,
 }
 
@@ -47,25 +43,14 @@ pub(crate) enum StartRisk {
     Unproved(u64),
 }
 
-impl StartRisk {
-    pub(crate) fn text(self) -> String {
-        match self {
-            Self::Nothing => "Starting now risks nothing: the leaders have every record.".to_owned(),
-            Self::Unproved(count) => format!(
-                "Starting now risks records of {} with no proved copy.",
-                plural(count, "partition", "partitions")
-            ),
-        }
-    }
-}
-
 /// What a check has found so far. Unless the broker is stopped, the verdict is about its next startup.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct HostReport {
     pub(crate) stage: Stage,
     pub(crate) broker: BrokerState,
-    /// Every problem, followed by the checks that were skipped.
     pub(crate) problems: Vec<Problem>,
+    /// One entry for each check that did not run.
+    pub(crate) skipped: Vec<Problem>,
     pub(crate) assessment: Assessment,
     /// The verdict while the log dirs are in use.
     pub(crate) health: Option<Health>,
@@ -87,6 +72,16 @@ pub(crate) struct HostReport {
 }
 
 impl HostReport {
+    /// Returns the report with the step that was chosen from it.
+    pub(crate) fn with_next(self, next: Option<NextStep>) -> Self {
+        Self { next, ..self }
+    }
+
+    /// Returns the problems, followed by the checks that were skipped.
+    pub(crate) fn problems_and_skipped(&self) -> impl Iterator<Item = &Problem> {
+        self.problems.iter().chain(&self.skipped)
+    }
+
     /// Returns the verdict, or `None` while the scan can still change it.
     pub(crate) fn verdict(&self) -> Option<StartVerdict> {
         // Whether a lost tail forbids the start depends on who leads.
@@ -94,9 +89,14 @@ impl HostReport {
         (self.stage > Stage::Rules || self.problems.iter().any(forbids)).then_some(self.assessment.verdict)
     }
 
-    /// Returns the health, if it says more than that the broker is running.
+    /// Returns the verdict on the broker in its present state.
+    pub(crate) fn label(&self) -> Label {
+        self.health.as_ref().map_or(Label::Start(self.assessment.verdict), |it| it.label)
+    }
+
+    /// Returns the health, if it reports a problem.
     pub(crate) fn notable_health(&self) -> Option<&Health> {
-        self.health.as_ref().filter(|it| it.label != Label::Running)
+        self.health.as_ref().filter(|it| it.cause.is_problem())
     }
 
     /// Returns the diagnoses that the verdict and the next step do not show.
@@ -114,6 +114,11 @@ impl HostReport {
     pub(crate) fn next_step(&self) -> &NextStep {
         static NOTHING: NextStep = NextStep::NOTHING;
         self.next.as_ref().unwrap_or(&NOTHING)
+    }
+
+    /// Checks whether the running broker has taken the log dir `dir` offline.
+    pub(crate) fn is_offline(&self, dir: &Path) -> bool {
+        self.problems.iter().any(|it| it.kind() == ProblemKind::Offline && it.dir.as_deref() == Some(dir))
     }
 
     /// Returns a log dir whose volume lacks space.

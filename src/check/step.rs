@@ -1,9 +1,6 @@
-//! The next step, as both front ends show it.
+//! The next step. The commands print it, and the dashboard gives it a key.
 
-use serde::Serialize;
-
-use crate::present::text::{bytes, duration, sentence};
-use crate::terms::shell;
+use crate::plan::ChangeRequest;
 
 /// What the operator does next.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,22 +18,52 @@ pub(crate) enum StepKind {
         action: String,
         /// The arguments after `krescue`, without `--apply`.
         arguments: Vec<String>,
+        /// The request, if it changes the running cluster.
+        change: Option<ChangeRequest>,
     },
     /// Something that krescue cannot do, in full sentences.
     Outside(String),
     /// Nothing is left but to start the broker, with this command if its service is known.
     Start(Option<String>),
+    /// Something that needs no key and no command, as it follows `Next:`.
+    Plain(String),
+    /// Ends a forbidden startup, with the command of the service or else by killing the process.
+    StopNow {
+        command: Option<String>,
+        pid: Option<u32>,
+    },
+    /// A stop, with this command of the service, and then the offline recovery.
+    RecoverOffline(Option<String>),
+    /// A plan depends on the Kafka version, which is unknown.
+    NameVersion,
+    FollowStartup,
+    /// Why to look at the replicas, and what to do then.
+    SeeReplicas {
+        purpose: String,
+        then: String,
+    },
+    /// Frees a volume. Kafka runs no retention in a log dir that it no longer serves.
+    FreeSpace {
+        is_served: bool,
+    },
+    RepairDisk {
+        is_offline: bool,
+    },
+    RestoreSetting,
+    SeeLosses,
+    SeeDamage,
+    /// Runs the check again, after the operator has removed a cause if there is one.
+    CheckAgain {
+        has_cause: bool,
+    },
     /// There is nothing to do.
     Nothing,
 }
 
-/// The fields of a next step in a JSON summary.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-#[expect(clippy::struct_field_names, reason = "they are flattened into a summary")]
-pub(crate) struct NextFields {
-    next_command: Option<Vec<String>>,
-    next_text: Option<String>,
-    next_code: Option<String>,
+impl From<StepKind> for NextStep {
+    fn from(kind: StepKind) -> Self {
+        Self { kind, code: None }
+    }
 }
 
 impl NextStep {
@@ -52,21 +79,42 @@ impl NextStep {
     /// The code of the step that stops the producers and then starts the broker.
     pub(crate) const STOP_PRODUCERS: &str = "stop_producers";
 
+    /// The code of the step that stops a startup, or a supervisor's restarts. It comes before any other step.
+    pub(crate) const STOP_BROKER: &str = "stop_broker";
+
     pub(crate) const NOTHING: Self = Self { kind: StepKind::Nothing, code: None };
+
+    pub(crate) fn stop(kind: StepKind) -> Self {
+        Self { kind, code: Some(Self::STOP_BROKER.to_owned()) }
+    }
+
+    /// Returns what the step does, as a command in lower case, if it opens a plan or a question.
+    pub(crate) fn action(&self) -> Option<&str> {
+        match &self.kind {
+            StepKind::Plan { action, .. } => Some(action),
+            StepKind::NameVersion => Some("enter the broker's Kafka version"),
+            _ => None,
+        }
+    }
+
+    /// Returns the request of a step that changes the running cluster.
+    pub(crate) fn change(&self) -> Option<&ChangeRequest> {
+        match &self.kind {
+            StepKind::Plan { change, .. } => change.as_ref(),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn has_code(&self, code: &str) -> bool {
+        self.code.as_deref() == Some(code)
+    }
+
+    pub(crate) fn is_stop(&self) -> bool {
+        self.has_code(Self::STOP_BROKER)
+    }
 
     pub(crate) fn outside(code: Option<&str>, text: impl Into<String>) -> Self {
         Self { kind: StepKind::Outside(text.into()), code: code.map(str::to_owned) }
-    }
-
-    /// Returns the step in full sentences.
-    pub(crate) fn text(&self) -> Option<String> {
-        match &self.kind {
-            StepKind::Plan { action, .. } => Some(sentence(action)),
-            StepKind::Outside(text) => Some(text.clone()),
-            StepKind::Start(None) => Some("Start the broker.".to_owned()),
-            StepKind::Start(Some(command)) => Some(format!("Start the broker: {command}")),
-            StepKind::Nothing => None,
-        }
     }
 
     /// Returns the arguments of the step's command, if it is a plan.
@@ -76,26 +124,4 @@ impl NextStep {
             _ => None,
         }
     }
-
-    /// Returns the step's command for a shell, if it is a plan.
-    pub(crate) fn command(&self) -> Option<String> {
-        Some(format!("krescue {}", shell::join(self.arguments()?)))
-    }
-
-    pub(crate) fn fields(&self) -> NextFields {
-        NextFields {
-            next_command: self.arguments().map(<[String]>::to_vec),
-            next_text: self.text(),
-            next_code: self.code.clone(),
-        }
-    }
-}
-
-/// Returns the action of a recovery that spares Kafka `saved` bytes, which the scan has read at `bytes_per_second`.
-pub(crate) fn faster_recovery(saved: u64, bytes_per_second: Option<u64>) -> String {
-    let saving = match bytes_per_second {
-        Some(rate @ 1..) => format!("about {} of startup", duration(saved.div_ceil(rate))),
-        _ => format!("Kafka from reading {}", bytes(saved)),
-    };
-    format!("recover the broker, which saves {saving}")
 }

@@ -1,14 +1,13 @@
 //! Decides whether a broker may start.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
 use crate::plan::loss::{Cause, Copies, LossAccount};
-use crate::plan::preflight::Problem;
-
-/// The rule that reports a configuration which could not be checked.
-pub(crate) const CONFIG_UNCHECKED: &str = "config_unchecked";
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 
 /// Whether the broker can be started. The names in JSON are a contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -23,15 +22,6 @@ pub(crate) enum StartVerdict {
 }
 
 impl StartVerdict {
-    /// Judges a host. Each check that did not run must be among `problems`, as [`FindingCode::NotLookedAt`].
-    pub(crate) fn of(problems: &[Problem]) -> Self {
-        match problems.iter().map(Impact::of).min() {
-            Some(Impact::Fatal | Impact::DataLoss) => Self::DoNotStart,
-            Some(Impact::Damage | Impact::Warning | Impact::Unchecked) => Self::StartWithCare,
-            Some(Impact::Note) | None => Self::SafeToStart,
-        }
-    }
-
     /// Returns the verdict as people read it.
     pub(crate) fn label(self) -> &'static str {
         match self {
@@ -68,7 +58,7 @@ impl Impact {
             Severity::Loss => Self::DataLoss,
             _ if is_unreadable(problem)
                 || finding.code == FindingCode::NotLookedAt
-                || problem.rule == CONFIG_UNCHECKED =>
+                || problem.kind() == ProblemKind::ConfigUnchecked =>
             {
                 Self::Unchecked
             }
@@ -109,4 +99,88 @@ pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
         && deleted.all(is_at_end)
         && entries.peek().is_some()
         && entries.all(|it| it.other_copies == Copies::Proved)
+}
+
+/// The verdict on a start, and its main cause.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Assessment {
+    pub(crate) verdict: StartVerdict,
+    pub(crate) cause: StartCause,
+    /// The problem that the cause is about.
+    pub(crate) problem: Option<Problem>,
+}
+
+/// What decides the verdict on a start, worst first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum StartCause {
+    /// Startup fails, or discards partitions.
+    Failure,
+    /// Startup loses data in these partitions or log dirs. The first loses most.
+    Loss {
+        places: Vec<Option<String>>,
+        has_valid_records: bool,
+    },
+    Unreadable,
+    /// Records are damaged, here and in `more` places.
+    Damage {
+        more: usize,
+    },
+    Refill,
+    LastStop,
+    Caution {
+        warnings: usize,
+        unchecked: usize,
+    },
+}
+
+impl Assessment {
+    /// Each check that did not run must be among `problems`, as [`FindingCode::NotLookedAt`].
+    pub(crate) fn of<'a>(problems: impl Iterator<Item = &'a Problem>) -> Self {
+        let mut by_impact: BTreeMap<Impact, Vec<&Problem>> = BTreeMap::new();
+        for problem in problems {
+            by_impact.entry(Impact::of(problem)).or_default().push(problem);
+        }
+        let verdict = match by_impact.keys().next() {
+            Some(Impact::Fatal | Impact::DataLoss) => StartVerdict::DoNotStart,
+            Some(Impact::Damage | Impact::Warning | Impact::Unchecked) => StartVerdict::StartWithCare,
+            Some(Impact::Note) | None => StartVerdict::SafeToStart,
+        };
+        let with = |impact| by_impact.get(&impact).map_or(&[][..], Vec::as_slice);
+        let (damage, warnings, unchecked) = (with(Impact::Damage), with(Impact::Warning), with(Impact::Unchecked));
+        let warning = |kind| warnings.iter().copied().find(|it| it.kind() == kind);
+        let main = (with(Impact::Fatal).first().map(|it| (StartCause::Failure, *it)))
+            .or_else(|| worst_loss(with(Impact::DataLoss)))
+            .or_else(|| Some((StartCause::Unreadable, unchecked.iter().copied().find(|it| is_unreadable(it))?)))
+            .or_else(|| damage.first().map(|it| (StartCause::Damage { more: damage.len() - 1 }, *it)))
+            .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
+            .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)));
+        if let Some((cause, problem)) = main {
+            return Self { verdict, cause, problem: Some(problem.clone()) };
+        }
+        // The segments after a truncation are shown as a part of it.
+        let counted = warnings.iter().filter(|it| it.finding.code != FindingCode::SegmentDropped).count();
+        let cause = StartCause::Caution { warnings: counted.max(warnings.len().min(1)), unchecked: unchecked.len() };
+        Self { verdict, cause, problem: warnings.first().or(unchecked.first()).copied().cloned() }
+    }
+}
+
+fn worst_loss<'a>(losses: &[&'a Problem]) -> Option<(StartCause, &'a Problem)> {
+    let first = *losses.first()?;
+    if first.at_boot == StartupEffect::MarksStray {
+        return Some((StartCause::Failure, first));
+    }
+    let mut records: BTreeMap<Option<String>, (u64, &Problem)> = BTreeMap::new();
+    for problem in losses {
+        let (sum, _) = records.entry(subject(problem)).or_insert((0, problem));
+        *sum = sum.saturating_add(problem.finding.lost_records.unwrap_or(0));
+    }
+    let (worst, (valid, problem)) = records.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
+    let places = std::iter::once(worst).chain(records.keys().filter(|it| *it != worst));
+    Some((StartCause::Loss { places: places.cloned().collect(), has_valid_records: *valid > 0 }, problem))
+}
+
+/// Returns the partition of a problem, else its log dir.
+pub(crate) fn subject(problem: &Problem) -> Option<String> {
+    let dir = || Some(problem.dir.as_ref()?.display().to_string());
+    problem.partition.clone().or_else(dir)
 }

@@ -1,4 +1,5 @@
-//! The released paths and adapters, for other programs. A layer only re-exports them, and never calls them.
+//! The released paths and adapters, for other programs. A layer only re-exports them. The dashboard also calls
+//! [`row_verdict`], because a recording holds no report.
 
 pub(crate) mod app;
 pub(crate) mod cli;
@@ -14,5 +15,6 @@ pub(crate) mod observe;
 pub(crate) mod ops;
 pub(crate) mod plan;
 pub(crate) mod present;
+pub(crate) mod row_verdict;
 #[cfg(feature = "tui")]
 pub(crate) mod tui;

@@ -37,6 +37,15 @@ pub(crate) mod volumes {
 }
 
 mod methods {
+    use crate::plan::volumes::VolumeRow;
+
+    #[doc(hidden)]
+    impl VolumeRow {
+        pub fn is_full(&self) -> bool {
+            self.is_exhausted()
+        }
+    }
+
     use crate::plan::AdminRequest;
     use crate::plan::GroupPositions;
     use crate::plan::LivePlan;

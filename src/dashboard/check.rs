@@ -214,7 +214,7 @@ impl CheckObserver for CheckWorker {
         let next = checked.report.next.as_ref();
         self.send(CheckMessage::Report(Reported {
             report: Arc::new(checked.report.clone()),
-            advice: advice(&self.host, checked).map(Arc::new),
+            advice: advice(checked).map(Arc::new),
             offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
             plan: checked.plan.clone(),
             bans: checked.bans.clone(),

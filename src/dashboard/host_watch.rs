@@ -10,9 +10,8 @@ use crate::host::{Candidate, Host, find_candidates};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::check::check_rules;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::startup::last_stop::LastStop;
-use crate::present::startup::unit_failure::UNIT_RULE;
 
 /// What is cheap to read of the configuration and the log dirs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,7 +67,7 @@ impl RuleDigest {
                 it.finding.severity,
                 it.dir.clone(),
                 // The problems of a unit share their code.
-                if it.rule == UNIT_RULE { Some(it.finding.text.clone()) } else { it.partition.clone() },
+                if it.kind() == ProblemKind::Unit { Some(it.finding.text.clone()) } else { it.partition.clone() },
             )
         };
         Self { problems: serious.map(key).collect(), last_stop: run.last_stop }

@@ -139,7 +139,7 @@ impl Worker {
             Err(error) if error.exit != Exit::Refused => return Err(error),
             Err(error) => {
                 match self.refused(&host, &request, &error.into()) {
-                    Refused { cause, offer: None } => self.fail(cause),
+                    Refused { cause, step: None } => self.fail(cause),
                     refused => self.emit(AppEvent::PlanRefused(refused)),
                 }
                 return Ok(());

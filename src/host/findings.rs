@@ -18,7 +18,7 @@ impl Host {
                 "Mount or repair the log dir, or remove it from log.dirs. The other log dirs \
                      are still inspected.",
             );
-            (dir, self.unknown_if_denied(finding))
+            (dir, self.user_denials().judged(finding))
         });
         let release = (!self.version.version.is_compared()).then(|| {
             let text = format!(

@@ -81,6 +81,7 @@ impl Host {
     pub(crate) fn plan_sources(&self, usage: PlanUse) -> PlanSources {
         PlanSources {
             foreign_dirs: Vec::new(),
+            broker_user: self.presence.is_down().then(|| self.broker_user().cloned()).flatten(),
             storage: Arc::new(self.disk().clone()),
             cache: self.reads.scans.clone().unwrap_or_default(),
             earlier: None,

@@ -13,7 +13,7 @@ use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::ops::Context;
 use crate::ops::metadata::substitute_settings;
 use crate::plan::cleanup::GroupCommits;
-use crate::plan::preflight::{ControllerFacts, PortFacts, StartupFacts};
+use crate::plan::preflight::{ControllerFacts, PortFacts, StartupFacts, StartupUser};
 use crate::plan::volumes::Pressure;
 
 /// What was read from the files of a host.
@@ -30,6 +30,7 @@ pub(super) struct DiskReads {
     pub(super) startup: Mutex<Weak<StartupFacts>>,
     /// What the controllers answered to a connection.
     pub(super) controllers: OnceLock<Vec<ControllerFacts>>,
+    pub(super) broker_user: OnceLock<Option<StartupUser>>,
     topics: OnceLock<Arc<TopicSettings>>,
     substitute: OnceLock<Option<TopicSettings>>,
     all_commits: OnceLock<GroupCommits>,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::terms::{Offset, Position};
+use crate::terms::{IoFailure, Offset, Position};
 
 /// The severity of a finding, in ascending order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -239,11 +239,17 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// Returns the text, if a finding with this code can report a failed file operation.
-    pub(crate) fn error_text(&self) -> Option<&str> {
+    /// Returns the file operation that has failed, if the finding reports one.
+    pub(crate) fn failure(&self) -> Option<IoFailure> {
         use FindingCode::{IndexCorrupt, LogDir, MetaProperties, NotLookedAt, Unreadable};
+        // The text of any other finding can start with a file's name.
         let codes = [Unreadable, LogDir, MetaProperties, NotLookedAt, IndexCorrupt];
-        codes.contains(&self.code).then_some(&self.text)
+        codes.contains(&self.code).then(|| IoFailure::of_stored(&self.text))?
+    }
+
+    /// Returns what is wrong, without its consequences. A finding is stored with one text, which begins with that.
+    pub(crate) fn statement(&self) -> &str {
+        self.text.find(". ").and_then(|period| self.text.get(..=period)).unwrap_or(&self.text)
     }
 
     /// Creates a finding without a location, a loss or a next step.

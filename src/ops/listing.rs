@@ -25,16 +25,17 @@ pub(crate) fn list_log_dirs(context: &Context, host: &Host) -> Result<Vec<LogDir
 pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirFacts> {
     let mut facts: Vec<LogDirFacts> = plan.log_dirs.iter().map(dir_facts).collect();
     add_broken(&mut facts, host);
+    let denials = host.user_denials();
     for dir in &mut facts {
         let of_partitions = dir.partitions.iter_mut().flat_map(|log| {
             let mut findings = log.findings.iter();
-            if findings.any(|it| host.denied(it).is_some()) {
+            if findings.any(|it| denials.explains(it)) {
                 log.boot_reads = None;
             }
             &mut log.findings
         });
         for finding in dir.findings.iter_mut().chain(of_partitions) {
-            *finding = host.unknown_if_denied(finding.clone());
+            *finding = denials.judged(finding.clone());
         }
     }
     facts

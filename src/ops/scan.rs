@@ -9,7 +9,6 @@ use crate::ops::check::version_check;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::plan::{PartitionPlan, RecoveryPlan, Verdict};
-use crate::present::start_verdict::{host_problem, problem_of};
 use crate::terms::TopicPartition;
 
 /// When a scan reads batches.
@@ -61,9 +60,10 @@ pub(crate) fn exit(host: &Host, plan: &RecoveryPlan) -> Exit {
 /// Returns the findings of the host and of the log dirs themselves.
 pub(crate) fn host_problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
     let of_host = host.findings().into_iter();
-    let mut problems: Vec<Problem> = of_host.map(|(dir, finding)| host_problem(dir, &finding)).collect();
+    let mut problems: Vec<Problem> =
+        of_host.map(|(dir, finding)| Problem::of_finding(&finding, dir.as_deref())).collect();
     for dir in &plan.log_dirs {
-        problems.extend(dir.findings.iter().map(|it| problem_of(it, &dir.path)));
+        problems.extend(dir.findings.iter().map(|it| Problem::of_finding(it, Some(&dir.path))));
     }
     problems
 }
@@ -73,12 +73,12 @@ pub(crate) fn problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
     let mut problems = host_problems(host, plan);
     for dir in &plan.log_dirs {
         for log in &dir.partitions {
-            let found = log.findings.iter().map(|it| problem_of(it, &dir.path));
+            let found = log.findings.iter().map(|it| Problem::of_finding(it, Some(&dir.path)));
             let all = found.chain(unexplained_failure(log).map(|it| it.dir(&dir.path)));
             problems.extend(all.map(|problem| problem.partition(&log.dir_name)));
         }
     }
-    host.mark_unknown(&mut problems);
+    host.denials(&problems).summarize(&mut problems);
     problems.extend(version_check(host));
     problems
 }

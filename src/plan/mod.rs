@@ -23,6 +23,7 @@ mod policy;
 pub mod preflight;
 pub mod recovery;
 mod recovery_plan;
+pub(crate) mod recreated;
 pub(crate) mod refill;
 pub mod relocation;
 mod repair;

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::path::PathBuf;
 
-use super::start_verdict::{Impact, subject};
 use super::text::{bytes, count, finding_sentence, plural};
+use crate::check::verdict::{Impact, subject};
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::terms::Order;

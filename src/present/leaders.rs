@@ -14,11 +14,7 @@ use crate::terms::{Offset, TopicPartition, shell};
 
 /// How many replicas that truncate get a note with their export command.
 const MAX_EXPORT_NOTES: usize = 5;
-/// The rule that reports a running replica which is better than this broker's.
-pub(crate) const OUTRANKED: &str = "better_replica";
 
-/// The rule that reports a replica whose oldest segments are missing.
-pub(crate) const REMOVED_HEAD: &str = "removed_head";
 pub(crate) const BETTER_HERE: &str = "waiting loses less, because this host's stopped broker has the best replica. Run krescue \
     preflight, and start it. If it cannot start, name the partition in krescue elect";
 pub(crate) const UNREGISTERED: &str = "Kafka cannot reorder its replicas, because one is on a broker that was unregistered. \
@@ -39,14 +35,13 @@ pub(crate) fn names(partitions: &[String]) -> String {
 }
 
 /// Describes the oldest records that the other replicas delete once this broker leads.
-pub(crate) fn spreading_text(loss: &LossAccount) -> String {
+pub(crate) fn spreading_statements(loss: &LossAccount) -> [String; 2] {
     let entries = loss.of_cause(Cause::OtherBrokers);
     let partitions: Vec<_> = entries.clone().map(|it| it.partition.as_str()).collect();
-    format!(
-        "the oldest segments of {} are missing. Once this broker leads, all replicas lose {}",
-        names_text(&partitions),
-        super::account::count_text(Count::total(entries))
-    )
+    [
+        format!("the oldest segments of {} are missing", names_text(&partitions)),
+        format!("once this broker leads, all replicas lose {}", super::account::count_text(Count::total(entries))),
+    ]
 }
 
 fn names_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> String {

@@ -9,11 +9,15 @@ use crate::plan::volumes::{Cause, Pressure, Share, VolumeRow};
 
 /// Returns the state of a volume that is being written, and its cause. `name` begins the first sentence.
 pub(crate) fn filling_text(name: &str, pressure: &Pressure) -> String {
-    let state = match pressure.time_left().filter(|it| *it > 0) {
+    with_cause(&filling_state(name, pressure), pressure)
+}
+
+/// Returns the first sentence of [`filling_text`].
+pub(crate) fn filling_state(name: &str, pressure: &Pressure) -> String {
+    match pressure.time_left().filter(|it| *it > 0) {
         Some(left) => format!("{name} will be full in {} at the current rate.", duration(left)),
         None => level_text(name, pressure),
-    };
-    with_cause(&state, pressure)
+    }
 }
 
 /// Returns how full a volume is that Kafka does not write, and what filled it.
@@ -23,7 +27,7 @@ pub(crate) fn filled_text(pressure: &Pressure) -> String {
 
 /// Returns the answer of `volumes` about the worst volume, unless all have room and keep it.
 pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure], loads: &BTreeMap<PathBuf, Load>) -> Option<String> {
-    if let Some(dir) = rows.iter().find(|it| it.is_full()).map(|it| &it.facts.dir) {
+    if let Some(dir) = rows.iter().find(|it| it.is_exhausted()).map(|it| &it.facts.dir) {
         let state = format!("The volume of {} is full.", dir.display());
         return Some(with_cause(&state, volumes.iter().find(|it| it.holds(dir))?));
     }

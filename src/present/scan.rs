@@ -2,9 +2,9 @@
 
 use super::facts::Presence;
 use super::findings::summary;
-use super::start_verdict::Impact;
 use super::status::segment_bytes;
 use super::text::{bytes, plural};
+use crate::check::verdict::Impact;
 use crate::format::file_name::DirName;
 use crate::plan::preflight::Problem;
 use crate::plan::{PartitionPlan, RecoveryPlan};

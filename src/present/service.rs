@@ -3,9 +3,9 @@
 use std::fmt;
 
 use super::confirm::Phrase;
-use super::start_verdict::StartVerdict;
-use crate::check::health::Label;
+use crate::check::label::Label;
 use crate::check::report::StartRisk;
+use crate::check::verdict::StartVerdict;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::terms::shell;

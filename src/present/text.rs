@@ -63,12 +63,6 @@ pub fn percent(part: u64, whole: u64) -> Option<u64> {
     (whole > 0).then(|| u64::try_from(percent).unwrap_or(u64::MAX).min(100))
 }
 
-/// Returns the first sentence of `text`.
-pub(crate) fn first_sentence(text: &str) -> &str {
-    let end = text.find(". ").map(|period| period + 1);
-    end.and_then(|end| text.get(..end)).unwrap_or(text)
-}
-
 /// Formats progress as ` (42%, about 4 min left)`, with the parts that are known.
 pub(crate) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> String {
     match (percent, seconds_left.map(duration)) {

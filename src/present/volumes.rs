@@ -96,7 +96,7 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
 
 /// Returns the forecast of a volume and its long-term trend, a sentence each.
 pub(crate) fn growth(row: &VolumeRow, load: Option<Load>) -> Vec<String> {
-    let now = load.filter(|_| !row.is_full()).map(|load| match load {
+    let now = load.filter(|_| !row.is_exhausted()).map(|load| match load {
         Load::BrokerStopped => "Now: the broker is stopped, so there is no forecast.".to_owned(),
         Load::Measured(Forecast { bytes_per_s: 0, .. }) => "Now: not growing.".to_owned(),
         Load::Measured(forecast) => {
@@ -154,7 +154,7 @@ pub(crate) fn details(row: &VolumeRow) -> Vec<String> {
 /// Returns the answer of `volumes`. `troubled` has the log dirs with a warning or worse.
 pub(crate) fn headline(rows: &[&VolumeRow], troubled: &[&VolumeRow]) -> String {
     let all = text::plural(rows.len() as u64, "log dir", "log dirs");
-    if let Some(full) = rows.iter().find(|row| row.is_full()) {
+    if let Some(full) = rows.iter().find(|row| row.is_exhausted()) {
         return format!("The volume of {} is full.", full.facts.dir.display());
     }
     let fullest = rows.iter().filter_map(|row| row.facts.space);

@@ -33,6 +33,18 @@ pub(crate) enum IoFailure {
 impl IoFailure {
     pub(crate) const BAD_SECTOR: Self = Self::Errno(EIO);
 
+    pub(crate) const DENIED: Self = Self::Errno(EACCES);
+
+    /// Returns the failure that the text of a released type carries.
+    pub(crate) fn of_stored(text: &str) -> Option<Self> {
+        Self::decode(text).map(|it| it.0)
+    }
+
+    /// Returns such a text up to the end of its error, without the sentences that follow it.
+    pub(crate) fn message_of_stored(text: &str) -> &str {
+        Self::decode(text).map_or(text, |it| it.1)
+    }
+
     /// Checks whether the disk hangs, cannot read, or has a corrupt file system.
     pub(crate) fn is_disk_failure(self) -> bool {
         matches!(self, Self::Hang | Self::Errno(EIO | EBADMSG | EUCLEAN))
@@ -50,22 +62,6 @@ impl IoFailure {
         };
         Some((failure, text.strip_suffix(rest)?))
     }
-}
-
-/// Returns `text` up to the end of its error, if that is `EACCES`.
-pub(crate) fn permission_denied(text: &str) -> Option<&str> {
-    let (failure, error) = IoFailure::decode(text)?;
-    (failure == IoFailure::Errno(EACCES)).then_some(error)
-}
-
-/// Checks whether `text` carries `EIO`.
-pub(crate) fn reports_bad_sector(text: &str) -> bool {
-    IoFailure::decode(text).is_some_and(|(it, _)| it == IoFailure::BAD_SECTOR)
-}
-
-/// Checks whether `text` carries the error of a [failing disk](IoFailure::is_disk_failure).
-pub(crate) fn reports_disk_failure(text: &str) -> bool {
-    IoFailure::decode(text).is_some_and(|(it, _)| it.is_disk_failure())
 }
 
 #[cfg(test)]

@@ -32,9 +32,7 @@ pub(crate) mod rights;
 pub(crate) mod shell;
 mod timestamp;
 
-pub(crate) use io_failure::{
-    DISK_HANGS, IoFailure, lead_in, permission_denied, reports_bad_sector, reports_disk_failure,
-};
+pub(crate) use io_failure::{DISK_HANGS, IoFailure, lead_in};
 pub(crate) use isr_exits::IsrExits;
 pub use kafka_version::{KafkaVersion, ParseVersionError};
 pub use offset::{LeaderEpoch, Offset, Position};

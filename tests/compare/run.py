@@ -29,8 +29,8 @@ JSON_COMMANDS = [
 TEXT_COMMANDS = ["status", "preflight", "recover", "volumes"]
 PARTITION_COMMANDS = ["preflight", "scan", "recover"]
 
-# The fields and the words that follow the machine's clock.
-CLOCK_FIELD = re.compile(r"at|seconds")
+# The fields and the words that follow the machine's clock, or the hosts that ran before.
+CLOCK_FIELD = re.compile(r"at|seconds|free_inodes")
 CLOCK_TEXT = re.compile(r"\b[\d.]+ (ms|s|min|h|d|days?)( \d+ (s|min|h))?\b|[\d.]+ \w*B/s|\d{4}-\d\d-\d\d[T ][\d:.]+|(?<=process )\d+")
 
 

@@ -16,11 +16,11 @@ use crate::settings::{Flags, Settings};
 fn the_verdict_comes_with_the_scan_and_the_step_after_it() {
     let mut session = EventLoop::open(|_| {});
     session.run_to(Stage::Scanned);
-    assert_eq!(session.banner().next.key, None);
+    assert_eq!(session.banner().key, None);
     session.run_to(Stage::Complete);
     assert_eq!(session.labels, ["CHECKING", "DO NOT START"]);
-    assert!(session.banner().reason.contains("208 records"), "{:?}", session.banner());
-    assert_eq!(session.banner().next.key, Some('R'));
+    assert!(session.banner().reason().contains("208 records"), "{:?}", session.banner());
+    assert_eq!(session.banner().key, Some('R'));
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn a_stopped_check_gives_no_all_clear() {
     session.run_to(Stage::Rules);
     session.dashboard.stop_check();
     let banner = session.banner();
-    assert_eq!((banner.label, banner.next.key), ("START WITH CARE", Some('r')));
+    assert_eq!((banner.label, banner.key), ("START WITH CARE", Some('r')));
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_new_check_withdraws_the_report_and_reads_the_disk() {
     session.act(Operation::Preflight);
     session.run_to(Stage::Rules);
     assert_eq!(session.labels, ["CHECKING", "DO NOT START"].repeat(2));
-    assert!(session.banner().reason.contains("lost+found"));
+    assert!(session.banner().reason().contains("lost+found"));
 }
 
 #[test]
@@ -114,12 +114,12 @@ fn the_banner_waits_for_the_gate_and_its_refusal_starts_a_check() {
     (settings.policy, settings.read_only) = (policy, read_only);
     let plan = dashboard.state.world.plan.as_ref().unwrap().hash.clone();
     dashboard.run_effect(Effect::Apply { plan }.into());
-    assert_eq!(session.banner().next.key, None);
+    assert_eq!(session.banner().key, None);
     session.dashboard.finish_gate();
     assert!(session.dashboard.job.is_none());
     session.run_to(Stage::Rules);
     session.run_to(Stage::Complete);
-    assert_eq!(session.banner().next.key, Some('R'));
+    assert_eq!(session.banner().key, Some('R'));
 }
 
 #[test]
@@ -137,8 +137,8 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     std::sync::Arc::make_mut(&mut session.dashboard.context).now_given = false;
     session.run_until(|world| world.logs.advice().is_some());
     let banner = session.banner();
-    assert_eq!((banner.label, banner.next.key), ("DO NOT START", Some('R')), "{banner:?}");
-    assert!(banner.reason.contains("Still checking"), "{banner:?}");
+    assert_eq!((banner.label, banner.key), ("DO NOT START", Some('R')), "{banner:?}");
+    assert!(banner.reason().contains("Still checking"), "{banner:?}");
 
     let key = crossterm::event::KeyCode::Char('R');
     session.dashboard.on_input(&Input::Key(key.into()));

@@ -1,8 +1,6 @@
 //! What the route from a request to a job has worked out: loss accounts, the gate's answers and next steps.
 
-use std::path::PathBuf;
-
-use crate::check::step::StepKind;
+use crate::check::step::NextStep;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
 use crate::present::offline::options::PartitionRepairs;
@@ -14,49 +12,20 @@ pub struct StartOutlook(());
 
 /// The next step for the whole broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct Advice {
-    pub(crate) step: StepKind,
-    /// What the key of the step opens.
-    pub(crate) offer: Option<Offer>,
+    /// It is a plan only if the dashboard can open that.
+    pub(crate) step: NextStep,
     /// The options of each damaged partition.
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// Whether the step is a recovery, which takes its decisions from `repairs`.
     pub(crate) is_recovery: bool,
-    pub(crate) full_dir: Option<FullDir>,
-    /// Whether the step is to decide about files that are not Kafka's.
-    pub(crate) asks_about_files: bool,
     pub(crate) at: Timestamp,
 }
 
-/// A log dir that has less free space than startup needs.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct FullDir {
-    pub(crate) path: PathBuf,
-    /// Whether a running broker still serves it. Kafka runs no retention in a log dir that it has taken offline.
-    pub(crate) is_served: bool,
-}
-
-/// A next step that the dashboard can open.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Offer {
-    /// A request that has passed the gate. Its arguments identify it.
-    Plan { action: String, arguments: Vec<String> },
-    /// A change to the running cluster that has passed the gate.
-    Cluster { action: String, request: crate::plan::ClusterRequest },
-    /// A move, a limit or a quota on the running cluster.
-    Admin { action: String, request: crate::plan::AdminRequest },
-    /// The question for the broker's Kafka version.
-    Version,
-}
-
-impl Offer {
-    /// Returns what it does, as a command in lower case.
-    pub(crate) fn action(&self) -> &str {
-        match self {
-            Self::Plan { action, .. } | Self::Cluster { action, .. } | Self::Admin { action, .. } => action,
-            Self::Version => "enter the broker's Kafka version",
-        }
+impl Advice {
+    /// Returns the step if its key opens a plan or a question.
+    pub(crate) fn opens(&self) -> Option<&NextStep> {
+        self.step.action().map(|_| &self.step)
     }
 }
 
@@ -65,13 +34,14 @@ impl Offer {
 pub struct Refused {
     /// The cause in full sentences, with the next step if that is outside krescue.
     pub(crate) cause: String,
-    pub(crate) offer: Option<Offer>,
+    /// The step that leads on, if the dashboard can open it.
+    pub(crate) step: Option<NextStep>,
 }
 
 impl Refused {
     pub(crate) fn text(&self) -> String {
-        match &self.offer {
-            Some(offer) => format!("{} Press R to {}.", self.cause, offer.action()),
+        match self.step.as_ref().and_then(NextStep::action) {
+            Some(action) => format!("{} Press R to {action}.", self.cause),
             None => self.cause.clone(),
         }
     }

@@ -15,11 +15,11 @@ use crate::app::state::{State, Work, WorkKind};
 use crate::app::verdict::{ClusterHealth, gist, place, sentence};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::report::{HostReport, Stage};
+use crate::check::verdict::{Impact, StartVerdict};
 use crate::engine::JobOutcome;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::replicas::facts::ClusterFacts;
-use crate::present::start_verdict::{Impact, StartVerdict};
 use crate::present::text::plural;
 
 /// How many preflight problems get a log line. The Recovery pane lists all of them.
@@ -161,7 +161,7 @@ fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<Effect
             Impact::Warning | Impact::Unchecked => Level::Warn,
             Impact::Note => return None,
         };
-        let text = gist(&problem.finding.text);
+        let text = gist(&problem.finding);
         let place = place(problem).map_or_else(String::new, |place| format!("{place}: "));
         Some(log(Target::Finding, level, format!("{place}{text}")))
     })
@@ -170,7 +170,7 @@ fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<Effect
 
 fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
     let logs = &state.world.logs;
-    let verdict = logs.assessment().verdict;
+    let verdict = logs.start_verdict().unwrap_or(StartVerdict::StartWithCare);
     let scanned = plan.partitions().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
     let text = format!("Checked {}: {}.", plural(scanned.count() as u64, "partition", "partitions"), verdict.label());
     let level = match verdict {

@@ -8,12 +8,12 @@ use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::kit::cursor;
 use crate::app::operation::Operation;
-use crate::app::state::advice::Offer;
 use crate::app::state::forms::CleanupSelection;
 use crate::app::state::free_space::{ADD_RECORDS, AfterRead, CANCEL, FreeFacts, FreeFocus};
 use crate::app::state::{Field, FreeDialog, FreeStage, Overlay, Pending, State, Subject, Work, row_of};
 use crate::app::verdict::HostVerdict;
 use crate::app::{Effects, menu, volume_pane};
+use crate::plan::ChangeRequest;
 use crate::plan::cleanup::{LiveWay, Way};
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
@@ -73,7 +73,7 @@ pub(super) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
     let marks = state.view.volumes.marks_in(|_| true);
     let marked = marks.first().map(|it| it.log_dir.as_path());
     // A next step that asks for this form means the fullest volume, whatever row is selected.
-    let partition = menu::selected_partition(state).filter(|_| HostVerdict::of(state).next.key != Some('F'));
+    let partition = menu::selected_partition(state).filter(|_| HostVerdict::of(state).key != Some('F'));
     let of_partition = partition.and_then(|row| row_of(report?, &world.logs.dir_of(row)?.path));
     match selected.or(marked).or(of_partition.map(|row| &*row.facts.dir)).or_else(|| volume_pane::fullest_dir(world)) {
         Some(dir) => read(state, dir.to_owned(), effects),
@@ -120,8 +120,8 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
 
 /// Takes the facts of the volume. With the ways of a running broker, no offer follows.
 pub(super) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
-    let step = match state.world.logs.advice().and_then(|it| it.offer.clone()) {
-        Some(Offer::Admin { request, .. }) => Some(request),
+    let step = match state.world.logs.advice().and_then(|it| it.step.change()) {
+        Some(ChangeRequest::Live(request)) => Some(request.clone()),
         _ => None,
     };
     let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir) else {

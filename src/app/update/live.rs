@@ -5,7 +5,6 @@ use std::sync::Arc;
 use crate::app::action::PaneId;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
-use crate::app::state::advice::Offer;
 use crate::app::state::forms::admin::{ActiveChanges, CheckedPlan};
 use crate::app::state::forms::review::Review;
 use crate::app::state::{LiveDialog, LiveWork, Overlay, PlanDialog, State, TemporaryChange};
@@ -175,7 +174,7 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
     let may_change_leaders = checked.is_some_and(|it| it.plan.format() == PlanFormat::Cluster);
     // A move, a limit or a quota changes the next step for a volume.
     let logs = &state.world.logs;
-    let is_about_space = logs.advice().is_some_and(|it| matches!(it.offer, Some(Offer::Admin { .. })))
+    let is_about_space = logs.advice().is_some_and(|it| matches!(it.step.change(), Some(ChangeRequest::Live(_))))
         || logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
     if is_about_space || may_change_leaders && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.on_check_started();

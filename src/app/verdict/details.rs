@@ -2,8 +2,8 @@
 
 use super::{HostVerdict, Label};
 use crate::app::state::{Overlay, State};
-use crate::present::start_verdict::{Impact, subject};
-use crate::present::text::{finding_sentence, first_sentence};
+use crate::check::verdict::{Impact, subject};
+use crate::present::text::finding_sentence;
 use crate::terms::Order;
 
 /// The key that opens the whole verdict in every pane. On the overview, `d` does too.
@@ -12,20 +12,19 @@ pub(crate) const VERDICT_KEY: char = 'D';
 /// Returns the dialog with the whole reason and step, and with the problems of a stopped broker.
 pub(crate) fn details(state: &State) -> Overlay {
     let verdict = HostVerdict::of(state);
-    let sentences = verdict.reason.split_inclusive(". ");
-    let mut lines: Vec<String> = sentences.map(|it| it.trim_end().to_owned()).collect();
-    if !verdict.next.text.is_empty() {
-        lines.extend([String::new(), format!("Next: {}", verdict.next.text)]);
+    let mut lines = verdict.sentences.clone();
+    if !verdict.step.is_empty() {
+        lines.extend([String::new(), format!("Next: {}", verdict.step)]);
     }
     if let (Label::Start(_), Some(report)) = (verdict.kind, state.shown().logs.report()) {
-        let mut problems: Vec<_> = report.problems.iter().filter(|it| Impact::of(it) < Impact::Note).collect();
+        let mut problems: Vec<_> = report.problems_and_skipped().filter(|it| Impact::of(it) < Impact::Note).collect();
         problems.order_by_key(|it| Impact::of(it));
         if !problems.is_empty() {
             lines.extend([String::new(), "# Problems".to_owned()]);
         }
         lines.extend(problems.into_iter().map(|it| {
             let place = subject(it).map(|name| format!("{name}: ")).unwrap_or_default();
-            format!("{place}{}", finding_sentence(first_sentence(&it.finding.text)))
+            format!("{place}{}", finding_sentence(it.finding.statement()))
         }));
     }
     let scope = match verdict.kind {

@@ -2,6 +2,7 @@
 
 use super::wording::{sentence, work_progress};
 use super::{HostVerdict, Label};
+use crate::app::State;
 use crate::app::state::{FinishedJob, KilledJob, World};
 use crate::engine::{JobOutcome, Phase};
 use crate::plan::{PlanKind, StopState};
@@ -29,54 +30,38 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         }
         Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
-    let next = "wait for the job.";
-    let label = match world.presence() {
-        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.is_outside_only()) => Label::DiskFilling,
-        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.beside_broker) => Label::DiskFull,
-        _ => Label::DO_NOT_START,
-    };
-    Some(HostVerdict::new(label, reason, next).with_urgency(Urgency::Busy))
+    let label = Label::during_job(plan.map(|it| &**it), matches!(world.presence(), Some(Presence::Running { .. })));
+    Some(HostVerdict::new(label, reason).with_words("wait for the job.", None).with_urgency(Urgency::Busy))
 }
 
 /// A job that ended before its last step.
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
-struct Unfinished {
-    text: String,
+pub(crate) struct Unfinished {
+    pub(crate) text: String,
     /// Whether the check cannot see what is left to do, so that only the job's own command finishes it.
-    needs_command: bool,
+    pub(crate) needs_command: bool,
     /// Whether the broker must stay stopped until the check has covered the host. A partial cleanup harms no startup.
-    needs_check: bool,
+    pub(crate) needs_check: bool,
 }
 
-/// Adds the last job to the verdict on the `disk`, if that job was refused or did not finish.
-pub(super) fn with_last_job(world: &World, disk: HostVerdict) -> HostVerdict {
-    if let Some(cause) = refusal(world) {
-        return disk.after(&format!("The job changed nothing. {}", sentence(cause)));
-    }
+/// Returns the last job if it did not finish. A refused one has not begun.
+pub(crate) fn unfinished(world: &World) -> Option<Unfinished> {
     let killed = world.killed.as_ref().and_then(|job| killed(world, job));
-    let Some(job) = killed.or_else(|| interrupted(world, world.ended.as_ref()?)) else {
-        return disk;
-    };
-    // Once the check has judged what the job left, its report keeps its label and its step.
-    let is_reported = !world.logs.is_judged_by_rows() && !disk.is(Label::Checking);
-    if disk.is(Label::DO_NOT_START) || is_reported {
-        return disk.after(&job.text);
-    }
-    let label = if job.needs_check && !world.logs.is_checked() {
-        Label::DO_NOT_START
-    } else if disk.is(Label::Checking) {
-        Label::Checking
-    } else {
-        Label::START_WITH_CARE
-    };
-    let next = if job.needs_command && disk.next.key != Some('R') {
-        "run krescue jobs for the command that finishes it.".into()
-    } else {
-        disk.next
-    };
-    let verdict = HostVerdict { brief: disk.brief, ..HostVerdict::new(label, disk.reason, next) };
-    verdict.after(&job.text)
+    killed.or_else(|| interrupted(world, world.ended.as_ref()?)).filter(|_| refusal(world).is_none())
 }
+
+/// Names the last job before the reason of `verdict`, if that job was refused or did not finish.
+pub(crate) fn with_last_job(state: &State, verdict: HostVerdict) -> HostVerdict {
+    let world = state.shown();
+    match (refusal(world), unfinished(world)) {
+        (Some(cause), _) => verdict.after(&sentence(cause)).after("The job changed nothing."),
+        (None, Some(job)) => verdict.after(&job.text),
+        (None, None) => verdict,
+    }
+}
+
+/// The step for an unfinished job that no report covers.
+pub(crate) const SEE_JOBS: &str = "run krescue jobs for the command that finishes it.";
 
 /// Returns why the last job was refused, until the operator makes another plan or asks for a new check.
 fn refusal(world: &World) -> Option<&str> {

@@ -3,26 +3,26 @@
 //! It is computed in every frame, so it reads only sums that are kept when the facts change.
 
 mod details;
-mod jobs;
-mod next;
+pub(crate) mod jobs;
 mod running;
-mod starting;
-mod stopped;
+pub(crate) mod starting;
+mod step;
+pub(crate) mod stopped;
 mod wording;
 
 pub(crate) use self::details::{VERDICT_KEY, details};
-use self::next::{Next, press};
-pub(crate) use self::stopped::start_reason;
-pub(crate) use self::wording::{gist, place, sentence, with_dir_labels};
+pub(crate) use self::stopped::StartText;
+pub(crate) use self::wording::{dir_label, gist, place, sentence, with_dir_labels};
 use super::state::lifecycle::Phase;
 use super::state::{State, Subject};
-pub(crate) use crate::check::health::Label;
 pub(crate) use crate::check::health::cluster::ClusterHealth;
 use crate::check::health::diagnosis::Harm;
+use crate::check::label::CheckProgress;
+pub(crate) use crate::check::label::Label;
+use crate::check::step::NextStep;
 use crate::plan::StopState;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::Presence;
-use crate::present::start_verdict::StartVerdict;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::text::{age, plural};
 use crate::present::urgency::Urgency;
@@ -53,18 +53,20 @@ pub(crate) struct HostVerdict {
     pub(crate) kind: Label,
     pub(crate) urgency: Urgency,
     /// Why, in full sentences.
-    pub(crate) reason: String,
+    pub(crate) sentences: Vec<String>,
     /// The part of the reason that the header shows.
     pub(crate) brief: String,
     /// Whether a problem that `brief` leaves out also forbids the start.
     pub(crate) has_more_problems: bool,
-    pub(crate) next: Next,
+    /// The words after `Next:`. They are empty if there is no step.
+    pub(crate) step: String,
+    /// The key that takes the step.
+    pub(crate) key: Option<char>,
 }
 
 impl HostVerdict {
     pub(crate) fn of(state: &State) -> Self {
-        let mut verdict = Self::of_facts(state);
-        verdict.next.adapt_to(state.view.pane);
+        let verdict = Self::of_facts(state);
 
         if let Some((reason, (key, step))) = note(state) {
             // A step without a key holds a command, which the header must not shorten.
@@ -93,23 +95,48 @@ impl HostVerdict {
         }
         match world.presence() {
             None => without_broker(state),
+            // A recording, and the event loop of another program, run no check.
+            Some(Presence::Down) if !world.logs.has_check() => crate::compat::row_verdict::stopped(state),
             Some(Presence::Down) => stopped::verdict(state),
             Some(Presence::Running { .. }) => running::verdict(state),
             Some(Presence::Unknown { why }) => stopped::maybe_running(state, why),
         }
     }
 
-    fn new(label: Label, reason: impl Into<String>, next: impl Into<Next>) -> Self {
-        let reason = reason.into();
+    pub(crate) fn new(label: Label, reason: impl Into<String>) -> Self {
+        Self::of_sentences(label, vec![reason.into()])
+    }
+
+    fn of_sentences(label: Label, sentences: Vec<String>) -> Self {
         Self {
             label: label.text(),
             kind: label,
             urgency: label.urgency(),
-            brief: reason.clone(),
-            reason,
+            brief: sentences.join(" "),
+            sentences,
             has_more_problems: false,
-            next: next.into(),
+            step: String::new(),
+            key: None,
         }
+    }
+
+    /// Returns the whole reason.
+    pub(crate) fn reason(&self) -> String {
+        self.sentences.join(" ")
+    }
+
+    pub(crate) fn with_step(self, state: &State, step: &NextStep) -> Self {
+        let (words, key) = step::words(state, step);
+        self.with_words(words, key)
+    }
+
+    /// Sets a step that only the dashboard has.
+    pub(crate) fn with_words(self, words: impl Into<String>, key: Option<char>) -> Self {
+        Self { step: words.into(), key, ..self }
+    }
+
+    pub(crate) fn with_label(self, label: Label) -> Self {
+        Self { label: label.text(), kind: label, urgency: label.urgency(), ..self }
     }
 
     pub(crate) fn is(&self, label: Label) -> bool {
@@ -121,10 +148,9 @@ impl HostVerdict {
     }
 
     /// Puts `sentence` before the reason.
-    fn after(self, sentence: &str) -> Self {
-        let reason = format!("{sentence} {}", self.reason);
-        let brief = format!("{sentence} {}", self.brief);
-        Self { reason, brief, ..self }
+    pub(crate) fn after(mut self, sentence: &str) -> Self {
+        self.sentences.insert(0, sentence.to_owned());
+        Self { brief: format!("{sentence} {}", self.brief), ..self }
     }
 
     /// Puts `sentence` after the reason.
@@ -134,9 +160,9 @@ impl HostVerdict {
     }
 
     /// Puts `sentence` after the reason, but not into the header.
-    fn with_detail(self, sentence: &str) -> Self {
-        let reason = format!("{} {sentence}", self.reason);
-        Self { reason, ..self }
+    fn with_detail(mut self, sentence: &str) -> Self {
+        self.sentences.push(sentence.to_owned());
+        self
     }
 }
 
@@ -167,16 +193,12 @@ fn old_facts(state: &State) -> Option<String> {
 
 /// Returns the verdict on a host whose log dirs could not be listed.
 fn unlisted(state: &State, cause: &str) -> HostVerdict {
-    let label = match state.shown().logs.assessment().verdict {
-        StartVerdict::DoNotStart => Label::DO_NOT_START,
-        _ => Label::Unknown,
-    };
-    let reason = format!("krescue cannot list the log dirs. {}", sentence(cause));
-    HostVerdict::new(
-        label,
-        reason,
-        next::advised(state).unwrap_or_else(|| press('r', "to check again.").after("fix the cause, then")),
-    )
+    let label = Label::of_check(state.shown().logs.start_verdict(), CheckProgress::Impossible);
+    let verdict = HostVerdict::new(label, "krescue cannot list the log dirs.").before(&sentence(cause));
+    match step::advised(state) {
+        Some(step) => verdict.with_step(state, step),
+        None => verdict.with_words("fix the cause, then press r to check again.", Some('r')),
+    }
 }
 
 fn without_broker(state: &State) -> HostVerdict {
@@ -184,15 +206,14 @@ fn without_broker(state: &State) -> HostVerdict {
     let has_cluster = world.cluster.facts.is_some() || world.cluster.lost.is_some();
     match world.choices.len() as u64 {
         0 if world.mirror.is_some() => {
-            HostVerdict::new(Label::NoBroker, "This host has no Kafka broker, so only MirrorMaker 2 is shown.", "")
+            HostVerdict::new(Label::NoBroker, "This host has no Kafka broker, so only MirrorMaker 2 is shown.")
         }
         0 if has_cluster => running::verdict(state),
-        0 | 1 => HostVerdict::new(Label::Checking, "Inspecting the broker.", ""),
-        found => HostVerdict::new(
-            Label::Checking,
-            format!("Found {} on this host.", plural(found, "broker", "brokers")),
-            "choose one, then press Enter to open it.",
-        ),
+        0 | 1 => HostVerdict::new(Label::Checking, "Inspecting the broker."),
+        found => {
+            HostVerdict::new(Label::Checking, format!("Found {} on this host.", plural(found, "broker", "brokers")))
+                .with_words("choose one, then press Enter to open it.", None)
+        }
     }
 }
 

@@ -1,22 +1,23 @@
-//! Gives the rules of a starting or running broker the dashboard's newest samples, and finds the key of their step.
+//! Gives the rules of a starting or running broker the dashboard's newest samples, and words their verdict.
 
-use super::next::{advised, free_served_volume, open, see_full_volume};
-use super::wording::{dir_label, first_sentence};
-use super::{HostVerdict, Label, Next, press};
-use crate::app::action::PaneId;
-use crate::app::state::forms::service::STOP_KEY;
+use super::wording::dir_label;
+use super::{HostVerdict, Label};
 use crate::app::state::lifecycle::Phase;
 use crate::app::state::replicas::local_broker;
 use crate::app::state::{Boot, State, Subject, World};
 use crate::app::volume_pane::pressure;
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::judge_process;
 use crate::observe::CatchUp;
 use crate::present::admin::report::readable_description;
+use crate::present::health::{health_sentences, health_step, statement};
 
 use crate::check::health::cluster::{ClusterHealth, Membership};
-use crate::check::health::{Activity, ClusterAnswer, DirHealth, Health, HealthFacts, HealthStep, Startup};
-use crate::plan::volumes::{DirState, VolumeRow};
+use crate::check::health::{
+    ClusterAnswer, DirSample, EmergencySetting, HealthCause, HealthFacts, ProcessPhase, Startup,
+};
 use crate::present::facts::Presence;
-use crate::present::text::{age, clock, recent_age};
+use crate::present::text::{clock, recent_age};
 use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
 
@@ -66,19 +67,21 @@ pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
 }
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
-    let (world, facts) = (state.shown(), facts(state));
-    let health = Health::of(&facts);
-    let is_setting = health.step == HealthStep::RestoreSetting;
-    let next = match state.view.dialogs.due_reports.first() {
-        Some(command) if health.label == Label::Healthy && !facts.is_remote => {
-            format!("type :{command} to check what the lost records have affected.").into()
-        }
-        _ => key_of(state, health.step),
-    };
-    let mut verdict = HostVerdict::new(health.label, health.reason, next).with_urgency(health.urgency);
-    if is_setting {
-        verdict.brief.truncate(first_sentence(&verdict.reason).len());
+    let (world, facts) = (state.shown(), samples(state));
+    let health = judge_process(&facts, world.logs.report().map(|it| it.problems.as_slice()));
+    let mut verdict = HostVerdict::of_sentences(health.label, health_sentences(&health, &state.setup.zone));
+    if matches!(health.cause, HealthCause::EmergencySetting { .. }) && health.startup_losses == 0 {
+        verdict.brief = statement(&health.cause, &state.setup.zone);
     }
+    let verdict = match (state.view.dialogs.due_reports.first(), health.diagnosis()) {
+        (Some(command), _) if health.label == Label::Healthy && !facts.is_remote => {
+            verdict.with_words(format!("type :{command} to check what the lost records have affected."), None)
+        }
+        (_, Some(Diagnosis { on_screen: Some((key, words)), .. })) => verdict.with_words(words, *key),
+        (_, Some(found)) => verdict.with_words(found.step_text(), None),
+        (_, None) => verdict.with_step(state, &health_step(&health)),
+    };
+    let verdict = verdict.with_urgency(health.urgency);
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
     if let Some(Phase::Stopping(at)) = phase(state) {
         let (time, ago) = (clock(at, &state.setup.zone), recent_age(at, state.now));
@@ -87,16 +90,16 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
         verdict.before(&format!("krescue first saw that at {time}, {ago}."))
     } else if is_unrecorded && world.boot.as_ref().is_some_and(Boot::is_up) {
         let reason = "Kafka has started. The recording holds no answer from the cluster.";
-        HostVerdict::new(Label::Started, reason, "")
+        HostVerdict::new(Label::Started, reason)
     } else if is_unrecorded {
         let reason = "The broker is running. The recording has no answer from the cluster up to this point.";
-        HostVerdict::new(Label::Unknown, reason, "")
+        HostVerdict::new(Label::Unknown, reason)
     } else {
         verdict
     }
 }
 
-fn facts(state: &State) -> HealthFacts<'_> {
+fn samples(state: &State) -> HealthFacts<'_> {
     let (world, phase) = (state.shown(), phase(state));
     let is_current = |it: &&Boot| phase.is_none() && (it.is_up() || it.goes_on());
     let boot = world.boot.as_ref().filter(is_current);
@@ -104,23 +107,32 @@ fn facts(state: &State) -> HealthFacts<'_> {
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
     let is_lost = world.cluster.lost.is_some() && !world.logs.is_before_startup(asked_at);
     let volumes = world.volumes.iter().map(|it| &it.report);
-    let dirs = volumes.flat_map(|all| &all.rows).map(|row| dir(state, row));
+    let dirs = volumes.flat_map(|all| &all.rows).map(|row| DirSample {
+        path: row.facts.dir.clone(),
+        name: dir_label(world, &row.facts.dir),
+        state: row.state,
+        free: row.facts.space.map(|it| it.free),
+        pressure: pressure(state, row),
+    });
     let settings = state.emergency_settings();
-    let settings = settings.map(|it| (age(it.since, state.now), readable_description(&it.plan)));
+    let settings = settings.map(|it| EmergencySetting {
+        since: it.since,
+        seen_at: state.now,
+        description: readable_description(&it.plan),
+    });
     HealthFacts {
-        activity: match (phase, world.booting()) {
-            (Some(Phase::Launching(_)), _) => Activity::Launching,
-            (Some(Phase::Stopping(_)), _) => Activity::Stopping,
-            (Some(Phase::OtherKrescue(pid)), _) => Activity::OtherKrescue(pid),
-            (_, Some(boot)) => Activity::Starting(Startup {
-                report: &boot.report,
-                history: &boot.history,
-                zone: state.setup.zone.clone(),
-            }),
-            (_, None) => Activity::Serving,
+        phase: match phase {
+            Some(Phase::Launching(_)) => ProcessPhase::Launching,
+            Some(Phase::Stopping(_)) => ProcessPhase::Stopping,
+            Some(Phase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
+            Some(Phase::Running) | None => ProcessPhase::Running,
         },
+        startup: world.booting().map(|it| Startup {
+            report: &it.report,
+            history: &it.history,
+            problems: &it.once.troubles,
+        }),
         check: world.logs.startup_check(),
-        startup_problems: world.booting().map(|it| it.once.troubles.as_slice()).unwrap_or_default(),
         startup_losses: boot.map_or(0, Boot::losses),
         dirs: dirs.collect(),
         cluster: match health(world) {
@@ -135,60 +147,6 @@ fn facts(state: &State) -> HealthFacts<'_> {
         diagnoses: world.logs.diagnoses(),
         catch_up: catch_up(world).cloned(),
         emergency_settings: settings.collect(),
-        damage: world.logs.damage().map(str::to_owned),
-    }
-}
-
-/// The preflight rules decide whether a volume is full. Until they have run, the measured space does.
-fn dir(state: &State, row: &VolumeRow) -> DirHealth {
-    let (advice, path) = (state.shown().logs.advice(), &row.facts.dir);
-    let full = advice.and_then(|it| it.full_dir.as_ref().filter(|it| it.path == *path));
-    let is_full = full.is_some() || advice.is_none() && row.is_full();
-    let offline = full.filter(|it| !it.is_served);
-    DirHealth {
-        name: dir_label(state.shown(), path),
-        state: offline.map_or(row.state, |_| DirState::Offline),
-        full_at: row.facts.space.filter(|_| is_full).map(|it| it.free),
-        pressure: pressure(state, row),
-    }
-}
-
-fn key_of(state: &State, step: HealthStep) -> Next {
-    let partitions = |purpose| open(PaneId::Recovery, purpose, "select a partition for details.");
-    let volumes = |purpose, then| open(PaneId::Volumes, purpose, then);
-    match step {
-        HealthStep::FreeSpace | HealthStep::SeeDamage | HealthStep::RepairDisk(DirState::Offline)
-            if let Some(next) = advised(state) =>
-        {
-            next
-        }
-        HealthStep::StopNow(_) if state.can_start_and_stop() => press(STOP_KEY, "to stop the broker now."),
-        HealthStep::RecoverOffline(_) if state.can_start_and_stop() => {
-            press(STOP_KEY, "to stop the broker for an offline recovery.")
-        }
-        HealthStep::Diagnosed(found) => {
-            let (key, words) = found.on_screen.clone().unwrap_or_else(|| (None, found.step_text()));
-            let mut next = Next::from(words);
-            next.key = key;
-            next
-        }
-        HealthStep::Nothing => "".into(),
-        HealthStep::Plain(text) | HealthStep::StopNow(text) => text.into(),
-        HealthStep::Replicas(purpose, then) => open(PaneId::Replicas, &purpose, &then),
-        HealthStep::FollowStartup => {
-            press('2', "to watch each partition.").after("wait, or").in_pane(PaneId::Recovery, "wait for the startup.")
-        }
-        HealthStep::RecoverOffline(Some(command)) => {
-            format!("stop the broker for an offline recovery: {command}").into()
-        }
-        HealthStep::RecoverOffline(None) => press('R', "to recover it offline.").after("stop the broker, then"),
-        HealthStep::FreeWhileServed => free_served_volume(state),
-        HealthStep::FreeSpace => see_full_volume(),
-        HealthStep::RepairDisk(_) => {
-            volumes("to see the cause.", "repair or replace the disk, then restart the broker.")
-        }
-        HealthStep::RestoreSetting => super::next::settle_setting(state),
-        HealthStep::SeeLosses => partitions("to see what was lost."),
-        HealthStep::SeeDamage => partitions("for details."),
+        damage: world.logs.damage_in_rows(),
     }
 }

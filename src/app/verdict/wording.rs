@@ -4,8 +4,9 @@ use std::path::Path;
 
 use crate::app::state::{Work, World};
 use crate::engine::Phase;
+use crate::log::Finding;
 use crate::plan::preflight::Problem;
-pub(super) use crate::present::text::first_sentence;
+
 use crate::present::text::{percent, progress};
 
 /// Gives `text` a capital and a final period. A name such as `krescue` or `orders-1` keeps its spelling.
@@ -13,22 +14,15 @@ pub(crate) fn sentence(text: &str) -> String {
     crate::present::text::sentence(text.trim_end())
 }
 
-/// Returns the main statement of a finding for a log line: its first sentence, without the details after a colon.
-pub(crate) fn gist(text: &str) -> String {
+/// Returns the main statement of a finding for a log line, without the details after a colon.
+pub(crate) fn gist(finding: &Finding) -> String {
     /// A shorter sentence is kept whole.
     const MAX_LENGTH: usize = 80;
-    let first = first_sentence(text);
+    let first = finding.statement();
     match first.split_once(": ") {
         Some((statement, _)) if first.len() > MAX_LENGTH => format!("{statement}."),
         _ => first.to_owned(),
     }
-}
-
-/// Shortens the text of a failure to its innermost Java exception, which is at its end and would be cut off.
-pub(super) fn failure_gist(text: &str) -> String {
-    let suffix = text.rfind("Exception:").max(text.rfind("Error:"));
-    let exception = suffix.and_then(|at| text.get(text.get(..at)?.rfind(['.', ' '])? + 1..));
-    exception.map_or_else(|| text.to_owned(), |it| format!("Kafka failed: {}", first_sentence(it)))
 }
 
 /// Returns the short name of the partition, file or log dir that a problem is in.
@@ -40,7 +34,7 @@ pub(crate) fn place(problem: &Problem) -> Option<String> {
 }
 
 /// Returns the short name of a log dir.
-pub(super) fn dir_label(world: &World, path: &Path) -> String {
+pub(crate) fn dir_label(world: &World, path: &Path) -> String {
     let known = world.logs.dirs.iter().find(|dir| dir.path == path);
     known.map_or_else(|| path.display().to_string(), |dir| dir.label.clone())
 }
@@ -98,6 +92,11 @@ mod tests {
 
     #[test]
     fn a_period_in_a_file_name_ends_no_sentence() {
-        assert_eq!(first_sentence("0.log is short. Kafka trims it."), "0.log is short.");
+        let finding = Finding::new(
+            crate::log::FindingCode::TornTail,
+            crate::log::Severity::Warning,
+            "0.log is short. Kafka trims it.",
+        );
+        assert_eq!(gist(&finding), "0.log is short.");
     }
 }

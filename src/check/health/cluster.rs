@@ -1,7 +1,6 @@
 //! Sums up the cluster's answer for the verdict on a running broker.
 
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
-use crate::present::text::plural;
 
 /// How the cluster sees this host's broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -21,7 +20,7 @@ pub(crate) enum Membership {
 pub struct ClusterHealth {
     pub(crate) sums: ClusterTotals,
     pub(crate) membership: Membership,
-    brokers_up: u64,
+    pub(crate) brokers_up: u64,
     pub(crate) under_replicated: u64,
     /// The replicas of this host's broker that are not in the ISR.
     pub(crate) behind_here: u64,
@@ -61,16 +60,4 @@ impl ClusterHealth {
     pub(crate) fn has_other_leaders(&self, other: &Self) -> bool {
         self.sums.without_leader != other.sums.without_leader
     }
-
-    pub(crate) fn summary(&self) -> String {
-        let brokers = plural(self.brokers_up, "broker is", "brokers are");
-        match self.under_replicated {
-            0 => format!("{brokers} up, no partition is under-replicated"),
-            count => format!("{brokers} up, {} under-replicated", partitions_are(count)),
-        }
-    }
-}
-
-pub(super) fn partitions_are(count: u64) -> String {
-    plural(count, "partition is", "partitions are")
 }

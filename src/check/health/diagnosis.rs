@@ -2,7 +2,8 @@
 
 use serde::Serialize;
 
-use crate::check::step::{NextFields, NextStep};
+use crate::check::step::NextStep;
+use crate::present::next_step::NextFields;
 
 /// What a cause does, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]

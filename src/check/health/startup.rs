@@ -1,6 +1,6 @@
 //! What the rules know about a startup besides its progress: what forbids it, and whether earlier failures still count.
 
-use super::{Activity, HealthFacts};
+use crate::check::health::Startup;
 use crate::observe::server_log::{BootEnd, BootPhase, CauseKind, Signature};
 use crate::observe::{Attempt, BootReport};
 
@@ -27,15 +27,6 @@ pub(crate) struct StartupCheck {
 
 impl StartupCheck {
     /// Returns the worst harm that a stop can still prevent.
-    pub(crate) fn hazard(&self, activity: &Activity<'_>) -> Option<&Hazard> {
-        match activity {
-            Activity::Launching => self.hazards.first(),
-            Activity::Starting(it) => self.hazard_at(it.report),
-            _ => None,
-        }
-    }
-
-    /// Works like [`Self::hazard`] for a startup whose progress is known.
     pub(crate) fn hazard_at(&self, report: &BootReport) -> Option<&Hazard> {
         let mut hazards = self.hazards.iter().filter(|_| report.phase <= BootPhase::Loading);
         hazards.find(|it| !it.needs_recovery || may_recover(report, Some(self)))
@@ -74,23 +65,11 @@ pub(super) fn is_overcome(earlier: &Attempt, report: &BootReport, check: Option<
 }
 
 /// Returns the remedy for a known exception of the broker's registration, while the startup has got no further.
-pub(super) fn registration_remedy(facts: &HealthFacts<'_>) -> Option<&'static str> {
-    if !matches!(&facts.activity, Activity::Starting(it) if it.report.phase == BootPhase::Starting) {
+pub(super) fn registration_remedy(startup: Startup<'_>) -> Option<&'static str> {
+    if startup.report.phase != BootPhase::Starting {
         return None;
     }
-    let failed = facts.startup_problems.iter().filter(|it| it.is_failed_registration());
+    let failed = startup.problems.iter().filter(|it| it.is_failed_registration());
     let cause = failed.rev().find_map(|it| it.cause.as_deref())?;
     Signature::of(cause)?.next.as_deref()
-}
-
-/// Words the step that stops the broker. `command` is that of its service.
-pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
-    match (command, pid) {
-        (Some(command), _) => format!("stop the broker now: {command}"),
-        // After SIGTERM, Kafka can go on recovering for seconds.
-        (None, Some(pid)) => {
-            format!("stop the broker now, and whatever restarts it: kill -9 {pid}")
-        }
-        (None, None) => "stop the broker now, and whatever restarts it.".to_owned(),
-    }
 }

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
+use crate::check::verdict::{Impact, StartVerdict};
 use crate::cli::output::Fold;
 use crate::cli::output::{self, Style};
 use crate::cli::report::{Report as _, RunLine, TextReport, write_lines};
@@ -14,8 +15,9 @@ use crate::plan::loss::LossAccount;
 use crate::plan::preflight::Problem;
 use crate::present::account;
 use crate::present::findings::{Layout, Occasion, Row, printable, sections};
+use crate::present::health::health_headline;
 use crate::present::pressure::filled_text;
-use crate::present::start_verdict::{Impact, StartVerdict};
+use crate::present::start_verdict::start_headline;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::urgency::Urgency;
 use crate::terms::Order;
@@ -53,13 +55,12 @@ fn impact_style(impact: Impact) -> Style {
 
 /// Returns the verdict of a report with its color, unless it only says that the broker is running.
 pub(super) fn headline(report: &HostReport) -> Option<(Style, String)> {
-    let start = &report.assessment;
     let style = match report.health.as_ref().map(|it| it.urgency) {
-        None => return Some((verdict_style(start.verdict), start.headline())),
+        None => return Some((verdict_style(report.assessment.verdict), start_headline(report))),
         Some(Urgency::Danger) => Style::Danger,
         Some(_) => Style::Warning,
     };
-    Some((style, report.notable_health()?.headline()))
+    Some((style, health_headline(report.notable_health()?)))
 }
 
 /// Prints what has filled a volume of a stopped broker.

@@ -10,6 +10,7 @@ use super::findings::{
 };
 use super::plan_run::PlanRun;
 use crate::check::report::{HostReport, Stage, StartRisk};
+use crate::check::verdict::StartVerdict;
 use crate::cli::args::{FailOn, PreflightArgs};
 use crate::cli::output::Style;
 use crate::cli::output::flush_keeping;
@@ -28,10 +29,11 @@ use crate::ops::offline::request::Request;
 use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
 use crate::ops::service;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::findings::{Layout, Occasion, printable};
+use crate::present::health::{health_headline, health_step};
 use crate::present::service::ServiceAction;
-use crate::present::start_verdict::{LOG_RULE, StartVerdict};
+use crate::present::start_verdict::start_headline;
 use crate::present::text::plural;
 
 /// The answer for a running broker whose next startup nothing forbids.
@@ -106,7 +108,7 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs)
     let exit = policy.exit(&report, depth);
     if run.json {
         let mut advice = Advice::of_report(&report);
-        advice.set_verdict(&report.assessment);
+        advice.set_verdict(&report);
         JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
     } else {
         write_next_step(run.out, report.next_step())?;
@@ -195,7 +197,7 @@ fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
 
 fn early_step(report: &HostReport) -> Option<String> {
     let step = report.next_step();
-    let verdict = report.verdict().map(|_| report.assessment.headline() + " ");
+    let verdict = report.verdict().map(|_| start_headline(report) + " ");
     let command = step.command().map(|it| format!(" Stop the scan with Ctrl-C, and run: {it}"));
     Some(format!(
         "{}This step need not wait for the scan: {}{}",
@@ -215,22 +217,23 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
         listed.retain(|it| !report.is_own_lock(it));
         (Style::Plain, RUNNING.to_owned())
     } else {
-        (verdict_style(verdict), report.assessment.headline())
+        (verdict_style(verdict), start_headline(report))
     };
     if run.json {
         run.note(&printable(&headline))?;
-        listed.truncate(listed.len().saturating_sub(checked.skipped));
-        listed.retain(|it| it.rule == LOG_RULE || !checked.by_rules.contains(it));
+
+        listed.retain(|it| it.kind() == ProblemKind::Log || !checked.by_rules.contains(it));
         return write_json(run, None, &listed);
     }
+    listed.extend_from_slice(&report.skipped);
     match report.notable_health() {
-        Some(health) if health.step.stop_code().is_some() => {
-            write_answer(run.out, Style::Danger, &health.headline())?;
+        Some(health) if health_step(health).is_stop() => {
+            write_answer(run.out, Style::Danger, &health_headline(health))?;
         }
         health => {
             write_answer(run.out, style, &headline)?;
             if let Some(health) = health {
-                write_answer(run.out, Style::Warning, &health.headline())?;
+                write_answer(run.out, Style::Warning, &health_headline(health))?;
             }
         }
     }

@@ -170,7 +170,8 @@ fn findings(host: &Host, read: &HostLogs) -> Vec<(Option<PathBuf>, Finding)> {
         findings.map(move |finding| (Some(dir.clone()), finding.clone()))
     });
     let all = broken.chain(read.findings.iter().cloned()).chain(of_logs);
-    all.map(|(dir, finding)| (dir, host.unknown_if_denied(finding))).collect()
+    let denials = host.user_denials();
+    all.map(|(dir, finding)| (dir, denials.judged(finding))).collect()
 }
 
 fn exit(host: &Host, read: &HostLogs) -> Exit {

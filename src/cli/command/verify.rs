@@ -8,6 +8,7 @@ use super::plan_run::PlanRun;
 use super::preflight::CheckProgress;
 use crate::check::report::HostReport;
 use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::StartVerdict;
 use crate::cli::args::VerifyArgs;
 use crate::cli::output::{self, Style};
 use crate::cli::planning::follow;
@@ -27,7 +28,6 @@ use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Occasion, code_name};
-use crate::present::start_verdict::StartVerdict;
 use crate::terms::shell;
 
 pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
@@ -88,7 +88,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         if let Some(mut report) = report {
             report.next = Some(next);
             advice = Advice::of_report(&report);
-            advice.set_verdict(&report.assessment);
+            advice.set_verdict(&report);
         }
         JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
     } else {

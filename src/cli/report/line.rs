@@ -9,17 +9,19 @@ use super::live::{
     AdminPlanLine, BrokerLine, CatchUpLine, ConfigLine, FreedLine, LiveRunLine, LiveSummaryLine, MovingLine,
     QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
+use crate::check::verdict::StartVerdict;
+use crate::present::health::health_headline;
+use crate::present::next_step::NextFields;
 
-use crate::check::health::Health;
 use crate::check::health::diagnosis::{Diagnosis, DiagnosisFields};
 use crate::check::report::HostReport;
-use crate::check::step::{NextFields, NextStep};
+use crate::check::step::NextStep;
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::StartupEffect;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
-use crate::present::start_verdict::{Assessment, StartVerdict};
+use crate::present::start_verdict::start_headline;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
@@ -393,16 +395,16 @@ impl Advice {
         Self {
             last_stop: report.last_stop.clone().map(Box::new),
             health: report.health.as_ref().map(|it| it.label.name()),
-            health_text: report.health.as_ref().map(Health::headline),
+            health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             skipped_bytes: report.skipped_bytes.try_into().ok(),
             ..Self::of(report.next_step(), Some(&report.loss))
         }
     }
 
-    pub(crate) fn set_verdict(&mut self, assessment: &Assessment) {
-        self.verdict = Some(assessment.verdict);
-        self.verdict_text = Some(assessment.headline());
+    pub(crate) fn set_verdict(&mut self, report: &HostReport) {
+        self.verdict = Some(report.assessment.verdict);
+        self.verdict_text = Some(start_headline(report));
     }
 }
 

@@ -4,11 +4,12 @@ use serde::Serialize;
 
 use super::Advice;
 use super::leaders::ClusterPlanLine;
-use crate::check::step::{NextFields, NextStep};
+use crate::check::step::NextStep;
 use crate::client::Quorum;
 use crate::observe::cluster::{Cause, ClusterSample, InSyncIn, ReplicaRow};
 use crate::ops::Exit;
 use crate::plan::{AdminChange, AdminPlan, Class, GroupBelow, LiveAction, LivePlan, MirrorBelow, TruncationCause};
+use crate::present::next_step::NextFields;
 use crate::present::replicas;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport, ReplicaTotals};

@@ -37,7 +37,7 @@ pub(crate) fn write_volumes(
         Some(Severity::Loss | Severity::Fatal) => Style::Danger,
     };
     let headline = match filling {
-        Some(filling) if troubled.is_empty() || rows.iter().any(|it| it.is_full()) => filling,
+        Some(filling) if troubled.is_empty() || rows.iter().any(|it| it.is_exhausted()) => filling,
         Some(filling) => format!("{} {filling}", volumes::headline(&rows, &troubled)),
         None => volumes::headline(&rows, &troubled),
     };
@@ -141,7 +141,7 @@ pub(crate) fn write_next(
     let tight = rows.iter().filter(|row| is_nearly_full(row));
     let tight = tight.filter_map(|row| Some((row, row.facts.space?)));
     let (text, arguments) = match tight.min_by_key(|(_, space)| space.free) {
-        Some((row, _)) if is_stopped && row.is_full() => {
+        Some((row, _)) if is_stopped && row.is_exhausted() => {
             ("Find out what the startup needs, and how to free it with the least loss:", "preflight".to_owned())
         }
         Some((row, space)) => {

@@ -22,10 +22,9 @@ use crate::host::HostAccess;
 use crate::log::{FindingCode, Severity};
 use crate::ops::check::Bans;
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::DirState;
 use crate::present::facts::LogDirFacts;
-use crate::present::start_verdict::LOG_RULE;
 
 /// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
@@ -193,7 +192,7 @@ impl Dashboard {
 
     /// Shows the problems that the rows of the partitions do not show, and counts them if the operator asked for them.
     fn list_problems(&mut self, problems: &[Problem]) {
-        let is_listed = |it: &&Problem| it.rule != LOG_RULE && it.finding.severity > Severity::Routine;
+        let is_listed = |it: &&Problem| it.kind() != ProblemKind::Log && it.finding.severity > Severity::Routine;
         let problems: Vec<_> = problems.iter().filter(is_listed).cloned().collect();
         if std::mem::take(&mut self.check.is_requested) {
             let count = |severity| problems.iter().filter(|it| it.finding.severity == severity).count() as u64;
@@ -276,8 +275,8 @@ impl Dashboard {
         let world = &self.state.world;
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
         let is_tight = |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|it| it.is_tight());
-        let short = rows.filter(|&row| row.is_full() || row.state == DirState::Offline || is_tight(row));
-        let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_full())).collect();
+        let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || is_tight(row));
+        let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_exhausted())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
         if short == self.check.short_of_space || !is_free {
             return;
@@ -288,7 +287,7 @@ impl Dashboard {
             self.check.listing.clear();
             self.check.due = self.host.clone();
         } else {
-            match world.logs.advice().map(|it| it.full_dir.is_some()) {
+            match world.logs.advice().and(world.logs.report()).map(|it| it.full_dir().is_some()) {
                 None => return,
                 Some(was_full) if was_full != is_full => self.start_inspection(Purpose::Again),
                 Some(_) => {}

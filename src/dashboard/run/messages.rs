@@ -7,13 +7,13 @@ use tokio::time::Instant;
 
 use super::Dashboard;
 use crate::app::{AppEvent, Event, Level};
+use crate::check::verdict::StartVerdict;
 use crate::dashboard::boot::BootObserver;
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Message, Purpose, inspect, poll_presence};
 use crate::dashboard::work::WatchedJob;
 use crate::engine::JobId;
 use crate::host::{Host, Presence};
-use crate::present::start_verdict::StartVerdict;
 
 /// The time between two checks of whether the broker is running.
 const PRESENCE_INTERVAL: Duration = Duration::from_secs(2);

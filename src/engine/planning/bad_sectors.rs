@@ -13,7 +13,7 @@ use crate::engine::read::log_reader::LogReader;
 use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{PartitionPlan, Verdict};
-use crate::terms::{reports_bad_sector, shell};
+use crate::terms::{IoFailure, shell};
 
 /// Checks whether Kafka or krescue can rebuild a file from the segments.
 fn is_rebuildable(name: &str) -> bool {
@@ -24,7 +24,7 @@ fn is_rebuildable(name: &str) -> bool {
 pub(crate) fn is_unreadable_index(finding: &Finding) -> bool {
     finding.code == FindingCode::Unreadable
         && finding.file.as_deref().is_some_and(is_rebuildable)
-        && reports_bad_sector(&finding.text)
+        && finding.failure() == Some(IoFailure::BAD_SECTOR)
 }
 
 /// Reads the indexes and snapshots of a partition, and gives each one with a bad sector a finding.

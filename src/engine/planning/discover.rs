@@ -8,11 +8,10 @@ use super::plan_spec::{BrokerActivity, PlanSpec};
 use crate::disk::SubDir;
 use crate::engine::AcknowledgedCut;
 use crate::engine::read::dir_facts::DirFacts;
-use crate::engine::read::startup_risk::broker_user;
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
+use crate::plan::preflight::duplicates;
 use crate::plan::{PartitionPlan, RecoveryInputs, Verdict};
-use crate::terms::TopicPartition;
 
 /// The result of reading a log dir's top-level files.
 #[derive(Debug)]
@@ -31,8 +30,8 @@ pub(in crate::engine) struct Discovered {
     pub(in crate::engine) settled: Vec<(usize, PartitionPlan)>,
 }
 
-/// The locations (log dir index, directory name) of each partition. The `bool` is set for future replicas.
-type Locations = HashMap<(bool, TopicPartition), Vec<(usize, String)>>;
+/// The copies of each duplicate partition dir, by its log dir index and name.
+type Locations = HashMap<(usize, String), Vec<(usize, String)>>;
 
 pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading]) -> Discovered {
     let places = locations(dirs);
@@ -56,32 +55,18 @@ pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading
     gathered
 }
 
-fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &DirFacts)> {
+pub(super) fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &DirFacts)> {
     dirs.iter().enumerate().filter_map(|(index, dir)| match dir {
         DirReading::Facts(facts) => Some((index, facts.as_ref())),
         DirReading::Failed(_) => None,
     })
 }
 
-/// Returns the locations of each partition. One current and one future directory may coexist, but not two of a kind.
 fn locations(dirs: &[DirReading]) -> Locations {
-    let mut places = Locations::new();
-    for (index, facts) in facts_of(dirs) {
-        for sub_dir in facts.listing.sub_dirs() {
-            if let Some(key) = unique_key(&sub_dir.parsed) {
-                places.entry(key).or_default().push((index, sub_dir.name));
-            }
-        }
-    }
-    places
-}
-
-fn unique_key(parsed: &DirName) -> Option<(bool, TopicPartition)> {
-    match parsed {
-        DirName::Normal(partition) => Some((false, partition.clone())),
-        DirName::Future(partition) => Some((true, partition.clone())),
-        _ => None,
-    }
+    let all =
+        facts_of(dirs).flat_map(|(index, facts)| facts.listing.sub_dirs().map(move |it| (it.parsed, (index, it.name))));
+    let groups = duplicates(all).into_iter();
+    groups.flat_map(|(_, copies)| copies.clone().into_iter().map(move |copy| (copy, copies.clone()))).collect()
 }
 
 fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir) -> LogTarget {
@@ -127,8 +112,8 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         not_utf8: Vec::new(),
         segments: Vec::new(),
         temp_files: Vec::new(),
-        broker_user: broker_user(facts),
-        refused: None,
+        broker_user: facts.broker_user.clone(),
+        is_denied: false,
         scan_estimate: 0,
     }
 }
@@ -143,8 +128,7 @@ fn settle(
 ) -> Option<(Verdict, Option<Finding>)> {
     // A running broker may be ending a move. The startup rules tell that from a duplicate.
     if spec.beside == BrokerActivity::Nobody
-        && let Some(others) = unique_key(&target.parsed).and_then(|key| places.get(&key))
-        && others.len() > 1
+        && let Some(others) = places.get(&(target.dir_index, target.dir_name.clone()))
     {
         return Some(duplicate(spec, target, others));
     }

@@ -44,7 +44,7 @@ fn note_accepted_end(target: &LogTarget, plan: &mut PartitionPlan) {
     let is_accepted =
         target.accepted_end.is_some() && target.accepted_end == plan.log_end_offset && !plan.verdict.is_unresolved();
     let tails = plan.findings.iter_mut().filter(|it| has_lost_tail(it));
-    tails.filter(|_| is_accepted).for_each(Finding::accept);
+    tails.filter(|_| is_accepted).for_each(|tail| *tail = tail.accepted());
 }
 
 /// Reports segment names that are not regular files. Kafka ignores them at startup.

@@ -1,9 +1,9 @@
 //! Recognizes what a healthy broker leaves in a partition dir at any moment, so that it raises no alarm.
 
 use super::log_target::LogTarget;
-use crate::format::file_name::{DirName, FileKind, SWAP_SUFFIX, leading_offset, segment_file_name};
+use crate::format::file_name::{DirName, FileKind, leading_offset, segment_file_name};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::preflight::MISSING_ID_IS_STRAY;
+use crate::plan::preflight::{MISSING_ID_IS_STRAY, is_index_lost};
 use crate::plan::{OnLoss, PartitionPlan, Verdict};
 use crate::terms::Offset;
 
@@ -24,11 +24,17 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
     match finding.code {
         // Kafka removes the files one by one, and serves none of them again.
         _ if matches!(target.parsed, DirName::Delete(_)) => true,
-        // Kafka creates the offset index just before a segment's first write, and the time index just after it.
         FindingCode::IndexMissing | FindingCode::TimeIndexMissing => {
-            let may_follow = finding.code == FindingCode::TimeIndexMissing && !target.inputs.is_clean();
-            let active = target.segments.last().filter(|it| Some(it.0) == base);
-            active.is_some_and(|(_, len)| *len == 0 || may_follow) || has(file, SWAP_SUFFIX)
+            // Kafka creates the time index just after a segment's first write.
+            let is_active = target.segments.last().is_some_and(|it| Some(it.0) == base);
+            let may_follow = finding.code == FindingCode::TimeIndexMissing && is_active && !target.inputs.is_clean();
+            let segment = target
+                .segments
+                .binary_search_by_key(&base, |it| Some(it.0))
+                .ok()
+                .and_then(|at| target.segments.get(at));
+            may_follow
+                || segment.is_some_and(|(_, bytes)| !is_index_lost(file, *bytes, |name| target.entry(name).is_some()))
         }
         // A roll creates the snapshot before it writes it.
         FindingCode::SnapshotCorrupt => {

@@ -7,12 +7,12 @@ use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::{is_compaction_gap, leftovers};
 use crate::engine::read::file_stamp::stamp;
 use crate::engine::read::segment_file::read_epochs;
-use crate::engine::read::startup_risk::first_refused;
+use crate::engine::read::startup_facts::access;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::log::SegmentContext;
 use crate::plan::copy_proof::CopyProof;
-use crate::plan::preflight::StartupUser;
+use crate::plan::preflight::{StartupUser, is_denied_in_partition};
 use crate::plan::recovery::{LogPart, ScanRequest};
 use crate::plan::{DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict};
 use crate::terms::{Offset, TopicPartition, limits};
@@ -70,8 +70,8 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) accepted_end: Option<Offset>,
     /// The user that Kafka runs as; `None` if that is root or unknown.
     pub(in crate::engine) broker_user: Option<StartupUser>,
-    /// The first name that this user cannot change.
-    pub(in crate::engine) refused: Option<String>,
+    /// Whether this user lacks a permission that startup needs.
+    pub(in crate::engine) is_denied: bool,
     /// The bytes of segments that startup would scan, estimated from names and sizes.
     pub(in crate::engine) scan_estimate: u64,
 }
@@ -144,8 +144,12 @@ impl LogTarget {
 
     /// Fills in the fields that depend on the directory listing.
     pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<Listed>) {
-        let user = self.broker_user.as_ref();
-        self.refused = user.and_then(|user| first_refused(user, dir, &listed));
+        let files = listed.iter().filter(|it| it.stat.kind == EntryKind::File).map(|it| (it.name.as_str(), &it.stat));
+        let mut all = dir.map(|stat| (".", stat)).into_iter().chain(files);
+        self.is_denied = self
+            .broker_user
+            .as_ref()
+            .is_some_and(|user| all.any(|(name, stat)| is_denied_in_partition(user, name, access(stat))));
         self.entries = Vec::with_capacity(listed.len());
         self.not_utf8.clear();
         self.temp_files.clear();

@@ -23,6 +23,7 @@ mod log_scans;
 pub(in crate::engine) mod log_structure;
 pub(in crate::engine) mod log_target;
 pub(in crate::engine) mod log_verify;
+mod obstacles;
 pub(in crate::engine) mod plan_job;
 pub(in crate::engine) mod plan_spec;
 mod relocation_checkpoints;

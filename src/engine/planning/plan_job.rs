@@ -12,6 +12,7 @@ use super::reuse::EarlierScan;
 use super::scan_cache::{ScanCache, lock};
 use super::scan_job;
 use crate::disk::{DiskAction, DiskError, RealStorage, Storage};
+use crate::plan::preflight::StartupUser;
 
 use crate::engine::job::context::JobContext;
 use crate::engine::store::plan_store::DraftPlan;
@@ -46,6 +47,8 @@ pub(crate) struct PlanSources {
     pub(crate) bytes_per_second: Option<u64>,
     /// When deleted topics were created again, according to the metadata log.
     pub(crate) recreated: BTreeMap<String, Timestamp>,
+    /// The user that Kafka runs as. Without one, that is the owner of `meta.properties`.
+    pub(crate) broker_user: Option<StartupUser>,
     /// The directories that are not provably log dirs. The plan leaves them unchanged.
     pub(crate) foreign_dirs: Vec<PathBuf>,
 }
@@ -60,6 +63,7 @@ impl Default for PlanSources {
             usage: PlanUse::Apply,
             bytes_per_second: None,
             recreated: BTreeMap::new(),
+            broker_user: None,
             foreign_dirs: Vec::new(),
         }
     }

@@ -95,7 +95,7 @@ fn has_same_files(target: &LogTarget, plan: &PartitionPlan) -> bool {
     stamps.into_iter().eq(&plan.stamps)
         && target.temp_files.is_empty()
         && target.not_utf8.is_empty()
-        && target.refused.is_none()
+        && !target.is_denied
 }
 
 /// Checks that the files which a plan writes are in memory.

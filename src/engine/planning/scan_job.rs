@@ -13,6 +13,7 @@ use super::log_changes::has_left;
 use super::log_planner::LogPlanner;
 use super::log_scans::PlanPool;
 use super::log_target::LogTarget;
+use super::obstacles::{find_obstacles, owner_of_meta};
 use super::plan_job::{PlanSources, PlanUse, panic_text};
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use super::reuse::Reusable;
@@ -25,7 +26,6 @@ use crate::engine::job::volumes::{Volumes, threads_or_default};
 use crate::engine::job::worker_pool::Work;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::log_reader::LogReader;
-use crate::engine::read::startup_risk::startup_risks;
 use crate::engine::store::contents::Contents;
 use crate::engine::store::damage_store::DamageStore;
 use crate::engine::store::plan_store::{DraftPlan, PlanStore};
@@ -131,6 +131,7 @@ impl ScanJob<'_> {
                 DirReading::Failed(foreign_dir_finding(path))
             }
             Ok(mut facts) => {
+                facts.broker_user = self.sources.broker_user.clone().or_else(|| owner_of_meta(&facts));
                 if self.spec.distrusts_marker && facts.stop == StopState::Clean {
                     facts.stop = StopState::Unclean;
                     facts.findings.push(distrusted_marker());
@@ -300,6 +301,8 @@ impl ScanJob<'_> {
                 plans.push(plan);
             }
         }
+        let obstacles =
+            if self.is_live() { Vec::new() } else { find_obstacles(self.storage, self.spec, &dirs, targets) };
         let paths = self.spec.log_dirs.iter().cloned();
         dirs.into_iter()
             .zip(by_dir)
@@ -312,10 +315,8 @@ impl ScanJob<'_> {
                         if !self.is_live() {
                             let stopped = stop_finding(&facts, plans.len(), bytes);
                             facts.findings.extend(stopped);
-                            let ours: Vec<&LogTarget> =
-                                targets.iter().filter(|target| target.log_dir == facts.path).collect();
-                            let risks = startup_risks(&facts, &ours);
-                            facts.findings.extend(risks);
+                            let ours = obstacles.iter().filter(|(dir, _)| *dir == facts.path);
+                            facts.findings.extend(ours.map(|(_, finding)| finding.clone()));
                         }
                         dir_plan(self.spec, *facts, plans)
                     }

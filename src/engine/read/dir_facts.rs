@@ -14,6 +14,7 @@ use crate::format::file_name::{
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
+use crate::plan::preflight::StartupUser;
 use crate::plan::{FileStamp, StopState};
 use crate::terms::{Offset, Timestamp, TopicPartition, limits};
 
@@ -46,6 +47,8 @@ pub(in crate::engine) struct DirFacts {
     pub(in crate::engine) high_watermarks: OffsetCheckpoint,
     /// The cleaner's first dirty offsets; empty if the checkpoint is unusable.
     pub(in crate::engine) cleaner_offsets: OffsetCheckpoint,
+    /// The user that Kafka runs as; `None` unless a plan checks the permissions for a startup.
+    pub(in crate::engine) broker_user: Option<StartupUser>,
     accepted: AcceptedLosses,
     /// The partitions whose high watermark belongs to a deleted directory.
     superseded: BTreeSet<TopicPartition>,
@@ -131,6 +134,7 @@ impl DirFacts {
             high_watermarks: OffsetCheckpoint::default(),
             cleaner_offsets: OffsetCheckpoint::default(),
             accepted: AcceptedLosses::default(),
+            broker_user: None,
             superseded: BTreeSet::new(),
             checkpoint_io_error: false,
             unreadable: None,

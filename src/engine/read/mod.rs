@@ -18,5 +18,4 @@ pub(in crate::engine) mod remote_logs;
 pub(in crate::engine) mod replica_ends;
 pub(in crate::engine) mod segment_file;
 pub(in crate::engine) mod startup_facts;
-pub(in crate::engine) mod startup_risk;
 pub(in crate::engine) mod valid_batches;

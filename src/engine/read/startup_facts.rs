@@ -292,7 +292,7 @@ fn read_partition(
     facts
 }
 
-pub(super) fn access(stat: &FileStat) -> Access {
+pub(in crate::engine) fn access(stat: &FileStat) -> Access {
     Access { uid: stat.uid, gid: stat.gid, mode: stat.mode & 0o7777 }
 }
 

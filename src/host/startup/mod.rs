@@ -9,7 +9,7 @@ use std::sync::Arc;
 use self::metadata::configured_metadata_dir;
 pub(crate) use self::metadata::metadata_log_facts;
 use super::reads::lock;
-use crate::disk::read_mounts;
+use crate::disk::{LogDirListing, read_mounts};
 use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::Host;
@@ -40,6 +40,19 @@ impl Host {
             }
             facts
         })
+    }
+
+    /// Returns the user that the broker runs as.
+    pub(crate) fn broker_user(&self) -> Option<&StartupUser> {
+        let find = || {
+            let dirs = self.candidate.broker.log_dirs.value.iter().cloned().chain(configured_metadata_dir(self));
+            let owners = dirs.filter_map(|dir| {
+                let owner = *LogDirListing::read(self.disk(), &dir).ok()?.file(META_PROPERTIES)?;
+                Some((dir.join(META_PROPERTIES), owner.uid, owner.gid))
+            });
+            startup_user(Path::new("/"), self.candidate.unit.as_deref(), self.candidate.pid, owners)
+        };
+        self.reads.broker_user.get_or_init(find).as_ref()
     }
 
     /// Reads the names, sizes and small files of the log dirs. `progress` can cancel the reading.
@@ -102,7 +115,7 @@ fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
             file: broker.path.as_ref().map(|it| host.launch.as_seen_by_broker(it)),
             ..config_facts(broker, metadata_dir, host.identity.node_id, is_kraft)
         },
-        user: user(root, unit, host.candidate.pid, &dirs),
+        user: host.broker_user().cloned(),
         host: HostFacts {
             open_files: open_files(root, unit, host.candidate.pid),
             map_count: max_map_count(root),
@@ -166,14 +179,6 @@ fn config_facts(
 pub(crate) fn is_dynamic_controller(broker: &BrokerConfig) -> bool {
     has_role(broker, "controller")
         && (broker.properties.get("controller.quorum.voters")).is_none_or(|voters| voters.trim().is_empty())
-}
-
-fn user(root: &Path, unit: Option<&str>, pid: Option<u32>, dirs: &[LogDirFacts]) -> Option<StartupUser> {
-    let owners = dirs.iter().filter_map(|dir| {
-        let owner = dir.entry(META_PROPERTIES)?.access;
-        Some((dir.path.join(META_PROPERTIES), owner.uid, owner.gid))
-    });
-    startup_user(root, unit, pid, owners)
 }
 
 /// Finds the user that the broker runs as: from the process, the unit, or the first of the `owners` of a

@@ -1,10 +1,11 @@
 //! The steps against producers that fill a volume: a quota buys time, and a size limit lasts.
 
 use super::facts::topic_values;
-use super::next_step::{step, trial};
+use super::next_step::trial;
 use crate::check::step::NextStep;
 use crate::client::Client;
 use crate::ops::Context;
+use crate::ops::admin::next_step::change_step;
 use crate::plan::AdminRequest;
 use crate::plan::cleanup::Inflow;
 use crate::present::text::bytes;
@@ -19,26 +20,18 @@ pub(crate) async fn is_slowed(client: &Client, inflow: &Inflow) -> bool {
 }
 
 /// Returns the step that sets a quota, unless one is in effect or the gate refuses it.
-pub(crate) async fn slow_producers(
-    context: &Context,
-    client: &Client,
-    inflow: &Inflow,
-) -> Option<(NextStep, AdminRequest)> {
+pub(crate) async fn slow_producers(context: &Context, client: &Client, inflow: &Inflow) -> Option<NextStep> {
     if is_slowed(client, inflow).await {
         return None;
     }
     let request = inflow.quota();
     trial(context, client, &request).await?;
     let action = format!("slow every producer to {}/s, so that freed space lasts", bytes(inflow.quota_rate()));
-    Some((step(context, &action, &request.arguments(), Some(SLOW_PRODUCERS)), request))
+    Some(change_step(context, &action, request, SLOW_PRODUCERS))
 }
 
 /// Returns the step that limits the size of the flooding topic, unless it has such a limit or Kafka would ignore one.
-pub(crate) async fn limit_topic(
-    context: &Context,
-    client: &Client,
-    inflow: &Inflow,
-) -> Option<(NextStep, AdminRequest)> {
+pub(crate) async fn limit_topic(context: &Context, client: &Client, inflow: &Inflow) -> Option<NextStep> {
     let topic = inflow.topic()?;
     let values = topic_values(client, topic).await.ok()?;
     let value = |key: &str| values.get(key)?.value.as_deref();
@@ -59,5 +52,5 @@ pub(crate) async fn limit_topic(
     trial(context, client, &request).await?;
     let action =
         format!("limit each partition of {topic} to {}, beyond which Kafka deletes its oldest records", bytes(limit));
-    Some((step(context, &action, &request.arguments(), Some(LIMIT_TOPIC)), request))
+    Some(change_step(context, &action, request, LIMIT_TOPIC))
 }

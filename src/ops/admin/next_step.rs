@@ -12,12 +12,20 @@ use crate::terms::shell;
 
 /// Returns the step that runs the subcommand `arguments`. The caller has asked the gate about its plan.
 pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: Option<&str>) -> NextStep {
+    let arguments = [global_arguments(context).as_slice(), arguments].concat();
     NextStep {
-        kind: StepKind::Plan {
-            action: action.to_owned(),
-            arguments: [global_arguments(context).as_slice(), arguments].concat(),
-        },
+        kind: StepKind::Plan { action: action.to_owned(), arguments, change: None },
         code: code.map(str::to_owned),
+    }
+}
+
+/// Works like [`step`], for a `request` that the dashboard can open too.
+pub(crate) fn change_step(context: &Context, action: &str, request: impl Into<ChangeRequest>, code: &str) -> NextStep {
+    let request = request.into();
+    let arguments = [global_arguments(context), request.arguments()].concat();
+    NextStep {
+        kind: StepKind::Plan { action: action.to_owned(), arguments, change: Some(request) },
+        code: Some(code.to_owned()),
     }
 }
 
@@ -34,7 +42,7 @@ impl Route<'_> {
     /// Returns the step of `request` if it passes its trial.
     pub(crate) async fn propose(self, request: &ClusterRequest, code: &str) -> Option<NextStep> {
         let plan = self.trial(request.clone().into()).await?;
-        Some(step(self.context, &action_text(&plan), &request.arguments(), Some(code)))
+        Some(change_step(self.context, &action_text(&plan), request.clone(), code))
     }
 }
 

@@ -8,8 +8,12 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::check::CheckFacts;
+use crate::check::facts::CutAhead;
 use crate::check::health::startup::Hazard;
 use crate::check::report::HostReport;
+use crate::check::verdict::Assessment;
+use crate::check::verdict::Impact;
 use crate::disk::{Storage as _, files, unless_hung};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
@@ -17,9 +21,10 @@ use crate::host::Host;
 use crate::host::HostAccess;
 use crate::host::Presence;
 use crate::log::Finding;
+use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Cause, Copies, LossEntry};
-use crate::plan::preflight::{METADATA_LOG_DIR, Problem};
-use crate::present::start_verdict::{Assessment, Impact, LOG_RULE};
+use crate::plan::preflight::{METADATA_LOG_DIR, Problem, ProblemKind};
+use crate::present::start_verdict::cause_statements;
 use crate::terms::{Offset, limits};
 
 /// How many partitions are remembered. One is reason enough to stop a startup.
@@ -56,7 +61,7 @@ impl Bans {
                 continue;
             };
             // The rules find the other fatal problems during the startup too.
-            let is_in_batches = problem.rule == LOG_RULE || name == METADATA_LOG_DIR;
+            let is_in_batches = problem.kind() == ProblemKind::Log || name == METADATA_LOG_DIR;
             let impact = Impact::of(problem);
             if impact == Impact::DataLoss || impact == Impact::Fatal && is_in_batches {
                 problems.entry(name).or_default().push(problem.clone());
@@ -90,27 +95,20 @@ impl Bans {
         bans.filter(|it| is_current && it.stamp.is_some() && it.stamp == it.read_stamp(host)).collect()
     }
 
-    /// Puts the cuts that are still ahead into the report of a starting broker. Its files do not show which segments
-    /// Kafka recovers, so the report has their damage as unread.
-    pub(super) fn add_cuts(&self, host: &Host, report: &mut HostReport) {
+    /// Adds the cuts that are still ahead to the facts of a starting broker, whose listing has their damage as unread.
+    pub(super) fn add_cuts(&self, host: &Host, facts: &mut CheckFacts, listing: &RecoveryPlan) {
         for ban in self.unchanged(host) {
-            let Some((cut, lost)) = &ban.cut else {
+            let Some((finding, lost)) = &ban.cut else {
                 continue;
             };
-            let is_cut_off = |it: &Problem| {
-                it.partition.as_ref() == Some(&ban.name)
-                    && it.finding.damage.is_some_and(|at| Some(at.first_offset) >= lost.first_offset)
-            };
-            let Some(mut problem) = report.problems.iter().find(|it| is_cut_off(it)).cloned() else {
-                continue;
-            };
-            problem.finding.clone_from(cut);
-            report.problems.retain(|it| !is_cut_off(it));
-            report.problems.insert(0, problem);
-            report.loss.entries.retain(|it| it.partition != ban.name || it.first_offset < lost.first_offset);
-            report.loss.merge([lost.clone()]);
+            let cut =
+                CutAhead { partition: ban.name.clone(), first_offset: lost.first_offset, finding: finding.clone() };
+            if listing.partitions().any(|log| log.findings.iter().any(|it| cut.removes(Some(&log.dir_name), it))) {
+                facts.loss.entries.retain(|it| it.partition != ban.name || it.first_offset < lost.first_offset);
+                facts.loss.merge([lost.clone()]);
+                facts.cuts_ahead.push(cut);
+            }
         }
-        report.assessment = Assessment::of(&report.problems).with_account(&report.loss);
     }
 
     /// Returns a ban that still holds.
@@ -151,7 +149,7 @@ impl Ban {
         let mut ban = Self {
             cut: cut.cloned().zip(tail),
             copy_until: ends.max().filter(|_| may_have_copy),
-            reason: Assessment::of(problems).reason,
+            reason: cause_statements(&Assessment::of(problems.iter())).join(". "),
             file: first.finding.file.clone(),
             dir: dir.clone(),
             stamp: None,

@@ -6,12 +6,11 @@ use std::path::{Path, PathBuf};
 use crate::engine::PlanStore;
 use crate::format::file_name::PartitionFile;
 use crate::host::Host;
-use crate::log::{FindingCode, Severity};
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
 use crate::plan::loss::{Cause, Count, Holders, LossAccount, LossEntry, has_lost_tail};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::plan::{FileStamp, LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
-use crate::present::start_verdict::Impact;
 use crate::terms::{Order, TopicPartition};
 
 /// How many stored plans are searched for partitions that the newest plan does not cover.
@@ -115,20 +114,16 @@ impl OpenDecisions {
         loss.merge(listed);
     }
 
-    /// Adds a problem for each partition whose loss is not among `problems`.
-    pub(super) fn add_to(&self, problems: &mut Vec<Problem>) {
-        let losses = problems.iter().filter(|it| Impact::of(it) == Impact::DataLoss);
-        let known: BTreeSet<_> = losses.filter_map(|it| it.partition.clone()).collect();
-        let all = self.open.iter().chain(&self.unapplied);
-        for (name, ask) in all.filter(|(name, _)| !known.contains(name)) {
-            let text = "An earlier plan found that startup deletes records of this partition. Its segments have not changed since.";
-            let mut problem = Problem::new(FindingCode::SegmentDropped, StartupEffect::Nothing, text)
-                .severity(Severity::Loss)
-                .partition(name);
+    /// Returns a problem for each partition from which startup still deletes records.
+    pub(super) fn problems(&self) -> Vec<Problem> {
+        let text = "An earlier plan found that startup deletes records of this partition. Its segments have not changed since.";
+        let problems = self.open.iter().chain(&self.unapplied).map(|(name, ask)| {
             // After a decision, the numbers are those of the decision and not Kafka's.
-            problem.finding.lost_records = ask.lost_records.filter(|_| !ask.accepted);
-            problems.push(problem);
-        }
+            let finding = Finding::new(FindingCode::SegmentDropped, Severity::Loss, text)
+                .loses(0, ask.lost_records.filter(|_| !ask.accepted));
+            Problem { finding, ..Problem::new(FindingCode::SegmentDropped, StartupEffect::Nothing, "").partition(name) }
+        });
+        problems.collect()
     }
 
     /// Counts the open decisions. Returns `None` if that is unknown, because the partitions have changed since the last
@@ -139,16 +134,9 @@ impl OpenDecisions {
     }
 }
 
-/// Accepts each lost tail of a sole replica that a job has cut on the operator's decision. Startup loses nothing more,
-/// and the operator has confirmed that loss already.
-pub(super) fn accept_confirmed_cuts(
-    host: &Host,
-    scan: &RecoveryPlan,
-    problems: &mut [Problem],
-    loss: &mut LossAccount,
-) -> Option<()> {
-    let is_open = |it: &Problem| has_lost_tail(&it.finding) && it.finding.severity == Severity::Loss;
-    problems.iter().find(|it| is_open(it))?;
+/// Returns each sole replica with a lost tail that a job has cut on the operator's decision, and accepts that in `loss`.
+pub(super) fn confirmed_cuts(host: &Host, scan: &RecoveryPlan, loss: &mut LossAccount) -> Option<BTreeSet<String>> {
+    scan.partitions().flat_map(|log| &log.findings).find(|it| has_lost_tail(it) && it.severity == Severity::Loss)?;
     let store = PlanStore::new(&host.context().settings.state_dir.as_ref()?.value);
     // A broker that has run since, and an undo, have changed one of these offsets.
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
@@ -165,15 +153,10 @@ pub(super) fn accept_confirmed_cuts(
             && log.topic_partition.as_ref().is_some_and(|it| holders(it).is_sole_replica())
     });
     let cut: BTreeMap<_, _> = cut.map(|log| (&log.dir_name, log.log_end_offset)).collect();
-    for problem in problems {
-        if is_open(problem) && problem.partition.as_ref().is_some_and(|it| cut.contains_key(it)) {
-            problem.finding.accept();
-        }
-    }
     for entry in &mut loss.entries {
         entry.accepted |= cut.get(&entry.partition) == Some(&entry.first_offset);
     }
-    Some(())
+    Some(cut.into_keys().cloned().collect())
 }
 
 /// Checks whether the `.log` files are unchanged since the plan `then`.

@@ -2,10 +2,11 @@
 
 use super::Depth;
 use crate::check::report::{BrokerState, HostReport};
+use crate::check::verdict::is_unreadable;
 use crate::host::has_problems;
 use crate::ops::Exit;
+use crate::ops::check::StartVerdict;
 use crate::plan::preflight::Problem;
-use crate::present::start_verdict::{StartVerdict, is_unreadable};
 
 /// The results that make a check exit with [`Exit::Findings`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,32 +3,31 @@
 use std::process::{Command, Stdio};
 
 use crate::check::crash_loop::recovery_killer;
-use crate::check::health::STOP_BROKER;
-use crate::check::health::startup::stop_now;
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
 use crate::host::Host;
 use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
 use crate::observe::{Attempt, History};
+use crate::ops::check::StartVerdict;
 use crate::ops::clock;
 use crate::ops::next_step::{Advisor, Proposal};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::service::stop_line;
-use crate::plan::preflight::Problem;
-use crate::present::start_verdict::StartVerdict;
-use crate::present::startup::last_stop::{LAST_STOP, LastStop};
+use crate::plan::preflight::{Problem, ProblemKind};
+use crate::present::next_step::stop_now;
+use crate::present::startup::last_stop::LastStop;
 use crate::present::text::capitalized;
 
 /// The ms from the last line of a startup to the first line of the next that suggest a supervisor.
 const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
 
 /// Adds what the series of failed startups shows to `stop` and to its problem.
-pub(super) fn judge(host: &Host, stop: &mut LastStop, problems: &mut [Problem]) {
+pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Problem]) {
     let unit = host.candidate.unit.as_deref();
     let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);
     stop.series.is_restarting = unit.and_then(is_restart_pending).or_else(by_rhythm) == Some(true);
-    let problem = problems.iter_mut().find(|it| it.rule == LAST_STOP);
+    let problem = problems.iter_mut().find(|it| it.kind() == ProblemKind::LastStop);
     let Some(problem) = problem.filter(|_| stop.series.failed.len() > 1) else {
         return;
     };
@@ -41,7 +40,7 @@ pub(super) fn judge(host: &Host, stop: &mut LastStop, problems: &mut [Problem]) 
     if let Some(killer) = killer {
         let next = "Raise that limit, or recover offline with krescue recover --hand-over clean.";
         stop.text = format!("{killer} {}", stop.text);
-        (stop.brief, stop.next) = (Some(killer), Some(next.to_owned()));
+        (stop.brief, stop.exception, stop.next) = (Some(killer), None, Some(next.to_owned()));
         stop.series.is_recovery_killed = true;
         problem.finding.text.clone_from(&stop.text);
         next.clone_into(&mut problem.finding.next);
@@ -82,7 +81,7 @@ pub(crate) fn stop_first(host: &Host, report: &HostReport) -> Option<NextStep> {
     let is_futile = series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
     (series.is_restarting && is_futile).then(|| {
         let stop = stop_now(stop_line(host).as_deref(), None);
-        NextStep::outside(Some(STOP_BROKER), format!("A restart is coming. {}", capitalized(&stop)))
+        NextStep::outside(Some(NextStep::STOP_BROKER), format!("A restart is coming. {}", capitalized(&stop)))
     })
 }
 

@@ -3,13 +3,14 @@
 use std::collections::HashMap;
 
 use crate::check::report::{HostReport, StartRisk};
+use crate::check::verdict::Impact;
+use crate::check::verdict::is_unreadable;
 use crate::engine::read_follower_logs;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::host::Host;
 use crate::ops::cluster::missing::MissingRecords;
-use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts, dir_reads};
-use crate::present::start_verdict::{Impact, UNFINISHED_JOB, is_unreadable};
+use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupFacts, dir_reads};
 use crate::terms::{Offset, TopicPartition};
 
 /// Even a slow disk reads less than this before anyone has read the risk.
@@ -40,7 +41,8 @@ pub(super) fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> 
     // A follower fetches only after its log end offset, so its leader makes up for no other loss.
     let last_stop = report.last_stop.as_ref();
     let missing = MissingRecords::for_verdict(host.context(), host, &host.startup(), None, last_stop);
-    let is_doubt = |it: &Problem| Impact::of(it) <= Impact::Damage || is_unreadable(it) || it.rule == UNFINISHED_JOB;
+    let is_doubt =
+        |it: &Problem| Impact::of(it) <= Impact::Damage || is_unreadable(it) || it.kind() == ProblemKind::UnfinishedJob;
     (missing.problems.is_empty() && !report.problems.iter().any(is_doubt)).then_some(StartRisk::Nothing)
 }
 

@@ -6,14 +6,16 @@ use std::time::{Duration, Instant};
 use super::bans::Bans;
 use super::check_rules;
 use crate::check::health::startup::{Hazard, StartupCheck};
+use crate::check::verdict::Impact;
+use crate::check::verdict::{Assessment, is_unreadable};
 use crate::host::Host;
 use crate::host::{Candidate, HostAccess};
 use crate::log::FindingCode;
 use crate::ops::Context;
 use crate::ops::service::stop_line;
 use crate::plan::preflight::{LogDirFacts, Problem};
-use crate::present::start_verdict::{Assessment, Impact, is_unreadable};
-use crate::present::text::{finding_sentence, first_sentence, sentence};
+use crate::present::start_verdict::cause_statements;
+use crate::present::text::{finding_sentence, sentence};
 
 /// The shortest pause between two checks of one startup.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
@@ -39,8 +41,8 @@ pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Ban
 }
 
 fn hazard(host: &Host, problem: &Problem) -> Hazard {
-    let harm = sentence(&Assessment::of(std::slice::from_ref(problem)).reason);
-    let cause = finding_sentence(first_sentence(&problem.finding.text));
+    let harm = sentence(&cause_statements(&Assessment::of(std::iter::once(problem))).join(". "));
+    let cause = finding_sentence(problem.finding.statement());
     let startup = host.startup();
     let dir = startup.dirs.iter().find(|it| problem.dir.as_ref() == Some(&it.path));
     let volume = dir.filter(|it| !it.is_clean()).and_then(|it| it.volume.as_ref());

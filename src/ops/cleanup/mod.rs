@@ -25,4 +25,4 @@ pub(crate) use offer::shortfall_text;
 pub(crate) use planning::{backup_place, reclaimable};
 pub(crate) use planning::{check_real_clock, depends_on_given_time};
 pub(crate) use refill::{inflow_on, refill_problems, was_cleaned_up};
-pub(crate) use space::{OFFLINE_RULE, add_catch_up, headroom, offline_problems, space_needs, still_missing};
+pub(crate) use space::{headroom, offline_problems, space_needs, still_missing};

@@ -12,10 +12,9 @@ use crate::ops::volumes::pressure::{pressure_on, pressures};
 use crate::plan::PlanKind;
 use crate::plan::cleanup::Inflow;
 use crate::plan::loss::{Cause, RecordState};
-use crate::plan::preflight::{Problem, SpaceNeed, StartupEffect, StartupFacts};
+use crate::plan::preflight::{Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts};
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::lasting::{lasts_sentence, producers};
-use crate::present::start_verdict::REFILLS;
 use crate::present::text::bytes;
 use crate::terms::Timestamp;
 
@@ -69,7 +68,7 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
             .dir(pressure.dirs.first()?)
             .severity(Severity::Warning)
             .next(next);
-        Some(Problem { rule: REFILLS, ..problem })
+        Some(Problem { rule: ProblemKind::Refills.name(), ..problem })
     };
     filling.filter_map(problem).collect()
 }

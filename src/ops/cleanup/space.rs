@@ -8,12 +8,9 @@ use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::LeaderCopy;
-use crate::plan::preflight::{BLOCKS, LogDirFacts, Problem, SpaceNeed, StartupEffect, StartupFacts};
+use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};
 use crate::terms::{TopicPartition, shell};
-
-/// The rule of the problem that a log dir is offline.
-pub(crate) const OFFLINE_RULE: &str = "offline";
 
 /// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
 const HEADROOM_DIVISOR: u64 = 20;
@@ -72,25 +69,6 @@ pub(crate) fn space_needs(host: &Host, facts: &StartupFacts) -> Vec<SpaceNeed> {
     needs
 }
 
-/// Makes the problems about free blocks include what the followers will fetch.
-pub(crate) fn add_catch_up(host: &Host, facts: &StartupFacts, problems: &mut Vec<Problem>) {
-    if !host.has_cluster_answer() {
-        return;
-    }
-    for need in space_needs(host, facts) {
-        let Some(problem) = need.problem(facts) else {
-            continue;
-        };
-        let is_same = |it: &&mut Problem| it.rule == BLOCKS && it.dir == problem.dir;
-        if let Some(known) = problems.iter_mut().find(is_same) {
-            *known = problem;
-        } else {
-            let at = problems.partition_point(|it| it.finding.severity > Severity::Warning);
-            problems.insert(at, problem);
-        }
-    }
-}
-
 /// Returns a warning if a volume lacks space and its need leaves out what some followers will fetch.
 pub(super) fn unknown_catch_up(host: &Host, facts: &StartupFacts, needs: &[SpaceNeed]) -> Option<String> {
     let is_short = |dir: &&LogDirFacts| {
@@ -138,7 +116,7 @@ pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem
             .dir(&dir.path)
             .severity(Severity::Warning)
             .next("Remove the cause, then restart the broker.");
-        Some(Problem { rule: OFFLINE_RULE, ..problem })
+        Some(Problem { rule: ProblemKind::Offline.name(), ..problem })
     };
     let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|it| *it == dir.path);
     let dirs = facts.dirs.iter().filter(is_offline);

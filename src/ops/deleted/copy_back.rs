@@ -1,6 +1,6 @@
 //! Finds the missing records of a stopped broker in the saves of the quarantine.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::Save;
 use crate::format::file_name::DirName;
@@ -8,18 +8,15 @@ use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::plan::loss::{LossAccount, RecordState};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::present::text::topic_list;
 use crate::terms::{Offset, shell};
 
-/// The rule that reports saved segments which belong back in their partition.
-pub(crate) const COPY_BACK: &str = "copy_back";
-
-/// Names the newest save of each missing range, unless another replica is in sync.
-pub(crate) fn advise_copy_back(context: &Context, host: &Host, loss: &LossAccount, problems: &mut Vec<Problem>) {
+/// Names the newest save of each missing range, unless another replica is in sync. Also returns the saved partitions.
+pub(crate) fn copy_back(context: &Context, host: &Host, loss: &LossAccount) -> Option<(Problem, BTreeSet<String>)> {
     let mut missing = loss.entries.iter().filter(|it| it.state == RecordState::Missing && !it.accepted).peekable();
     if !host.presence.is_down() || missing.peek().is_none() {
-        return;
+        return None;
     }
     let state_dir = context.settings.state_dir.iter();
     let saves: Vec<_> = state_dir.flat_map(|it| Save::list(&it.value)).collect();
@@ -38,17 +35,11 @@ pub(crate) fn advise_copy_back(context: &Context, host: &Host, loss: &LossAccoun
             }
         }
     }
-    if commands.is_empty() {
-        return;
-    }
-    for problem in problems.iter_mut().filter(|it| it.finding.code == FindingCode::SegmentMissing) {
-        if problem.partition.as_deref().is_some_and(|it| commands.contains_key(it)) {
-            problem.finding.next.clear();
-        }
-    }
+    commands.first_key_value()?;
+    let saved = commands.keys().map(|it| (*it).to_owned()).collect();
     let text = format!("The quarantine has removed segments of {}.", topic_list(commands.keys().copied()));
     let commands = commands.into_values().collect::<Vec<_>>().join(" && ");
     let next = format!("Copy the saved segments back, give them to the broker's user, and check again: {commands}");
     let problem = Problem::new(FindingCode::ManualStep, StartupEffect::Nothing, text);
-    problems.push(Problem { rule: COPY_BACK, ..problem.severity(Severity::Warning).next(next) });
+    Some((Problem { rule: ProblemKind::CopyBack.name(), ..problem.severity(Severity::Warning).next(next) }, saved))
 }

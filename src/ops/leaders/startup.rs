@@ -23,20 +23,11 @@ use crate::ops::metadata::committed_image;
 use crate::ops::offline::repeated_options;
 use crate::ops::preflight::config::lost_partitions;
 use crate::plan::election::rank;
-use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState, has_lost_tail};
-use crate::plan::preflight::{DirState, Problem, StartupEffect, StartupFacts};
+use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
+use crate::plan::preflight::{DirState, Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::plan::{ClusterRequest, FollowerLog, PartitionPlan, RecoveryPlan, Verdict};
-use crate::present::leaders::{self, OUTRANKED};
+use crate::present::leaders::{self};
 use crate::terms::{Offset, TopicPartition};
-
-/// The rule that reports acknowledged records which only this replica has, and which it truncates to follow the leader.
-pub(crate) const LAST_COPY: &str = "last_copy";
-/// The rule that reports that this broker becomes leader before the other replicas can be compared.
-pub(crate) const FIRST_LEADER: &str = "first_leader";
-/// The rule that reports that it is unknown who becomes leader.
-pub(crate) const LEADER_UNKNOWN: &str = "leader_unknown";
-/// The rule that reports a replica whose log end offset is after a gap, with no record between.
-pub(crate) const GAP_AT_END: &str = "gap_at_end";
 
 /// The replicas on a stopped broker's disk.
 pub(super) struct StoppedReplicas<'a> {
@@ -91,7 +82,7 @@ pub(crate) struct Leadership {
     /// What the other replicas would truncate.
     pub(crate) losses: Vec<LossEntry>,
     /// The partitions without a leader that this broker cannot lead.
-    followed: BTreeSet<String>,
+    pub(crate) followed: BTreeSet<String>,
 }
 
 /// A stopped broker.
@@ -162,20 +153,9 @@ impl Leadership {
             }
         }));
         let (text, next) = leaders::outranked(partition, local.1.log_end, (best.0, best.1.log_end));
-        let problem = problem(OUTRANKED, Severity::Loss, (text, next));
+        let problem = problem(ProblemKind::Outranked, Severity::Loss, (text, next));
         self.problems.push(problem.partition(&name));
         true
-    }
-
-    /// A replica that cannot lead spreads no loss, so its lost tail must not keep it from starting. After a power cut,
-    /// all brokers would otherwise wait for each other.
-    pub(crate) fn settle(&self, problems: &mut [Problem]) {
-        for problem in problems.iter_mut().filter(|it| has_lost_tail(&it.finding)) {
-            if (problem.partition.as_ref()).is_some_and(|it| self.followed.contains(it)) {
-                problem.finding.severity = problem.finding.severity.min(Severity::Warning);
-                leaders::CANNOT_LEAD.clone_into(&mut problem.finding.next);
-            }
-        }
     }
 }
 
@@ -192,7 +172,7 @@ pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: 
         let first = *cuts.get(log.dir_name.as_str())?;
         (Some(first) < log.high_watermark).then(|| {
             let words = leaders::last_copy(&repeated_options(context), &log.dir_name, first);
-            problem(LAST_COPY, Severity::Warning, words).partition(&log.dir_name)
+            problem(ProblemKind::LastCopy, Severity::Warning, words).partition(&log.dir_name)
         })
     });
     problems.collect()
@@ -218,7 +198,7 @@ fn gaps_at_end(host: &Host, plan: Option<&RecoveryPlan>) -> Vec<Problem> {
             "The records from offset {first} are missing, but an empty segment follows them. Kafka would not fetch \
              them, and consumers would skip them whenever this broker leads."
         );
-        let mut found = problem(GAP_AT_END, Severity::Loss, (text, String::new()));
+        let mut found = problem(ProblemKind::GapAtEnd, Severity::Loss, (text, String::new()));
         found.finding.offset = Some(first);
         Some(found.partition(&log.dir_name))
     });
@@ -233,15 +213,15 @@ fn recovered_ends(plan: Option<&RecoveryPlan>) -> BTreeMap<&str, Offset> {
         .collect()
 }
 
-fn problem(rule: &'static str, severity: Severity, (text, next): (String, String)) -> Problem {
-    let code = match rule {
-        LEADER_UNKNOWN => FindingCode::NotLookedAt,
-        GAP_AT_END => FindingCode::SegmentMissing,
-        LAST_COPY => FindingCode::LastInSyncCopy,
+fn problem(kind: ProblemKind, severity: Severity, (text, next): (String, String)) -> Problem {
+    let code = match kind {
+        ProblemKind::LeaderUnknown => FindingCode::NotLookedAt,
+        ProblemKind::GapAtEnd => FindingCode::SegmentMissing,
+        ProblemKind::LastCopy => FindingCode::LastInSyncCopy,
         _ => FindingCode::OtherReplicas,
     };
     let problem = Problem::new(code, StartupEffect::Nothing, text);
-    Problem { rule, ..problem.severity(severity).next(next) }
+    Problem { rule: kind.name(), ..problem.severity(severity).next(next) }
 }
 
 impl Broker<'_> {
@@ -383,9 +363,9 @@ impl Broker<'_> {
             (!all.is_empty()).then(|| problem(rule, severity, words(&leaders::names(&names), &others)))
         };
         let problems = [
-            report(&empty, FIRST_LEADER, Severity::Loss, leaders::empty_leader),
-            report(&first, FIRST_LEADER, Severity::Warning, leaders::first_leader),
-            report(&unknown, LEADER_UNKNOWN, Severity::Routine, leaders::unknown_leader),
+            report(&empty, ProblemKind::FirstLeader, Severity::Loss, leaders::empty_leader),
+            report(&first, ProblemKind::FirstLeader, Severity::Warning, leaders::first_leader),
+            report(&unknown, ProblemKind::LeaderUnknown, Severity::Routine, leaders::unknown_leader),
         ];
         problems.into_iter().flatten().collect()
     }
@@ -393,7 +373,7 @@ impl Broker<'_> {
 
 /// Returns the election for the partitions in which a running replica is better than this broker's, if there are any.
 pub(crate) fn election_for(problems: &[Problem]) -> Option<ClusterRequest> {
-    let outranked = problems.iter().filter(|it| it.rule == OUTRANKED);
+    let outranked = problems.iter().filter(|it| it.kind() == ProblemKind::Outranked);
     let partitions = outranked.filter_map(|it| parse_partition(it.partition.as_ref()?).ok());
     let partitions: Vec<_> = partitions.collect();
     (!partitions.is_empty()).then_some(ClusterRequest::Elect(partitions))

@@ -10,14 +10,14 @@ use crate::format::file_name::DirName;
 use crate::log::FindingCode;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::request::Request;
-use crate::plan::preflight::{EVACUATION, Problem, evacuated};
+use crate::plan::preflight::{Problem, ProblemKind, evacuated};
 use crate::plan::salvage::choices::SalvageChoices;
 use crate::present::findings::code_name;
 
 impl Advisor<'_> {
     /// Returns the step that finishes an evacuation, or begins that of a read-only disk.
     pub(super) fn evacuation(&mut self, found: Situation<'_>) -> Option<Proposal> {
-        let of_dir = |it: &&Problem| it.rule == EVACUATION && it.partition.is_none();
+        let of_dir = |it: &&Problem| it.kind() == ProblemKind::Evacuation && it.partition.is_none();
         if let Some(problem) = found.problems.iter().find(of_dir) {
             let sources = evacuated(found.facts);
             let begun = sources.iter().find(|it| Some(&it.source.path) == problem.dir.as_ref());
@@ -82,7 +82,7 @@ impl Advisor<'_> {
             Some((request, format!("salvage {name}")))
         }));
         let mut proposals = requests.into_iter().filter_map(|(it, action)| self.propose(it, &action, code()));
-        let first = proposals.next().filter(|it| it.step.is_some() || problem.rule == EVACUATION);
+        let first = proposals.next().filter(|it| it.step.is_some() || problem.kind() == ProblemKind::Evacuation);
         let works = |it: &Proposal| it.step.is_some();
         Some(match first {
             Some(first) if works(&first) => first,

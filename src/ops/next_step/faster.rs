@@ -2,12 +2,12 @@
 
 use super::host::Situation;
 use super::{Advisor, Proposal};
-use crate::check::step::faster_recovery;
 use crate::log::FindingCode;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::PartitionPlan;
+use crate::plan::preflight::ProblemKind;
 use crate::present::findings::code_name;
-use crate::present::start_verdict::UNFINISHED_JOB;
+use crate::present::next_step::faster_recovery;
 
 /// Kafka reads less than this in about the time that an operator needs to confirm a plan.
 const MIN_SAVED_BYTES: u64 = 1_000_000_000;
@@ -23,7 +23,7 @@ impl Advisor<'_> {
             return None;
         }
         // These steps need the files as they are.
-        if found.with_rule(UNFINISHED_JOB).is_some()
+        if found.of_kind(ProblemKind::UnfinishedJob).is_some()
             || found.unsafe_first_start().is_some()
             || super::refetch::before_start(found).is_some()
         {

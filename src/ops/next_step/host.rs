@@ -8,30 +8,28 @@ use super::repair::RepairStep;
 use super::{Advisor, Proposal, Step};
 use crate::check::report::HostReport;
 use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::{Impact, is_unreadable};
+use crate::check::{can_accept, is_covered_by_step};
 use crate::disk::Volume;
 use crate::engine::WrongIndex;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::host::{Host, Presence};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cleanup::space_needs;
-use crate::ops::deleted::copy_back::COPY_BACK;
-use crate::ops::leaders::startup::{FIRST_LEADER, GAP_AT_END, LAST_COPY, LEADER_UNKNOWN, propose_election};
+use crate::ops::leaders::startup::propose_election;
 use crate::ops::metadata::recommended_request;
-use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::service;
 use crate::plan::loss::{Cause, LossAccount, RecordState, Unchecked};
-use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
+use crate::plan::preflight::{Problem, ProblemKind, SpaceNeed, StartupFacts};
 use crate::plan::{OnLoss, TruncationTarget};
 use crate::present::account::outlook;
 use crate::present::findings::code_name;
 use crate::present::offline::options::PartitionRepairs;
 use crate::present::service::ServiceAction;
-use crate::present::start_verdict::{BATCHES_UNREAD, HALF_SPLIT, Impact, UNFINISHED_JOB, is_unreadable};
-use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
-use crate::present::startup::unit_failure::UNIT_RULE;
+use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::with_period;
 
 /// What a check found on a broker.
@@ -39,13 +37,14 @@ use crate::present::text::with_period;
 pub(crate) struct Situation<'a> {
     pub(crate) facts: &'a StartupFacts,
     pub(crate) problems: &'a [Problem],
+    pub(crate) skipped: &'a [Problem],
     /// The account of a start now.
     pub(crate) loss: &'a LossAccount,
 }
 
 impl<'a> Situation<'a> {
     pub(crate) fn of(facts: &'a StartupFacts, report: &'a HostReport) -> Self {
-        Self { facts, problems: &report.problems, loss: &report.loss }
+        Self { facts, problems: &report.problems, skipped: &report.skipped, loss: &report.loss }
     }
 }
 
@@ -61,18 +60,18 @@ impl Situation<'_> {
         self.problems.iter().filter(|it| it.finding.severity > Severity::Routine)
     }
 
-    pub(super) fn with_rule(&self, rule: &str) -> Option<&Problem> {
-        self.problems.iter().find(|it| it.rule == rule)
+    pub(super) fn of_kind(&self, kind: ProblemKind) -> Option<&Problem> {
+        self.problems.iter().chain(self.skipped).find(|it| it.kind() == kind)
     }
 
     /// Returns the problem that this broker could lead although it may have lost writes.
     pub(super) fn unsafe_first_start(&self) -> Option<&Problem> {
         let has_lost_writes = self.loss.unchecked.contains(&Unchecked::LostWrites);
-        self.with_rule(LEADER_UNKNOWN).filter(|_| has_lost_writes)
+        self.of_kind(ProblemKind::LeaderUnknown).filter(|_| has_lost_writes)
     }
 
     fn has_unread_batches(&self) -> bool {
-        self.with_rule(BATCHES_UNREAD).is_some()
+        self.of_kind(ProblemKind::BatchesUnread).is_some()
     }
 
     /// Returns the problems that forbid the start, worst first.
@@ -92,12 +91,8 @@ pub(super) fn remedy(problem: &Problem) -> Remedy {
 
 /// Removes the fixed advice of the damage that the next step deals with. A running broker has no such step.
 pub(crate) fn drop_covered_advice<'f>(presence: &Presence, findings: impl Iterator<Item = &'f mut Finding>) {
-    let is_covered = |it: &&mut Finding| {
-        // Only the operator can tell whether that checkpoint is wrong.
-        (it.damage.is_some() || it.is_cut()) && it.code != FindingCode::LogStartBeyondEnd
-    };
     if presence.is_down() {
-        findings.filter(is_covered).for_each(|it| it.next.clear());
+        findings.filter(|it| is_covered_by_step(it)).for_each(|it| it.next.clear());
     }
 }
 
@@ -139,7 +134,7 @@ impl Advisor<'_> {
             return outside(problem);
         }
         // Any other change would keep the interrupted job from being resumed.
-        if let Some(split) = found.problems.iter().find(|it| it.rule == HALF_SPLIT) {
+        if let Some(split) = found.problems.iter().find(|it| it.kind() == ProblemKind::HalfSplit) {
             let code = code_name(split.finding.code);
             return NextStep::outside(Some(&code), &split.finding.next).into();
         }
@@ -163,7 +158,7 @@ impl Advisor<'_> {
         if let Some(proposal) = inodes.and_then(|it| self.free_inodes(found.facts, it.dir.as_ref()?)) {
             return proposal;
         }
-        if let Some(saved) = found.with_rule(COPY_BACK) {
+        if let Some(saved) = found.of_kind(ProblemKind::CopyBack) {
             return outside(saved);
         }
         for source in sources {
@@ -244,7 +239,7 @@ impl Advisor<'_> {
 
     /// The truncation deletes only empty segments, so it needs no proof of a copy.
     fn gap_at_end(&mut self, found: Situation<'_>) -> Option<Candidate> {
-        let problem = found.blocking().find(|it| it.rule == GAP_AT_END)?;
+        let problem = found.blocking().find(|it| it.kind() == ProblemKind::GapAtEnd)?;
         let name = problem.partition.as_deref()?;
         let step = self.step(Request::Truncate {
             partition: DirName::parse(name).partition()?.clone(),
@@ -316,10 +311,10 @@ impl Advisor<'_> {
     }
 
     fn start(&self, found: Situation<'_>) -> Proposal {
-        if let Some(problem) = found.with_rule(UNIT_RULE) {
+        if let Some(problem) = found.of_kind(ProblemKind::Unit) {
             return outside(problem);
         }
-        if let Some(failure) = found.serious().find(|it| it.rule == LAST_STOP) {
+        if let Some(failure) = found.serious().find(|it| it.kind() == ProblemKind::LastStop) {
             let text = if found.has_unread_batches() {
                 let options = repeated_options(&self.context);
                 format!("{} Then check the batches: krescue{options} preflight", failure.finding.next)
@@ -334,20 +329,20 @@ impl Advisor<'_> {
         if let Some(first) = super::refetch::before_start(found) {
             return first;
         }
-        let with_rule = |rule| found.with_rule(rule);
-        if let Some(Problem { finding, .. }) = with_rule(UNFINISHED_JOB) {
+
+        if let Some(Problem { finding, .. }) = found.of_kind(ProblemKind::UnfinishedJob) {
             // The step ends with a command, which a period would change.
             return NextStep::outside(Some(&code_name(finding.code)), &finding.next).into();
         }
-        if let Some(problem) = with_rule(FIRST_LEADER) {
+        if let Some(problem) = found.of_kind(ProblemKind::FirstLeader) {
             return outside(problem);
         }
-        if let Some(problem) = with_rule(LAST_COPY) {
+        if let Some(problem) = found.of_kind(ProblemKind::LastCopy) {
             let text = &problem.finding.next;
-            return NextStep::outside(Some(LAST_COPY), text).into();
+            return NextStep::outside(Some(ProblemKind::LastCopy.name()), text).into();
         }
         if let Some(problem) = found.unsafe_first_start() {
-            return NextStep::outside(Some(LEADER_UNKNOWN), &problem.finding.next).into();
+            return NextStep::outside(Some(ProblemKind::LeaderUnknown.name()), &problem.finding.next).into();
         }
         let kind = StepKind::Start(self.start_command());
         NextStep { kind, code: None }.into()
@@ -392,6 +387,7 @@ pub(super) fn outside(problem: &Problem) -> Proposal {
         (next, None) => next.to_owned(),
     };
     // These steps end with a command.
-    let text = if [UNIT_RULE, COPY_BACK].contains(&problem.rule) { text } else { with_period(&text) };
+    let text =
+        if [ProblemKind::Unit, ProblemKind::CopyBack].contains(&problem.kind()) { text } else { with_period(&text) };
     NextStep::outside(Some(&code_name(finding.code)), text).into()
 }

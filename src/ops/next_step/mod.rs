@@ -26,7 +26,7 @@ use crate::check::step::{NextStep, StepKind};
 use crate::disk::release_free_memory;
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
 use crate::host::Host;
-use crate::plan::{AdminRequest, RecoveryPlan};
+use crate::plan::RecoveryPlan;
 use crate::present::offline::has_work;
 use crate::present::offline::options::PartitionRepairs;
 use crate::present::text::sentence;
@@ -38,8 +38,6 @@ pub(crate) struct Proposal {
     pub(crate) shown: NextStep,
     /// Set if the step is a plan.
     pub(crate) step: Option<Step>,
-    /// Set if the step changes the running cluster.
-    pub(crate) admin: Option<AdminRequest>,
 }
 
 /// A request, with the options that it needs.
@@ -51,13 +49,7 @@ pub(crate) struct Step {
 
 impl From<NextStep> for Proposal {
     fn from(shown: NextStep) -> Self {
-        Self { shown, step: None, admin: None }
-    }
-}
-
-impl From<(NextStep, AdminRequest)> for Proposal {
-    fn from((shown, request): (NextStep, AdminRequest)) -> Self {
-        Self { shown, step: None, admin: Some(request) }
+        Self { shown, step: None }
     }
 }
 
@@ -93,8 +85,9 @@ impl Step {
         let kind = StepKind::Plan {
             action: format!("{action}{}", if has_no_backup { ", without a backup" } else { "" }),
             arguments: self.request.arguments(&self.context),
+            change: None,
         };
-        Proposal { shown: NextStep { kind, code }, step: Some(self), admin: None }
+        Proposal { shown: NextStep { kind, code }, step: Some(self) }
     }
 }
 

@@ -3,11 +3,11 @@
 use super::{Advisor, Proposal, Situation};
 use crate::ops::admin::flood::{is_slowed, limit_topic, slow_producers};
 use crate::ops::cleanup::{inflow_on, space_needs};
+use crate::plan::preflight::ProblemKind;
 
 use crate::check::step::{NextStep, StepKind};
 use crate::plan::cleanup::Inflow;
 use crate::present::cleanup::lasting::producers;
-use crate::present::start_verdict::{BATCHES_UNREAD, REFILLS};
 
 impl Advisor<'_> {
     /// Returns the step that sets a quota through the other brokers.
@@ -26,8 +26,8 @@ impl Advisor<'_> {
 
     /// Puts the producers before `start`, the last step of a stopped broker, if they would soon fill a volume.
     pub(super) fn producers_first(&self, found: Situation<'_>, start: Proposal) -> Proposal {
-        let dir = found.with_rule(REFILLS).and_then(|it| it.dir.as_deref());
-        let Some(dir) = dir.filter(|_| found.with_rule(BATCHES_UNREAD).is_none()) else {
+        let dir = found.of_kind(ProblemKind::Refills).and_then(|it| it.dir.as_deref());
+        let Some(dir) = dir.filter(|_| found.of_kind(ProblemKind::BatchesUnread).is_none()) else {
             return start;
         };
         let needs = space_needs(self.host, found.facts);
@@ -49,7 +49,7 @@ impl Advisor<'_> {
                 NextStep::outside(Some(NextStep::STOP_PRODUCERS), format!("{stop} Then start the broker{end}")).into()
             }
             StepKind::Outside(text) => NextStep::outside(start.shown.code.as_deref(), format!("{stop} {text}")).into(),
-            StepKind::Plan { .. } | StepKind::Nothing => start,
+            _ => start,
         }
     }
 }

@@ -6,12 +6,11 @@ use super::host::{Candidate, Situation, outside};
 use super::{Advisor, Proposal};
 use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
-use crate::ops::cluster::missing::{OLD_DISK, REMOVED_MIDDLE};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::OnLoss;
-use crate::plan::preflight::LogDirFacts;
+use crate::plan::preflight::{LogDirFacts, ProblemKind};
 use crate::present::findings::code_name;
-use crate::present::leaders::{REMOVED_HEAD, names};
+use crate::present::leaders::names;
 
 impl Advisor<'_> {
     /// Sets aside the replicas whose segments were removed.
@@ -19,7 +18,7 @@ impl Advisor<'_> {
         let cluster = self.host.cluster()?;
         let blocking = (found.problems.iter()).filter(|it| it.finding.severity >= Severity::Loss);
         let (removed, others): (Vec<_>, Vec<_>) =
-            blocking.partition(|it| [REMOVED_HEAD, REMOVED_MIDDLE].contains(&it.rule));
+            blocking.partition(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind()));
         let partitions = removed.iter().filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
         let partitions: BTreeSet<_> = partitions.filter(|it| cluster.proof(it).is_some()).collect();
         partitions.first()?;
@@ -44,10 +43,11 @@ impl Advisor<'_> {
 /// Returns what the operator should try before starting a broker that lacks records.
 pub(super) fn before_start(found: Situation<'_>) -> Option<Proposal> {
     let mut problems = found.problems.iter().filter(|it| !it.finding.next.is_empty());
-    let problem = problems.find(|it| [REMOVED_HEAD, REMOVED_MIDDLE, OLD_DISK].contains(&it.rule))?;
+    let problem = problems
+        .find(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle, ProblemKind::OldDisk].contains(&it.kind()))?;
     let mut proposal = outside(problem);
-    proposal.shown.code = Some(match problem.rule {
-        OLD_DISK => OLD_DISK.to_owned(),
+    proposal.shown.code = Some(match problem.kind() {
+        ProblemKind::OldDisk => ProblemKind::OldDisk.name().to_owned(),
         _ => code_name(FindingCode::OtherReplicas),
     });
     Some(proposal)

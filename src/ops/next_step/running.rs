@@ -11,13 +11,15 @@ use crate::host::HostAccess;
 use crate::host::Presence;
 use crate::log::FindingCode;
 use crate::ops::admin::flood::{limit_topic, slow_producers};
-use crate::ops::admin::next_step::{step, trial};
-use crate::ops::cleanup::{OFFLINE_RULE, files_request, is_served, live_ways, was_cleaned_up, way_arguments};
+use crate::ops::admin::next_step::{change_step, trial};
+use crate::ops::cleanup::{files_request, is_served, live_ways, was_cleaned_up, way_arguments};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::repeated_options;
 use crate::ops::volumes::pressure::{pressure_on, pressures};
+use crate::plan::ChangeRequest;
 use crate::plan::cleanup::{Inflow, LiveStep, LiveWays};
+use crate::plan::preflight::ProblemKind;
 use crate::plan::volumes::{Cause, Pressure};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
@@ -30,7 +32,7 @@ impl Advisor<'_> {
     pub(super) fn while_running(&mut self, found: Situation<'_>) -> Proposal {
         let full = found.serious().find(|it| remedy(it) == Remedy::FreeSpace);
         let Some(dir) = full.and_then(|it| it.dir.clone()) else {
-            let offline = found.serious().find(|it| it.rule == OFFLINE_RULE);
+            let offline = found.serious().find(|it| it.kind() == ProblemKind::Offline);
             if let Some(dir) = offline.and_then(|it| it.dir.as_deref()) {
                 return self.restart(dir, "");
             }
@@ -98,7 +100,8 @@ impl Advisor<'_> {
                 let is_due = pressure.is_soon_full()
                     || matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_held_back_by(quota))
                     || was_cleaned_up(context, host, inflow.topic()?);
-                (is_due || trial(context, client, &found.1).await?.live()?.loss.records == Some(0)).then_some(found)
+                let Some(ChangeRequest::Live(request)) = found.change() else { return None };
+                (is_due || trial(context, client, request).await?.live()?.loss.records == Some(0)).then_some(found)
             };
             let is_calm = ways.best.is_none() && ways.pending == 0;
             quota.flatten().or_else(|| is_calm.then(|| self.ask(limit)).flatten())
@@ -159,7 +162,7 @@ impl Advisor<'_> {
             return Some(no_space(format!("{what} krescue cannot plan that yet. This shows why: krescue {command}")));
         }
         let code = code_name(FindingCode::NoSpace);
-        Some((step(context, &action, &request.arguments(), Some(&code)), request).into())
+        Some(change_step(context, &action, request, &code).into())
     }
 
     fn list_command(&self, ways: &LiveWays) -> String {

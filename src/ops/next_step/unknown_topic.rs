@@ -45,7 +45,7 @@ impl Advisor<'_> {
         let gain = list.select(proposed.target, &choices, &Marks::default()).gain;
         let target = Some(gain.min(proposed.target)).filter(|it| *it > 0)?;
         let mut proposal = self.cleanup(dir, &list, target, choices);
-        if let StepKind::Plan { action, arguments } = &proposal.shown.kind {
+        if let StepKind::Plan { action, arguments, .. } = &proposal.shown.kind {
             let text = format!(
                 "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: krescue {}",
                 shell::join(arguments)

@@ -5,17 +5,16 @@ use std::path::Path;
 
 use super::account::{Books, Effort};
 use super::spec::plan_preflight_fixes;
+use crate::check::Evidence;
 use crate::disk::RealStorage;
 use crate::engine::{DraftPlan, read_accepted_losses};
-use crate::format::file_name::{
-    FileKind, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PartitionFile, segment_file_name,
-};
+use crate::format::file_name::{FileKind, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, segment_file_name};
 use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::check::rule_facts;
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::config::lost_partitions;
-use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{
     ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, Outlook, has_lost_tail,
@@ -23,13 +22,6 @@ use crate::plan::loss::{
 use crate::plan::preflight::{Fix, LogDirFacts, Problem, StartupEffect, StartupFacts};
 use crate::plan::{RecoveryPlan, Repair};
 use crate::terms::Offset;
-
-/// Checks whether a problem is a loss that has happened and that only an acceptance settles.
-pub(crate) fn can_accept(problem: &Problem) -> bool {
-    let finding = &problem.finding;
-    finding.severity == Severity::Loss
-        && (has_lost_tail(finding) || matches!(finding.code, FindingCode::SegmentEmptied | FindingCode::LogDir))
-}
 
 /// The acceptances of lost segments and partitions that still hold. The engine applies those of lost tails.
 pub(crate) struct Acceptances(BTreeSet<(AcceptedKind, String, Offset)>);
@@ -49,25 +41,14 @@ impl Acceptances {
         self.0.contains(&(kind, partition.to_owned(), offset))
     }
 
-    /// Turns the problems of the preflight rules that are accepted into notes.
-    pub(crate) fn settle(facts: &StartupFacts, problems: &mut [Problem]) {
-        if !problems.iter().any(can_accept) {
-            return;
-        }
-        let accepted = Self::read(facts);
+    /// Returns these acceptances as evidence for the verdict.
+    pub(crate) fn evidence(&self, facts: &StartupFacts) -> Evidence {
+        let segments = self.0.iter().filter(|(kind, ..)| *kind == AcceptedKind::Segment);
         let mut lost = lost_partitions(facts).into_iter();
-        let has_all = lost.all(|it| accepted.covers(AcceptedKind::Partition, &it.to_string(), Offset::ZERO));
-        for problem in problems.iter_mut().filter(|it| can_accept(it)) {
-            let file = PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default());
-            let is_accepted = match (&problem.partition, file) {
-                (Some(name), PartitionFile::Segment { offset, .. }) => {
-                    accepted.covers(AcceptedKind::Segment, name, offset)
-                }
-                (partition, _) => partition.is_none() && has_all,
-            };
-            if is_accepted {
-                problem.finding.accept();
-            }
+        Evidence {
+            accepted_segments: segments.map(|(_, name, offset)| (name.clone(), *offset)).collect(),
+            has_accepted_partitions: lost.all(|it| self.covers(AcceptedKind::Partition, &it.to_string(), Offset::ZERO)),
+            ..Evidence::default()
         }
     }
 }
@@ -127,7 +108,7 @@ pub(super) fn plan_acceptance(
     scan: &RecoveryPlan,
 ) -> Result<(DraftPlan, LossAccount), OpError> {
     let facts = host.startup();
-    let last_stop = problems_and_last_stop(context, host, &facts).1;
+    let last_stop = rule_facts(host, &facts).last_stop;
     let missing = MissingRecords::find(context, host, &facts, Some(scan), last_stop.as_ref());
     let writes = facts.dirs.iter().filter_map(|dir| {
         let current = lost_tails(scan, dir, &missing).into_iter().chain(lost_files(&facts, dir));

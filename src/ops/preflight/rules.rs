@@ -2,50 +2,63 @@
 
 use std::path::Path;
 
+use crate::check::{CheckFacts, Evidence, can_accept, judge_rules};
 use crate::disk::RealStorage;
 use crate::engine::read_metadata_dir;
-use crate::format::file_name::DirName;
+use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT};
 use crate::host::Presence;
 use crate::host::startup::metadata_log_facts;
 use crate::host::{Host, WhileRunning};
 use crate::log::{FindingCode, Severity};
 use crate::observe::is_broker;
-use crate::ops::cleanup::{add_catch_up, offline_problems};
+use crate::ops::Context;
+use crate::ops::cleanup::{offline_problems, space_needs};
 use crate::ops::offline::accept::Acceptances;
+use crate::ops::offline::repeated_options;
 use crate::ops::preflight::config::check_config;
 use crate::ops::preflight::zookeeper::zookeeper_problem;
 use crate::plan::metadata::{may_be_repaired, retention_reminder};
 use crate::plan::preflight::{
-    METADATA_LOG_DIR, Problem, StartupEffect, StartupFacts, advise_evacuated_in, check_startup_with_metadata,
+    METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in, check_startup_with,
+    evacuated,
 };
 
-/// Runs all preflight rules. For a running broker, the problems apply to its next startup.
+/// Returns the problems of the preflight rules. For a running broker, they apply to its next startup.
 pub(crate) fn startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
-    let mut problems = next_startup_problems(host, facts);
-    if let Some(how) = running_broker(host) {
-        let text = format!("A second broker cannot start on these log dirs: {how}.");
-        let problem = Problem::new(FindingCode::LockHeld, StartupEffect::Exits, text);
-        let next = "Run krescue preflight --stop to check a shutdown. The other findings apply to the next startup.";
-        problems.insert(0, problem.severity(Severity::Warning).next(next));
-    }
-    problems
+    let found = run_rules(host, facts);
+    judge_rules(&found.by_rules, &found.evidence)
 }
 
-/// Works like [`startup_problems`], but a running broker is no problem: it stops before it starts again.
-pub(crate) fn next_startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
+/// Returns what the preflight rules find, and the evidence that bears on it.
+pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
     let metadata = metadata_log_facts(host, facts, WhileRunning::Skip);
-    let mut problems = check_startup_with_metadata(facts, &metadata);
-    advise_evacuated_in(facts, &host.launch.view(), &mut problems);
-    add_catch_up(host, facts, &mut problems);
+    let mut problems = check_startup_with(facts, &metadata, &space_needs(host, facts));
     problems.extend(retention_problem(facts));
     problems.extend(zookeeper_problem(host));
     check_config(host, facts, &mut problems);
-    host.mark_unknown(&mut problems);
-    Acceptances::settle(facts, &mut problems);
-    super::failing_disk::add_checkpoint_fixes(facts, &mut problems);
-    host.withhold_fixes(&mut problems);
-    super::failing_disk::summarize(facts, &mut problems);
-    super::container::add_container_advice(host, &mut problems);
+    advise(host, facts, &mut problems);
+    if let Some(how) = running_broker(host) {
+        // The broker stops before it starts again.
+        problems.retain(|problem| problem.finding.code != FindingCode::LockHeld);
+        problems.splice(0..0, [second_broker(how)].into_iter().chain(offline_problems(host, facts)));
+    }
+    let accepted = problems.iter().any(can_accept).then(|| Acceptances::read(facts).evidence(facts));
+    let has_evacuation = problems.iter().any(|it| it.kind() == ProblemKind::Evacuation);
+    let sources = if has_evacuation { evacuated(facts) } else { Vec::new() };
+    let evidence = Evidence {
+        denials: host.denials(&problems),
+        evacuated: sources.iter().flat_map(|it| &it.copied).map(ToString::to_string).collect(),
+        ..accepted.unwrap_or_default()
+    };
+    CheckFacts { by_rules: problems, evidence, ..CheckFacts::default() }
+}
+
+/// Completes the advice and the fixes with what the rules do not know: the host's paths, disks and other replicas.
+fn advise(host: &Host, facts: &StartupFacts, problems: &mut [Problem]) {
+    advise_evacuated_in(facts, &host.launch.view(), problems);
+    super::failing_disk::add_checkpoint_fixes(facts, problems);
+    host.withhold_fixes(problems);
+    super::container::add_container_advice(host, problems);
     let holders = host.holders();
     for problem in problems.iter_mut().filter(|it| it.fixes.is_empty()) {
         let name = problem.partition.as_deref().map(DirName::parse);
@@ -53,11 +66,29 @@ pub(crate) fn next_startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Pr
             (problem.finding).advise_other_replicas(|| holders(partition).others);
         }
     }
-    if running_broker(host).is_some() {
-        problems.retain(|problem| problem.finding.code != FindingCode::LockHeld);
-        problems.splice(0..0, offline_problems(host, facts));
+    if host.skips_batches() {
+        defer_epoch_repairs(host.context(), problems);
     }
-    problems
+}
+
+/// Names the command that can rebuild each unusable leader epoch checkpoint, for a check that reads no batch.
+fn defer_epoch_repairs(context: &Context, problems: &mut [Problem]) {
+    for finding in problems.iter_mut().map(|it| &mut it.finding) {
+        if matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable)
+            && finding.file.as_deref() == Some(LEADER_EPOCH_CHECKPOINT)
+        {
+            finding.next = format!(
+                "Run krescue{} preflight --fix to rebuild the file from the batches.",
+                repeated_options(context)
+            );
+        }
+    }
+}
+
+fn second_broker(how: &str) -> Problem {
+    let text = format!("A second broker cannot start on these log dirs: {how}.");
+    let next = "Run krescue preflight --stop to check a shutdown. The other findings apply to the next startup.";
+    Problem::new(FindingCode::LockHeld, StartupEffect::Exits, text).severity(Severity::Warning).next(next)
 }
 
 /// Returns the evidence that the broker is running, unless another kind of process holds the lock.

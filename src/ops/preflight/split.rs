@@ -8,8 +8,7 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::offline::resume_command;
 use crate::plan::PlanKind;
-use crate::plan::preflight::{Problem, StartupEffect};
-use crate::present::start_verdict::{HALF_SPLIT, UNFINISHED_JOB};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 
 /// Returns a problem for each half-split partition, or else one for the job.
 ///
@@ -37,7 +36,7 @@ pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>
     if half.is_empty() && !is_replanned {
         let text = "The last job did not finish.";
         let mut problem = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
-        problem.rule = UNFINISHED_JOB;
+        problem.rule = ProblemKind::UnfinishedJob.name();
         return Some(vec![problem.next(format!("Finish the job: {resume}"))]);
     }
     let problems = half.into_iter().map(|(dir, name)| {
@@ -48,7 +47,7 @@ pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>
             .dir(dir)
             .partition(name)
             .next(format!("Finish the job: {resume}"));
-        Problem { rule: HALF_SPLIT, ..problem }
+        Problem { rule: ProblemKind::HalfSplit.name(), ..problem }
     });
     Some(problems.collect())
 }

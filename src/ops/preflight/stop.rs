@@ -5,6 +5,7 @@ use std::path::Path;
 use super::config::other_log_dirs_in_use;
 use super::edited_retention;
 use super::rules::startup_problems;
+use crate::check::verdict::is_unreadable;
 use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::log::{FindingCode, Severity};
@@ -13,8 +14,6 @@ use crate::ops::diagnosis::flapping_before_stop;
 use crate::ops::service::removal;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{Grace, Problem, check_failed_in, check_stop, failed_verdict, judge_stop};
-use crate::present::start_verdict::is_unreadable;
-use crate::present::text::first_sentence;
 
 /// The result of a check.
 #[derive(Debug)]
@@ -43,7 +42,7 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         let worse = problems.partition_point(|it| it.finding.severity > Severity::Warning);
         if worse == 0 {
             is_forbidden = true;
-            headline = format!("DO NOT STOP YET: {}", first_sentence(&flapping.finding.text));
+            headline = format!("DO NOT STOP YET: {}", flapping.finding.statement());
         }
         problems.insert(worse, flapping);
     }
@@ -54,7 +53,7 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     }
     let edits = other_log_dirs_in_use(host).into_iter().chain(edited_retention::problem(host, &facts));
     for problem in edits.chain(removal::problems(host)) {
-        let (reason, severity) = (first_sentence(&problem.finding.text), problem.finding.severity);
+        let (reason, severity) = (problem.finding.statement(), problem.finding.severity);
         let worse = problems.partition_point(|it| it.finding.severity > severity);
         if severity > Severity::Routine {
             headline = match (problem.finding.code, severity) {

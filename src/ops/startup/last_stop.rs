@@ -1,6 +1,7 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
 
 use super::unit_failures::UnitFailures;
+use crate::check::verdict::{Impact, is_unreadable};
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -13,12 +14,8 @@ use crate::host::launch::DAEMON_OUTPUTS;
 use crate::host::launch::Launch;
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, paths_in};
-use crate::ops::metadata::forgotten_topics;
-use crate::ops::preflight::rules::startup_problems;
-use crate::ops::preflight::split::half_splits;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
-use crate::present::start_verdict::{Impact, is_unreadable};
 use crate::present::startup::last_stop::{CauseNow, LastStop};
 use crate::terms::{Order, Timestamp};
 
@@ -27,27 +24,14 @@ const LATER_RUN_MS: i64 = 60_000;
 /// The JVM's output repeats the server log without the earlier runs, so it is used only if it is this many ms newer.
 const OUTPUT_DELAY_MS: i64 = 2_000;
 
-/// Runs the preflight rules. For a stopped broker it also returns the last stop, whose finding is among the problems.
-pub(crate) fn problems_and_last_stop(
-    context: &Context,
-    host: &Host,
-    facts: &StartupFacts,
-) -> (Vec<Problem>, Option<LastStop>) {
-    let mut problems = startup_problems(host, facts);
-    if host.presence.is_down() {
-        problems.splice(0..0, half_splits(context, host).unwrap_or_default());
-        let is_reported = problems
-            .iter()
-            .any(|it| it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss);
-        if !is_reported {
-            problems.extend(forgotten_topics(context, host, facts));
-        }
-    }
+/// Returns the last stop of a stopped broker, and its problems. `problems` are those of the preflight rules.
+pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem]) -> Option<(LastStop, Vec<Problem>)> {
+    let context = host.context();
     // Neither a demo nor log dirs that krescue never saw in use have a server log.
     let is_known = host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty();
     let has_log = context.whose == DataOrigin::Broker && is_known;
     if !has_log || !host.presence.is_down() {
-        return (problems, None);
+        return None;
     }
     let mut logged_at = None;
     let mut stop = match last_run(host) {
@@ -59,7 +43,7 @@ pub(crate) fn problems_and_last_stop(
                 let alive_at = written_at.or_else(|| written_before_jobs(context, facts, &run));
                 run.at = run.at.max(alive_at.unwrap_or(run.at));
             }
-            let now = cause_now(&run, written_at, (facts, &host.launch), &problems);
+            let now = cause_now(&run, written_at, (facts, &host.launch), problems);
             LastStop::of(&run, source, &now, &jiff::tz::TimeZone::system())
         }
         Ok(None) => LastStop::without_log(),
@@ -70,12 +54,7 @@ pub(crate) fn problems_and_last_stop(
         found.extend(unit.timeout(facts, logged_at, &mut stop));
         found.extend(unit.obstacles());
     }
-    for problem in found.into_iter().rev() {
-        let severity = problem.finding.severity;
-        let at = problems.iter().position(|it| it.finding.severity <= severity);
-        problems.insert(at.unwrap_or(problems.len()), problem);
-    }
-    (problems, Some(stop))
+    Some((stop, found))
 }
 
 /// Notices a startup that fails so soon that no poll sees its process.

@@ -11,7 +11,6 @@ pub(crate) mod textfile;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::check::health::Label;
 use crate::check::health::diagnosis::Harm;
 use crate::check::report::HostReport;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
@@ -30,7 +29,7 @@ use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
-use crate::present::start_verdict::Assessment;
+use crate::present::start_verdict::start_headline;
 use crate::present::startup::summary::status_boot;
 use crate::present::status::situation::{failure, state_text};
 use crate::present::status::{
@@ -80,7 +79,7 @@ pub(crate) fn inspect(
     let problems: Vec<_> = shown.chain(version_check(host)).collect();
     let is_sick = report.diagnoses.iter().any(|it| it.harm < Harm::Note);
     let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
-    let assessment = (!host.presence.is_running()).then_some(&report.assessment);
+    let of_start = (!host.presence.is_running()).then_some(report);
     let unreadable = host.unreadable_dirs(&facts);
 
     let (state, progress) = match (&checked.probe, host.presence.pid()) {
@@ -99,9 +98,9 @@ pub(crate) fn inspect(
     let running = jobs.iter().filter(|job| job.state == JobState::Running);
     let status = Status {
         situation: alarm(host, &checked).unwrap_or_else(|| state.clone()),
-        verdict: assessment.map(|it| it.verdict),
-        label: report.health.as_ref().map_or(Label::Start(report.assessment.verdict), |it| it.label),
-        verdict_text: assessment.map(Assessment::headline),
+        verdict: of_start.map(|it| it.assessment.verdict),
+        label: report.label(),
+        verdict_text: of_start.map(start_headline),
         damaged: report.problems.iter().filter_map(KnownDamage::of).collect(),
         logs: total(partitions().count() as u64),
         segments: total(partitions().map(|log| log.segments.len() as u64).sum()),

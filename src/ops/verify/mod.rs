@@ -21,7 +21,6 @@ use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::present::findings::summary;
-use crate::present::start_verdict::problem_of;
 use crate::present::status::segment_bytes;
 use crate::present::text::plural;
 use crate::settings::is_writable;
@@ -237,9 +236,9 @@ impl VerifyResult {
 
     /// Returns the findings of all log dirs and partitions.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        let dirs = self.unread_dirs.iter().map(|(dir, it)| problem_of(it, dir));
+        let dirs = self.unread_dirs.iter().map(|(dir, it)| Problem::of_finding(it, Some(dir)));
         let logs = self.findings();
-        let logs = logs.map(|(log, finding)| problem_of(finding, &log.log_dir).partition(&log.dir_name));
+        let logs = logs.map(|(log, finding)| Problem::of_finding(finding, Some(&log.log_dir)).partition(&log.dir_name));
         dirs.chain(logs).collect()
     }
 

@@ -127,11 +127,10 @@ impl AcceptedLosses {
 }
 
 impl Finding {
-    /// Turns the finding of a loss into a note, which no longer forbids the start.
-    pub(crate) fn accept(&mut self) {
-        self.severity = Severity::Routine;
-        self.text = format!("{} An operator has accepted this loss.", self.text);
-        self.next.clear();
+    /// Returns the finding of a loss as a note, which no longer forbids the start.
+    pub(crate) fn accepted(&self) -> Self {
+        let text = format!("{} An operator has accepted this loss.", self.text);
+        Self { severity: Severity::Routine, text, next: String::new(), ..self.clone() }
     }
 }
 

@@ -404,6 +404,18 @@ fn span(first: Offset, end: Offset) -> u64 {
     u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
 }
 
+impl LossAccount {
+    /// Adds `compared`, in place of what the files alone say about the same offsets.
+    pub(crate) fn merge_compared(&mut self, compared: Vec<LossEntry>) {
+        let key = |it: &LossEntry| (it.cause, it.state, it.last_offset);
+        self.entries.retain(|old| {
+            old.last_offset.is_none()
+                || !compared.iter().any(|new| key(new) == key(old) && new.partition == old.partition)
+        });
+        self.merge(compared);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;

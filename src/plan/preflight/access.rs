@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::facts::{Access, DirState, EntryFacts, LogDirFacts, PartitionFacts, StartupFacts, StartupUser};
+use super::facts::{Access, DirState, LogDirFacts, PartitionFacts, StartupFacts, StartupUser};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::format::quantity::counted;
@@ -24,9 +24,10 @@ struct Denied<'a> {
     wanted: u32,
 }
 
-/// Returns the permission bits that startup needs on a file in a partition directory.
-fn wanted_of(entry: &EntryFacts) -> u32 {
-    match PartitionFile::parse(&entry.name) {
+/// Returns the permission bits that startup needs on a file in a partition directory, or on `.` for the directory.
+fn wanted_of(name: &str) -> u32 {
+    match PartitionFile::parse(name) {
+        _ if name == "." => READ | WRITE | SEARCH,
         PartitionFile::Segment {
             kind: FileKind::Log | FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex,
             ..
@@ -41,18 +42,17 @@ fn wanted_of(entry: &EntryFacts) -> u32 {
     }
 }
 
+/// Checks whether `user` lacks a permission that startup needs on a file of a partition, or on `.` for its directory.
+pub(crate) fn is_denied_in_partition(user: &StartupUser, name: &str, access: Access) -> bool {
+    // Most files can be read and written, so their names need not be parsed.
+    (name == "." || !user.may(access, READ | WRITE)) && !user.may(access, wanted_of(name))
+}
+
 fn denied_in_partition<'a>(user: &StartupUser, log: &'a PartitionFacts) -> Vec<Denied<'a>> {
-    let mut refused = Vec::new();
-    let mut check = |name, access, wanted| {
-        if wanted != 0 && !user.may(access, wanted) {
-            refused.push(Denied { name, access, wanted });
-        }
-    };
-    check(".", log.access, READ | WRITE | SEARCH);
-    for entry in log.entries.iter().filter(|entry| entry.kind == EntryKind::File) {
-        check(&entry.name, entry.access, wanted_of(entry));
-    }
-    refused
+    let files = log.entries.iter().filter(|entry| entry.kind == EntryKind::File);
+    let all = std::iter::once((".", log.access)).chain(files.map(|entry| (entry.name.as_str(), entry.access)));
+    let denied = all.filter(|(name, access)| is_denied_in_partition(user, name, *access));
+    denied.map(|(name, access)| Denied { name, access, wanted: wanted_of(name) }).collect()
 }
 
 fn denied_at_top_level<'a>(user: &StartupUser, dir: &'a LogDirFacts) -> Vec<Denied<'a>> {

@@ -14,24 +14,33 @@ use crate::terms::{Offset, TopicPartition};
 
 type Copy<'a> = (&'a LogDirFacts, &'a PartitionFacts);
 
+/// Returns the copies of each partition that Kafka finds twice. One current and one future directory may coexist, but
+/// not two of a kind.
+pub(crate) fn duplicates<T>(dirs: impl Iterator<Item = (DirName, T)>) -> Vec<(TopicPartition, Vec<T>)> {
+    let mut places: BTreeMap<(bool, TopicPartition), Vec<T>> = BTreeMap::new();
+    for (name, copy) in dirs {
+        let key = match name {
+            DirName::Normal(partition) => (false, partition),
+            DirName::Future(partition) => (true, partition),
+            _ => continue,
+        };
+        places.entry(key).or_default().push(copy);
+    }
+    places
+        .into_iter()
+        .filter(|(_, copies)| copies.len() > 1)
+        .map(|((_, partition), copies)| (partition, copies))
+        .collect()
+}
+
 /// Reports each duplicate partition, with the differences between its copies.
 pub(super) fn duplicate_partitions(facts: &StartupFacts) -> Vec<Problem> {
-    let mut places: BTreeMap<(bool, TopicPartition), Vec<Copy<'_>>> = BTreeMap::new();
-    for dir in &facts.dirs {
-        for log in dir.logs() {
-            let key = match &log.parsed {
-                DirName::Normal(partition) => (false, partition.clone()),
-                DirName::Future(partition) => (true, partition.clone()),
-                _ => continue,
-            };
-            places.entry(key).or_default().push((dir, log));
-        }
-    }
+    let all = facts.dirs.iter().flat_map(|dir| dir.logs().map(move |log| (log.parsed.clone(), (dir, log))));
     // A move ends with two renames, and both copies have the same name between them. A log dir that has failed is not
     // locked, so the copies that Kafka makes for it are still reported.
     let is_online = |copy: &Copy<'_>| matches!(copy.0.lock, super::LockFacts::Held(_));
-    let several = places.into_iter().filter(|(_, copies)| copies.len() > 1 && !copies.iter().all(is_online));
-    several.filter_map(|((_, partition), copies)| problem(facts, &partition, &copies)).collect()
+    let several = duplicates(all).into_iter().filter(|(_, copies)| !copies.iter().all(is_online));
+    several.filter_map(|(partition, copies)| problem(facts, &partition, &copies)).collect()
 }
 
 fn problem(facts: &StartupFacts, partition: &TopicPartition, copies: &[Copy<'_>]) -> Option<Problem> {

@@ -13,16 +13,14 @@ use crate::format::quantity::counted;
 use crate::log::{FindingCode, Severity};
 use crate::plan::FileStamp;
 use crate::plan::evacuation::{MAP_SUFFIX, command_words, is_copy, marker_name, unsalvaged};
+use crate::plan::preflight::ProblemKind;
 use crate::terms::shell;
-
-/// The name of the rule.
-pub(crate) const EVACUATION: &str = "evacuation";
 
 /// A log dir that is still in use although some of its partitions were evacuated.
 pub(crate) struct Evacuated<'a> {
     pub(crate) source: &'a LogDirFacts,
     pub(crate) targets: Vec<&'a Path>,
-    copied: BTreeSet<&'a str>,
+    pub(crate) copied: BTreeSet<&'a str>,
     /// The partitions without a copy.
     pub(crate) left: Vec<&'a str>,
     metadata_dir: Option<&'a Path>,
@@ -73,7 +71,7 @@ fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evac
 
 /// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
 pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
-    for problem in problems.iter_mut().filter(|it| it.rule == EVACUATION && it.partition.is_none()) {
+    for problem in problems.iter_mut().filter(|it| it.kind() == ProblemKind::Evacuation && it.partition.is_none()) {
         let sources = evacuated(facts);
         if let Some(found) = sources.iter().find(|it| Some(&it.source.path) == problem.dir.as_ref()) {
             problem.finding = still_in_use(facts, found, view).finding;
@@ -135,16 +133,4 @@ fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) 
     };
     let problem = Problem::new(FindingCode::DuplicatePartition, effect, text);
     problem.dir(source).next(next)
-}
-
-/// Removes the problems of single duplicates that the problem of their evacuation covers.
-pub(crate) fn drop_evacuated_duplicates(facts: &StartupFacts, problems: &mut Vec<Problem>) {
-    if problems.iter().all(|it| it.rule != EVACUATION) {
-        return;
-    }
-    let sources = evacuated(facts);
-    problems.retain(|problem| {
-        let is_copied = |name: &str| sources.iter().any(|it| it.copied.contains(name));
-        problem.finding.code != FindingCode::DuplicatePartition || !problem.partition.as_deref().is_some_and(is_copied)
-    });
 }

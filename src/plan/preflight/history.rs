@@ -1,11 +1,13 @@
 //! What the checkpoints and the `-delete` dirs show about the past of a broker's partitions.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::facts::{LogDirFacts, StartupFacts};
-use crate::format::file_name::RECOVERY_POINT_CHECKPOINT;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
+use crate::format::file_name::{META_PROPERTIES, RECOVERY_POINT_CHECKPOINT};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::plan::recreated::{CurrentDir, PartitionPast, has_times_of_copy};
 use crate::terms::TopicPartition;
 
 #[derive(Default)]
@@ -20,8 +22,12 @@ impl History {
     pub(crate) fn of(facts: &StartupFacts) -> Self {
         let mut history = Self { is_complete: true, ..Self::default() };
         for dir in facts.dirs.iter().filter(|it| it.has_logs) {
-            let earlier = of_earlier_topics(facts, dir);
-            let newer = newer_recovery_points(dir);
+            let (deleted, points) = (deleted_dirs(facts, dir), recovery_points(dir));
+            let written = |name: &str| dir.entry(name).map(|it| it.mtime_ns);
+            let (checkpointed_at, flushed_at) =
+                (written(HIGH_WATERMARK_CHECKPOINT), written(RECOVERY_POINT_CHECKPOINT));
+            let is_copy =
+                LazyCell::new(|| has_times_of_copy(dir.meta.bytes()?, written(META_PROPERTIES)?, checkpointed_at?));
             let mut has_watermarks = false;
             for file in &dir.checkpoints {
                 let Some(Ok(checkpoint)) = file.file.bytes().map(OffsetCheckpoint::parse) else {
@@ -29,9 +35,16 @@ impl History {
                 };
                 has_watermarks |= file.name == HIGH_WATERMARK_CHECKPOINT;
                 for (partition, offset) in checkpoint.into_entries() {
-                    let was_deleted = file.name == HIGH_WATERMARK_CHECKPOINT
-                        && newer.as_ref().is_some_and(|it| it.get(&partition).is_none());
-                    if !was_deleted && !earlier.contains(&partition) {
+                    let is_dropped = file.name == HIGH_WATERMARK_CHECKPOINT
+                        && points.as_ref().is_some_and(|it| it.get(&partition).is_none());
+                    let past = PartitionPast {
+                        checkpointed_at,
+                        dropped_at: flushed_at.filter(|_| is_dropped),
+                        has_deleted_dir: deleted.contains(&partition),
+                        recreated_at: None,
+                    };
+                    // The rules ask only about partitions without records on disk.
+                    if !past.is_of_deleted_topic(|| Some(CurrentDir::Absent), || *is_copy == Some(true)) {
                         history.written.extend((offset.0 > 0).then(|| partition.clone()));
                         history.listed.insert(partition);
                     }
@@ -53,8 +66,8 @@ impl History {
     }
 }
 
-/// Returns the partitions whose entries can be those of a deleted topic with the same name.
-fn of_earlier_topics<'a>(facts: &StartupFacts, dir: &'a LogDirFacts) -> BTreeSet<&'a TopicPartition> {
+/// Returns the partitions with a `-delete` dir, unless that has the id of the current topic, as after a reassignment.
+fn deleted_dirs<'a>(facts: &StartupFacts, dir: &'a LogDirFacts) -> BTreeSet<&'a TopicPartition> {
     let deleted = dir.logs().filter_map(|log| {
         let DirName::Delete(partition) = &log.parsed else {
             return None;
@@ -65,12 +78,7 @@ fn of_earlier_topics<'a>(facts: &StartupFacts, dir: &'a LogDirFacts) -> BTreeSet
     deleted.collect()
 }
 
-/// Returns the recovery points if they are newer than the high watermarks. Kafka rewrites them when it deletes a partition.
-fn newer_recovery_points(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
-    let written = |name: &str| dir.entries.iter().find(|it| it.name == name).map(|it| it.mtime_ns);
-    if written(RECOVERY_POINT_CHECKPOINT)? <= written(HIGH_WATERMARK_CHECKPOINT)? {
-        return None;
-    }
+fn recovery_points(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
     let points = dir.checkpoints.iter().find(|it| it.name == RECOVERY_POINT_CHECKPOINT)?;
     OffsetCheckpoint::parse(points.file.bytes().filter(|it| !it.is_empty())?).ok()
 }

@@ -9,7 +9,7 @@ use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
 use crate::plan::{Content, Quarantine, Step, StepAction};
-use crate::terms::reports_bad_sector;
+use crate::terms::IoFailure;
 
 /// A warning against the common workaround.
 const NOT_EMPTIED: &str = "Do not just empty the file: the broker would start, but without its epochs the replica may \
@@ -20,7 +20,7 @@ pub fn needs_log_epochs(epochs: &SmallFile) -> bool {
     match epochs {
         SmallFile::Missing => false,
         SmallFile::Bytes(bytes) => leader_epoch_checkpoint::parse(bytes).is_err(),
-        SmallFile::Unreadable(cause) => reports_bad_sector(cause),
+        SmallFile::Unreadable(cause) => IoFailure::of_stored(cause) == Some(IoFailure::BAD_SECTOR),
     }
 }
 
@@ -39,7 +39,7 @@ pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
                         .partition(&log.dir_name)
                         .file(LEADER_EPOCH_CHECKPOINT);
                     let file = log.entries.iter().find(|it| it.name == LEADER_EPOCH_CHECKPOINT);
-                    problems.push(match file.filter(|_| reports_bad_sector(cause)) {
+                    problems.push(match file.filter(|_| IoFailure::of_stored(cause) == Some(IoFailure::BAD_SECTOR)) {
                         Some(file) => with_rebuild(problem, log, (&[], file.len), "has a bad sector"),
                         None => problem,
                     });

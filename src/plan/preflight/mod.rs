@@ -15,10 +15,12 @@ mod failed_disk;
 mod fixes;
 mod history;
 mod identity;
+mod kind;
 mod leader_epochs;
 mod limits;
 mod metadata_log;
 mod names;
+mod obstacles;
 mod partitions;
 mod ports;
 mod problem;
@@ -32,9 +34,11 @@ mod stray;
 mod testing;
 mod volumes;
 
+pub(crate) use access::is_denied_in_partition;
 pub(crate) use broker_view::BrokerView;
 pub(crate) use checkpoints::rewrite_unreadable_checkpoint;
-pub(crate) use evacuation::{EVACUATION, advise_evacuated_in, drop_evacuated_duplicates, evacuated};
+pub(crate) use duplicates::duplicates;
+pub(crate) use evacuation::{advise_evacuated_in, evacuated};
 pub use facts::{
     Access, CheckpointFacts, ConfigFacts, ControllerFacts, DirState, EntryFacts, ExpectedMount, HostFacts, Limit,
     LockFacts, LogDirFacts, MetadataStore, PartitionFacts, PortFacts, SegmentFacts, SmallFile, StartupFacts,
@@ -46,15 +50,18 @@ pub use fixes::{FixInputs, plan_fixes};
 pub(crate) use fixes::{dir_plan, stamp};
 pub(crate) use history::History;
 pub(crate) use identity::agreed;
+pub(crate) use kind::ProblemKind;
 pub use leader_epochs::needs_log_epochs;
 pub(crate) use metadata_log::{
     Diagnosis, Distribution, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup, QuorumConfig,
     Role, diagnose,
 };
+pub(crate) use obstacles::startup_obstacles;
+pub(crate) use partitions::is_index_lost;
 pub use problem::{Fix, Problem, Rule, StartupEffect};
 pub use rules::{RULES, check_startup};
-pub(crate) use rules::{check_startup_with_metadata, metadata_log_problems};
-pub(crate) use space::{BLOCKS, SpaceNeed, least_need, log_need, missing_inodes};
+pub(crate) use rules::{check_startup_with, metadata_log_problems};
+pub(crate) use space::{SpaceNeed, is_exhausted, log_need, missing_inodes, most_needed};
 pub use startup_time::{ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time};
 pub(crate) use stop::judge_stop;
 pub(crate) use stop::min_isr_of;

@@ -164,12 +164,11 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
         let (mut count, mut bytes, mut first) = (0_u64, 0_u64, None);
         for log in dir.logs() {
             let segments = log.segments();
-            let missing = segments.iter().filter(|segment| segment.index.is_none() && segment.bytes > 0);
-            for segment in missing {
+            for segment in segments.iter().filter(|segment| segment.index.is_none()) {
                 let file = segment_file_name(segment.base_offset, FileKind::Index);
-                // The cleaner renames the `.log` before its index.
-                let swap = format!("{file}{SWAP_SUFFIX}");
-                if log.entries.binary_search_by(|it| it.name.cmp(&swap)).is_ok() {
+                if !is_index_lost(&file, segment.bytes, |name| {
+                    log.entries.binary_search_by(|it| it.name.as_str().cmp(name)).is_ok()
+                }) {
                     continue;
                 }
                 count += 1;
@@ -276,6 +275,12 @@ fn clock(facts: &StartupFacts) -> Option<Problem> {
             .file(&entry.name)
             .next("Check the clock before you start the broker: chronyc tracking, timedatectl")
     })
+}
+
+/// Checks whether healthy Kafka cannot have left a segment of `segment_bytes` without its index `file`.
+pub(crate) fn is_index_lost(file: &str, segment_bytes: u64, exists: impl FnOnce(&str) -> bool) -> bool {
+    // Kafka creates the offset index just before a segment's first write, and the cleaner renames the `.log` first.
+    segment_bytes > 0 && !exists(&format!("{file}{SWAP_SUFFIX}"))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use super::{
     access, checkpoints, duplicates, evacuation, identity, leader_epochs, limits, metadata_log, names, partitions,
     ports, space, stray, volumes,
 };
+use crate::plan::preflight::{ProblemKind, SpaceNeed};
 use crate::terms::Order;
 
 const METADATA_LOG: &str = "metadata_log";
@@ -14,9 +15,9 @@ const STRAY: &str = "stray";
 
 /// All rules, in reporting order.
 pub const RULES: &[Rule] = &[
-    Rule { name: evacuation::EVACUATION, check: evacuation::evacuation },
+    Rule { name: ProblemKind::Evacuation.name(), check: evacuation::evacuation },
     Rule { name: "inodes", check: space::inodes },
-    Rule { name: space::BLOCKS, check: space::blocks },
+    Rule { name: ProblemKind::Blocks.name(), check: space::blocks },
     Rule { name: "owner", check: access::owner },
     Rule { name: "open_files", check: limits::open_files },
     Rule { name: "map_count", check: limits::map_count },
@@ -49,7 +50,7 @@ pub const RULES: &[Rule] = &[
 /// `facts` holds no batches, so the segments and snapshots of the metadata log are not checked.
 /// The `preflight` command checks them too.
 pub fn check_startup(facts: &StartupFacts) -> Vec<Problem> {
-    check_startup_with_metadata(facts, &MetadataLogFacts::default())
+    check_startup_with(facts, &MetadataLogFacts::default(), &SpaceNeed::of(facts, &|_| 0))
 }
 
 /// Returns the problems of the metadata log alone, the worst first.
@@ -59,14 +60,19 @@ pub(crate) fn metadata_log_problems(facts: &StartupFacts, metadata: &MetadataLog
     problems
 }
 
-/// Returns what [`check_startup`] returns, with the contents of the metadata log taken into account.
-pub(crate) fn check_startup_with_metadata(facts: &StartupFacts, metadata: &MetadataLogFacts) -> Vec<Problem> {
+/// Returns what [`check_startup`] returns, with the contents of the metadata log and the `needs` of the followers.
+pub(crate) fn check_startup_with(
+    facts: &StartupFacts,
+    metadata: &MetadataLogFacts,
+    needs: &[SpaceNeed],
+) -> Vec<Problem> {
     let mut checked = check_metadata_log(facts, metadata);
     let mut problems: Vec<Problem> = Vec::new();
     for rule in RULES {
         let found = match rule.name {
             METADATA_LOG => std::mem::take(&mut checked.problems),
             STRAY => std::mem::take(&mut checked.strays),
+            name if name == ProblemKind::Blocks.name() => needs.iter().filter_map(|it| it.problem(facts)).collect(),
             _ => (rule.check)(facts),
         };
         let found = found.into_iter();

@@ -8,14 +8,16 @@ use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::quantity::size_text;
 use crate::log::FindingCode;
 use crate::plan::EntryKind;
+use crate::plan::preflight::ProblemKind;
 use crate::terms::shell;
 
 /// The blocks that the recovery of one log writes: two snapshots and a checkpoint.
 const BLOCKS_PER_LOG: u64 = 3;
+/// The blocks without which not even the checkpoints of a clean startup can be written.
+const MIN_BLOCKS: u64 = 4;
+const SMALLEST_BLOCK: u64 = 4096;
 /// The blocks that a volume needs for the checkpoints and the metadata log.
 const SPARE_BLOCKS: u64 = 16;
-/// The name of the rule about free blocks.
-pub(crate) const BLOCKS: &str = "blocks";
 /// An allowance for temporary files: one checkpoint `.tmp` per recovery thread, and those of the log dir.
 const TEMPORARY_FILES: u64 = 8;
 /// Each index of a segment of up to this size fits in 4 KiB.
@@ -180,10 +182,16 @@ impl OnVolume<'_> {
     }
 }
 
-/// Returns what the recovery of this many logs writes if all are quiet.
-pub(crate) fn least_need(block: u64, logs: u64) -> u64 {
-    let quiet = logs.saturating_sub(QUIET_LOGS_IN_FULL as u64);
-    logs * BLOCKS_PER_LOG * block - quiet * unused_by_quiet_log(block)
+/// Checks whether a volume with `free` bytes is too full for any startup, even one that recovers nothing.
+pub(crate) fn is_exhausted(free: u64) -> bool {
+    free < MIN_BLOCKS * SMALLEST_BLOCK
+}
+
+/// Returns more bytes and inodes than the rules can demand for `logs` partitions with `segments`, of which startup
+/// scans `scanned_bytes`. A volume with more than that need not be examined.
+pub(crate) fn most_needed(block: u64, logs: u64, segments: u64, scanned_bytes: u64) -> (u64, u64) {
+    let blocks = logs * BLOCKS_PER_LOG + 2 * segments + MIN_BLOCKS;
+    (blocks * block + scanned_bytes / 200, 3 * segments + TEMPORARY_FILES)
 }
 
 fn unused_by_quiet_log(block: u64) -> u64 {
@@ -231,7 +239,7 @@ impl SpaceNeed {
             };
             let logs: u64 = dirs().flat_map(|dir| dir.logs().map(move |log| of_log(dir, log))).sum();
             let unused = of.unused_bytes();
-            let minimum = of.startup_bytes().saturating_sub(unused).max(4 * volume.block);
+            let minimum = of.startup_bytes().saturating_sub(unused).max(MIN_BLOCKS * volume.block);
             let free = if is_root { volume.free } else { volume.available };
             Self {
                 dirs: dirs().map(|it| it.path.clone()).collect(),
@@ -305,7 +313,7 @@ impl SpaceNeed {
             );
         }
         let problem = Problem::new(FindingCode::NoSpace, at_boot, text);
-        Some(Problem { rule: BLOCKS, ..problem.dir(self.dirs.first()?).next(next) })
+        Some(Problem { rule: ProblemKind::Blocks.name(), ..problem.dir(self.dirs.first()?).next(next) })
     }
 }
 

@@ -8,11 +8,9 @@ use super::{DirProblem, DirState, Growth, OpenDeletedFiles, UsedSample, VolumeFa
 
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
-use crate::terms::rights;
-use crate::terms::{Timestamp, permission_denied, shell};
+use crate::terms::{IoFailure, rights};
+use crate::terms::{Timestamp, shell};
 
-/// The free bytes that Kafka needs to start. With less, its first write to a mapped index faults.
-const MIN_STARTUP_BYTES: u64 = 16 << 10;
 /// The tables of a file system take at most 1/N of its size, and its journal at most this many bytes.
 const TABLES_SHARE: u64 = 12;
 const MAX_JOURNAL_BYTES: u64 = 2 << 30;
@@ -45,7 +43,7 @@ pub struct VolumeRow {
 impl VolumeRow {
     /// Returns the finding that the volume is full, if it is.
     pub(crate) fn full_finding(&self) -> Option<Finding> {
-        let space = self.facts.space.filter(|_| self.is_full())?;
+        let space = self.facts.space.filter(|_| self.is_exhausted())?;
         let text = format!("The volume is full: the broker has {} free.", size_text(space.free));
         let next = "Run krescue cleanup --free SIZE --on DIR to list the ways to free space, least loss first.";
         Some(Finding::new(FindingCode::Volume, Severity::Fatal, text).next(next))
@@ -83,9 +81,9 @@ impl VolumeRow {
         self.facts.held.iter().map(|held| held.allocated).sum()
     }
 
-    /// Returns whether the broker has too little free space to start.
-    pub fn is_full(&self) -> bool {
-        self.facts.space.is_some_and(|space| space.free < MIN_STARTUP_BYTES)
+    /// Checks whether the volume has no space that is worth a forecast. The check of the host says what a startup needs.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.facts.space.is_some_and(|space| crate::plan::preflight::is_exhausted(space.free))
     }
 }
 
@@ -368,7 +366,7 @@ fn place(rows: &mut [VolumeRow]) {
 fn problem(problem: &DirProblem) -> Finding {
     let dir = |severity, text: String| Finding::new(FindingCode::LogDir, severity, text);
     match problem {
-        DirProblem::Missing { cause } if permission_denied(cause).is_some() => {
+        DirProblem::Missing { cause } if IoFailure::of_stored(cause) == Some(IoFailure::DENIED) => {
             Finding::new(FindingCode::Unreadable, Severity::Warning, cause.clone()).next(rights::access_advice())
         }
         DirProblem::Missing { cause } => {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::DirProblem;
-use crate::terms::permission_denied;
+use crate::terms::IoFailure;
 
 /// The overall state of a log dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ impl DirState {
 
     pub(super) fn of(problems: &[DirProblem]) -> Self {
         let state = |problem: &DirProblem| match problem {
-            DirProblem::Missing { cause } if permission_denied(cause).is_some() => Self::Unknown,
+            DirProblem::Missing { cause } if IoFailure::of_stored(cause) == Some(IoFailure::DENIED) => Self::Unknown,
             DirProblem::Missing { .. } => Self::Missing,
             DirProblem::NotMounted { .. } => Self::NotMounted,
             DirProblem::Offline { .. } => Self::Offline,

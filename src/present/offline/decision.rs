@@ -1,10 +1,9 @@
 //! The partitions from which Kafka would delete acknowledged or valid records, and the names of the repair options.
 
-use crate::check::verdict::is_refetched;
+use crate::check::verdict::{StartVerdict, is_refetched};
 use crate::plan::loss::{Cause, Count, Holders, LossAccount};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::account;
-use crate::present::start_verdict::StartVerdict;
 use crate::present::text;
 use crate::terms::TopicPartition;
 

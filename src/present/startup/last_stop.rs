@@ -10,13 +10,11 @@ use crate::log::{FindingCode, Severity};
 use crate::observe::Attempt;
 use crate::observe::server_log::{CauseKind, LastRun, RunEnd};
 use crate::observe::{TimedPhase, UnitTimeout};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::present::text::{bytes, date_time, sentence};
 use crate::terms::Timestamp;
 use crate::terms::rights;
 
-/// The rule that reports a failure whose cause may remain.
-pub(crate) const LAST_STOP: &str = "last_stop";
 /// The characters of Kafka's error that a verdict quotes.
 const MAX_BRIEF_CHARS: usize = 160;
 
@@ -57,6 +55,9 @@ pub struct LastStop {
     /// The same in a form for the dashboard's banner.
     #[serde(skip)]
     pub(crate) brief: Option<String>,
+    /// Only the innermost Java exception of an error, for a banner that has no room for `brief`.
+    #[serde(skip)]
+    pub(crate) exception: Option<String>,
     #[serde(skip)]
     pub(crate) is_cause_gone: bool,
     /// Whether Kafka logged a fatal error.
@@ -98,7 +99,7 @@ impl LastStop {
         let may_remain = matches!(now, CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_));
         let next = may_remain.then(|| next(run, &source));
         let problem = next.as_ref().map(|next| Problem {
-            rule: LAST_STOP,
+            rule: ProblemKind::LastStop.name(),
             ..Problem::new(code(&run.end), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
         });
         let is_error = matches!(run.end, RunEnd::Error(_));
@@ -111,6 +112,12 @@ impl LastStop {
             next,
             problem,
             brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
+            exception: match &run.end {
+                RunEnd::Error(cause) => {
+                    innermost_exception(&root_of(cause)).map(|it| format!("Kafka failed: {}", sentence(it)))
+                }
+                RunEnd::Signal(_) | RunEnd::Silent => None,
+            },
             is_cause_gone: *now == CauseNow::Gone || *now == CauseNow::NoFailure && run.failed_startups > 1,
             series: FailureSeries {
                 failed: run.failed.clone(),
@@ -138,6 +145,7 @@ impl LastStop {
             next: None,
             problem: None,
             brief: None,
+            exception: None,
             is_cause_gone: false,
             series: FailureSeries::default(),
             is_error: false,
@@ -169,7 +177,8 @@ impl LastStop {
         self.source = Some(source);
         self.text = format!("{}{change}", problem.finding.text);
         // The banner quotes a problem of another rule itself.
-        self.brief = (!remains || problem.rule == LAST_STOP).then(|| self.text.clone());
+        self.brief = (!remains || problem.kind() == ProblemKind::LastStop).then(|| self.text.clone());
+        self.exception = None;
         self.next = remains.then(|| problem.finding.next.clone());
         self.problem = remains.then(|| problem.clone());
         self.is_cause_gone = !remains;
@@ -215,6 +224,13 @@ fn root_of(cause: &str) -> String {
         root.take(MAX_BRIEF_CHARS).chain("...".chars()).collect()
     };
     end.map_or_else(shortened, str::to_owned)
+}
+
+/// Returns the last exception in one of Kafka's errors, without its package and up to the end of its first sentence.
+fn innermost_exception(error: &str) -> Option<&str> {
+    let suffix = error.rfind("Exception:").max(error.rfind("Error:"))?;
+    let exception = error.get(error.get(..suffix)?.rfind(['.', ' ']).map_or(0, |at| at + 1)..)?;
+    exception.get(..exception.find(". ").unwrap_or(exception.len()))
 }
 
 fn repeats(run: &LastRun) -> Option<String> {

@@ -4,25 +4,22 @@ use std::path::Path;
 
 use jiff::tz::TimeZone;
 
-use super::last_stop::LAST_STOP;
 use crate::log::{FindingCode, Severity};
 use crate::observe::{DependencyFault, TimedPhase, UnitTimeout};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::present::text::{date_time, duration};
 use crate::terms::shell;
 
-/// The rule of the problems whose step comes before the start. The next check sees whether the step has worked.
-pub(crate) const UNIT_RULE: &str = "systemd_unit";
 /// The shortest timeout that is advised, in seconds.
 const MIN_TIMEOUT_S: u64 = 600;
 
-fn warning(rule: &'static str, text: String) -> Problem {
-    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
+fn warning(rule: &'static str, code: FindingCode, text: String) -> Problem {
+    let problem = Problem::new(code, StartupEffect::Nothing, text);
     Problem { rule, ..problem.severity(Severity::Warning) }
 }
 
 fn fatal(text: String) -> Problem {
-    Problem { rule: UNIT_RULE, ..Problem::new(FindingCode::HostAdvice, StartupEffect::Exits, text) }
+    Problem { rule: ProblemKind::Unit.name(), ..Problem::new(FindingCode::HostAdvice, StartupEffect::Exits, text) }
 }
 
 /// Reports a missing `EnvironmentFile=`. `provider` is a unit that may create it during the start.
@@ -30,7 +27,8 @@ pub(crate) fn missing_file(unit: &str, file: &Path, provider: Option<&str>) -> P
     let (file, name) = (shell::quote(file), shell::quote(unit));
     let text = format!("The EnvironmentFile {file} of {unit} does not exist.");
     match provider {
-        Some(other) => warning("systemd_environment", text).next(format!("Restore it, unless {other} creates it.")),
+        Some(other) => warning("systemd_environment", FindingCode::HostAdvice, text)
+            .next(format!("Restore it, unless {other} creates it.")),
         None => fatal(text).next(format!("Restore {file}, or remove it from the unit: systemctl edit --full {name}")),
     }
 }
@@ -51,7 +49,8 @@ pub(crate) fn dependency(unit: &str, other: &str, fault: DependencyFault) -> Pro
         DependencyFault::Failed => fatal(text("failed to start"))
             .next(format!("{repair} systemctl reset-failed {name} && systemctl start {name}")),
         DependencyFault::MayFail => {
-            warning(UNIT_RULE, text("failed the last time")).next(format!("{repair} systemctl start {name}"))
+            warning(ProblemKind::Unit.name(), FindingCode::HostAdvice, text("failed the last time"))
+                .next(format!("{repair} systemctl start {name}"))
         }
     }
 }
@@ -59,14 +58,14 @@ pub(crate) fn dependency(unit: &str, other: &str, fault: DependencyFault) -> Pro
 /// Reports a reached start limit. It needs no step of its own, because the start command resets it.
 pub(crate) fn start_limit(unit: &str) -> Problem {
     let text = format!("The unit {unit} has reached its start limit, so systemd no longer restarts it.");
-    warning("systemd_start_limit", text)
+    warning("systemd_start_limit", FindingCode::HostAdvice, text)
         .next(format!("Run systemctl reset-failed {} before the start.", shell::quote(unit)))
 }
 
 /// Reports a timeout of which only the unit's state is known.
 pub(crate) fn unexplained_timeout(unit: &str) -> Problem {
     let text = format!("A timeout of systemd ended {unit}, and krescue cannot read in the journal which one.");
-    warning(LAST_STOP, text)
+    warning(ProblemKind::LastStop.name(), FindingCode::HostAdvice, text)
         .next(format!("Run systemctl status {} as root, and fix what timed out.", shell::quote(unit)))
 }
 
@@ -79,16 +78,14 @@ pub(crate) fn timed_out(unit: &str, timeout: UnitTimeout, zone: &TimeZone) -> Pr
         TimedPhase::StartPre => {
             let text =
                 format!("The last start failed at {at}: an ExecStartPre command of {unit} timed out after {waited}.");
-            warning(LAST_STOP, text).next(format!(
+            warning(ProblemKind::LastStop.name(), FindingCode::HostAdvice, text).next(format!(
                 "Fix what ExecStartPre waits for, or set TimeoutStartSec={longer} with systemctl edit {name}."
             ))
         }
         TimedPhase::Stop => {
             let text =
                 format!("The shutdown exceeded TimeoutStopSec after {waited}, so systemd killed the broker at {at}.");
-            let mut problem = warning(UNIT_RULE, text);
-            problem.finding.code = FindingCode::StopTooSlow;
-            problem.next(format!(
+            warning(ProblemKind::Unit.name(), FindingCode::StopTooSlow, text).next(format!(
                 "Set TimeoutStopSec={longer} under [Service], so that the next stop is clean: systemctl edit {name}"
             ))
         }

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::findings::problem_text;
-use super::start_verdict::StartVerdict;
 use super::startup::summary::StatusBoot;
+use crate::check::verdict::StartVerdict;
 use crate::format::file_name::DirName;
 use crate::log::{Damage, FindingCode, Severity};
 use crate::plan::preflight::Problem;
@@ -31,7 +31,7 @@ pub(crate) struct Status {
     pub(crate) verdict_text: Option<String>,
     /// The verdict in any state of the broker, for the metrics.
     #[serde(skip)]
-    pub(crate) label: crate::check::health::Label,
+    pub(crate) label: crate::check::label::Label,
     /// The damage that earlier scans found and that is still on disk.
     pub(crate) damaged: Vec<KnownDamage>,
     pub(crate) logs: Option<u64>,

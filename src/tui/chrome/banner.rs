@@ -38,8 +38,8 @@ impl Banner {
         let short = |text: &str| with_short_names(&with_dir_labels(state.shown(), text), width);
         let mut verdict = HostVerdict::of(state);
         // Any other step may hold a command, which needs whole paths and names.
-        if verdict.next.key == Some('R') {
-            verdict.next.text = short(&verdict.next.text);
+        if verdict.key == Some('R') {
+            verdict.step = short(&verdict.step);
         }
         let step = fit_step(&verdict, theme, (width, rows - 1));
 
@@ -60,7 +60,7 @@ impl Banner {
         Self {
             reason: reason(&shown),
             step,
-            more: (verdict.has_more_problems || shown != verdict.reason).then(|| Line::from(vec![key, label])),
+            more: (verdict.has_more_problems || shown != verdict.reason()).then(|| Line::from(vec![key, label])),
         }
     }
 
@@ -100,14 +100,14 @@ fn beginnings<'a>(text: &'a str, separator: &'a str) -> impl Iterator<Item = &'a
 
 /// Returns as many sentences of the step as fit. Half a command could do harm, so none is ever cut.
 fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> Prose {
-    let text = verdict.next.text.as_str();
+    let text = verdict.step.as_str();
     if text.is_empty() {
         return Prose::default();
     }
     let step = |text: &str| {
         let mut prose = Prose::default();
         prose.hanging(vec![Span::styled("Next: ", theme.title)], with_keys(text, theme));
-        prose.clickable(Target::Key(KeyCode::Char(verdict.next.key.unwrap_or(VERDICT_KEY))));
+        prose.clickable(Target::Key(KeyCode::Char(verdict.key.unwrap_or(VERDICT_KEY))));
         prose
     };
     let parts = beginnings(text, ". ").chain(beginnings(text, ": ").last());

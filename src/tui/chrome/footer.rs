@@ -79,7 +79,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     optional.extend(GLOBAL.into_iter().filter(is_new));
     optional.retain(|hint| can_apply(state, hint.key));
     let advice = state.shown().logs.advice();
-    if advice.is_some_and(|it| it.offer.is_some() && !it.is_recovery) {
+    if advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery) {
         for hint in optional.iter_mut().filter(|it| it.key == NEXT_STEP.key) {
             *hint = NEXT_STEP;
         }
@@ -108,8 +108,8 @@ fn can_apply(state: &State, key: &str) -> bool {
     match key {
         "R" => {
             is_stopped && advice.is_none_or(|it| !it.repairs.is_empty())
-                || is_live && advice.is_some_and(|it| it.offer.is_some())
-                || HostVerdict::of(state).next.key == Some('R')
+                || is_live && advice.is_some_and(|it| it.opens().is_some())
+                || HostVerdict::of(state).key == Some('R')
         }
         "T" => is_stopped,
         "U" => {

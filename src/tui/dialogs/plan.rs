@@ -52,7 +52,7 @@ pub(super) fn offline(dialog: &PlanDialog, state: &State, theme: &Theme) -> Dial
         scroll: dialog.scroll,
         prompt: dialog.prompt.as_ref(),
         refused: dialog.refused.as_deref(),
-        has_next_step: state.view.dialogs.offer_after(&dialog.hash).is_some(),
+        has_next_step: state.view.dialogs.step_after(&dialog.hash).is_some(),
     };
     view.dialog()
 }

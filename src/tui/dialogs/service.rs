@@ -22,7 +22,7 @@ pub(super) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
         add_stop_check(&mut dialog.body, form.stop_check.as_ref(), refusal, theme);
     } else {
         let verdict = HostVerdict::of(state);
-        let text = format!("{}: {}", verdict.label, verdict.reason);
+        let text = format!("{}: {}", verdict.label, verdict.reason());
         dialog.body.text(text, theme.urgency(verdict.urgency));
         if is_stop {
             let text = "The broker serves no clients now. A stop also ends its automatic restarts.";

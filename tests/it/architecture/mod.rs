@@ -138,7 +138,8 @@ fn released_paths_are_only_for_other_programs() {
 fn the_layers_only_reexport_the_adapters() {
     let files = all_files().into_iter().filter(|file| !file.is_compat());
     assert_none(files.filter_map(|file| {
-        let named = file.paths().iter().filter(|it| is_in_compat(it)).count();
+        // A recording holds no report, so the dashboard reads its verdict from the rows.
+        let named = file.paths().iter().filter(|it| is_in_compat(it) && it[1] != "row_verdict").count();
         let reexported = file.reexports().iter().filter(|it| is_in_compat(&it.target)).count();
         (named > reexported).then(|| format!("{} uses compat", file.path.display()))
     }));
@@ -174,7 +175,7 @@ fn layers_keep_out_of_the_terminal_and_the_file_system() {
     for file in all_files() {
         let banned = match file.layer().as_deref() {
             Some("host" | "ops") => terminal.to_vec(),
-            Some("present" | "app") => [&terminal[..], &io].concat(),
+            Some("check" | "present" | "app") => [&terminal[..], &io].concat(),
             Some("tui") => io.to_vec(),
             _ => continue,
         };

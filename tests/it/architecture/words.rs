@@ -34,7 +34,7 @@ const STORED_SENTENCES: &[&str] = &[
     "present/metadata.rs",
     "present/mirror/mod.rs",
     "present/replicas/facts.rs",
-    "present/startup/crash_loop.rs",
+    "check/crash_loop.rs",
     "terms/io_failure.rs",
     "tui/theme.rs",
 ];

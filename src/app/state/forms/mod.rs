@@ -12,6 +12,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::check::step::NextStep;
 use crate::plan::cleanup::RowName;
 use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
@@ -25,7 +26,7 @@ use self::recover::RecoverForm;
 use self::review::Review;
 use self::truncate::TruncateForm;
 use self::version::VersionForm;
-use super::advice::{Offer, PlanFacts, Refused, RepairChoices};
+use super::advice::{PlanFacts, Refused, RepairChoices};
 use super::viewer::Viewer;
 use super::{LogRow, Logs, Overlay, ShownPlan, TemporaryChange};
 
@@ -108,9 +109,9 @@ impl DialogsView {
     }
 
     /// Returns the step that leads on from the gate's refusal of the plan `hash`.
-    pub(crate) fn offer_after(&self, hash: &str) -> Option<&Offer> {
+    pub(crate) fn step_after(&self, hash: &str) -> Option<&NextStep> {
         let facts = self.facts.as_ref().filter(|it| it.hash == hash)?;
-        facts.refusal()?.offer.as_ref()
+        facts.refusal()?.step.as_ref()
     }
 }
 

@@ -62,7 +62,7 @@ impl Logs {
         let cuts = rest.take_while(|it| (it.cause, &it.partition) == key);
         match Count::total(cuts.clone()).number() {
             records @ (None | Some(1..)) if is_open => Loss { records, bytes: cuts.map(|it| it.bytes).sum() },
-            _ if self.is_judged_by_rows() || is_open && !self.awaits_verdict() => own,
+            _ if !self.has_check() || is_open && !self.awaits_verdict() => own,
             // The row counts only valid records, so its number would differ from the account's.
             _ => {
                 let cuts = row.findings.iter().filter(|it| it.is_cut());

@@ -98,7 +98,7 @@ impl Loads {
     pub(crate) fn pressure(&self, row: &VolumeRow) -> Option<Pressure> {
         let (dir, space) = (&row.facts.dir, row.facts.space?);
         Some(match self.pressures.iter().find(|it| it.holds(dir)) {
-            Some(known) => Pressure { space, ..without_old_rates(known, self.of(row).filter(|_| !row.is_full())) },
+            Some(known) => Pressure { space, ..without_old_rates(known, self.of(row).filter(|_| !row.is_exhausted())) },
             None => Pressure::of(vec![dir.clone()], space, &[], None),
         })
     }

@@ -98,7 +98,7 @@ impl VolumeSort {
         let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
         let full_in = |row: &VolumeRow| {
             let seconds = loads.of(row).and_then(|it| it.full_in);
-            (!row.is_full(), seconds.unwrap_or(u64::MAX))
+            (!row.is_exhausted(), seconds.unwrap_or(u64::MAX))
         };
         rows.order_by(|(first, a), (second, b)| {
             let order = match self.column {

@@ -6,12 +6,13 @@ use crate::app::action::{Action, PaneId};
 use crate::app::effect::{Effect, Scope};
 use crate::app::event::Level;
 use crate::app::operation::{Operation, Target};
-use crate::app::state::advice::{Offer, Refused};
+use crate::app::state::advice::Refused;
 use crate::app::state::forms::review::{Blocker, EnabledBy, Review, Unfolded};
 use crate::app::state::{BrokerActivity, Overlay, PlanDialog, Prompt, ShownPlan, State};
 use crate::app::update::overlays::shift;
 use crate::app::update::{forms, keys, live, notify, viewer};
 use crate::app::{Effects, lines, operation};
+use crate::check::step::{NextStep, StepKind};
 use crate::plan::{HandOver, PlanKind};
 use crate::present::confirm::{Confirmation, Phrase};
 use crate::present::review::PlanReview;
@@ -73,9 +74,9 @@ pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effe
         return on_prompt(state, action, effects);
     }
     let is_applied = matches!(state.view.top(), Some(Overlay::Live(dialog)) if dialog.applied);
-    let leads_on = |offer: &Offer| match action {
+    let leads_on = |step: &NextStep| match action {
         Action::Choose('R') => true,
-        Action::Enter | Action::Choose('a' | 'w' | 'y') => *offer == Offer::Version,
+        Action::Enter | Action::Choose('a' | 'w' | 'y') => step.kind == StepKind::NameVersion,
         _ => false,
     };
     if forms::after_refusal(state, leads_on, effects) {

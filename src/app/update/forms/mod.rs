@@ -140,8 +140,8 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         OpenForm::Truncate(form) => truncate::on_action(state, form, action, effects),
         OpenForm::Version(form) => next_step::on_version_action(state, form, action, effects),
         OpenForm::Refused(refused) => {
-            if let (Some(offer), Action::Enter | Action::Choose('R')) = (refused.offer, action) {
-                next_step::open_offer(state, offer, Resume::NextStep, effects);
+            if let (Some(step), Action::Enter | Action::Choose('R')) = (refused.step, action) {
+                next_step::open_step(state, &step, Resume::NextStep, effects);
             }
         }
     }

@@ -1,13 +1,13 @@
 //! Opens a next step: that of the verdict, or the one that leads on from a refusal.
 
 use crate::app::operation::{Operation, Target};
-use crate::app::state::advice::Offer;
 use crate::app::state::forms::recover::{RecoverForm, Step};
 use crate::app::state::forms::version::{Resume, VersionForm};
 use crate::app::state::forms::{FormRequest, OpenForm};
 use crate::app::state::{Field, Overlay, Pending};
 use crate::app::update::{acts, live};
 use crate::app::{Action, AppEffect, Effects, PaneId, State, operation};
+use crate::check::step::{NextStep, StepKind};
 
 use super::{current, explain, push, recover, replace};
 
@@ -35,12 +35,12 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -
     let Some(advice) = state.world.logs.advice().cloned() else {
         return false;
     };
-    match &advice.offer {
+    match advice.opens() {
         None => return false,
         Some(_) if advice.is_recovery && !advice.repairs.is_empty() => {
             recover::choose_advised(state, form.clone(), &advice, effects);
         }
-        Some(offer) => open_offer(state, offer.clone(), Resume::NextStep, effects),
+        Some(step) => open_step(state, step, Resume::NextStep, effects),
     }
     true
 }
@@ -48,35 +48,33 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -
 /// Opens the step that leads on from the refusal of the plan on screen. Returns `false` if `is_wanted` rejects it.
 pub(in crate::app::update) fn after_refusal(
     state: &mut State,
-    is_wanted: impl Fn(&Offer) -> bool,
+    is_wanted: impl Fn(&NextStep) -> bool,
     effects: &mut Effects,
 ) -> bool {
     let (Some(Overlay::Plan(dialog)), Some(shown)) = (state.view.top(), &state.world.plan) else {
         return false;
     };
     let dialogs = &state.view.dialogs;
-    let Some(offer) = dialogs.offer_after(&dialog.hash).filter(|it| is_wanted(it)) else {
+    let Some(step) = dialogs.step_after(&dialog.hash).filter(|it| is_wanted(it)).cloned() else {
         return false;
     };
     let then = match dialogs.request_of(&shown.hash) {
         Some(request) => Resume::Form(request.clone()),
         None => Resume::Plan(shown.request.clone()),
     };
-    open_offer(state, offer.clone(), then, effects);
+    open_step(state, &step, then, effects);
     true
 }
 
-pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects: &mut Effects) {
-    match offer {
-        Offer::Plan { arguments, .. } => {
-            recover::plan(state, FormRequest::Step(arguments), effects);
-        }
-        Offer::Cluster { request, .. } => live::plan_change(state, request, effects),
-        Offer::Admin { request, .. } => live::plan_change(state, request, effects),
-        Offer::Version => {
+pub(super) fn open_step(state: &mut State, step: &NextStep, then: Resume, effects: &mut Effects) {
+    match &step.kind {
+        StepKind::Plan { change: Some(request), .. } => live::plan_change(state, request.clone(), effects),
+        StepKind::Plan { arguments, .. } => recover::plan(state, FormRequest::Step(arguments.clone()), effects),
+        StepKind::NameVersion => {
             let form = VersionForm { version: Field::default(), error: None, then };
             push(state, OpenForm::Version(form), effects);
         }
+        _ => {}
     }
 }
 

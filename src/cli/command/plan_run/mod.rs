@@ -10,6 +10,7 @@ use super::findings::write_next_step;
 use super::plan_observer::Printer;
 use super::repair_options::write_options;
 use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::StartVerdict;
 use crate::cli::apply::{Applied, apply};
 use crate::cli::args::Answers;
 use crate::cli::confirm::check_allowed;
@@ -34,7 +35,6 @@ use crate::present::offline::decision::start_warning;
 use crate::present::offline::has_work;
 use crate::present::offline::salvage::loses_records;
 use crate::present::review::PlanReview;
-use crate::present::start_verdict::StartVerdict;
 
 /// One run of a command that makes or applies an offline plan.
 pub(super) struct PlanRun<'a> {
@@ -209,6 +209,7 @@ impl<'a> PlanRun<'a> {
                 let kind = StepKind::Plan {
                     action: "apply this plan".to_owned(),
                     arguments: self.request.arguments(self.context),
+                    change: None,
                 };
                 Ok(better.unwrap_or(NextStep { kind, code: None }))
             }
@@ -389,7 +390,7 @@ impl<'a> PlanRun<'a> {
                 self.with_text(shown, |text| write_next_step(text.out, &next))?;
             }
         }
-        summary.advice.set_verdict(&result.assessment);
+        summary.advice.set_verdict(&result);
         Ok(())
     }
 }

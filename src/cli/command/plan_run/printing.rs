@@ -3,7 +3,6 @@
 use std::io::{self, Write};
 
 use super::{PlanRun, Shown};
-use crate::check::report::skipped_text;
 use crate::check::step::NextStep;
 use crate::cli::command::plan_text::PlanText;
 use crate::cli::output;
@@ -20,6 +19,7 @@ use crate::ops::offline::request::Request;
 use crate::ops::service::is_unattended;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::offline::has_work;
+use crate::present::start_verdict::skipped_text;
 use crate::settings::state_dir_warning;
 
 impl PlanRun<'_> {

@@ -40,7 +40,7 @@ use crate::log::{Finding, SavedMark, SegmentLimits, SegmentScanner};
 use crate::plan::LogDirPlan;
 use crate::plan::RecoveryPlan;
 use crate::plan::recovery::ScanRequest;
-use crate::terms::{Offset, reports_disk_failure};
+use crate::terms::{IoFailure, Offset};
 
 /// A smaller segment is read as quickly as its record.
 const MIN_SEGMENT_BYTES: u64 = 4096;
@@ -224,7 +224,7 @@ impl ScanStore {
     pub(in crate::engine) fn check_disk(&self, plan: &RecoveryPlan) -> bool {
         let has_failed = |dir: &&LogDirPlan| {
             let of_logs = dir.partitions.iter().flat_map(|it| &it.findings);
-            dir.findings.iter().chain(of_logs).filter_map(Finding::error_text).any(reports_disk_failure)
+            dir.findings.iter().chain(of_logs).filter_map(Finding::failure).any(IoFailure::is_disk_failure)
         };
         let device = |dir: &LogDirPlan| FileVersion::of(&dir.path).map(|it| it.device);
         let failed: Vec<_> = plan.log_dirs.iter().filter(has_failed).map(device).collect();
@@ -292,7 +292,7 @@ impl ScanStore {
 /// Deletes the scans that a failed job puts in doubt.
 pub(in crate::engine) fn discard_after_job(state_dir: &Path, plan: &RecoveryPlan, cause: &str) {
     discard_scans(state_dir);
-    for dir in plan.log_dirs.iter().filter(|_| reports_disk_failure(cause)) {
+    for dir in plan.log_dirs.iter().filter(|_| IoFailure::of_stored(cause).is_some_and(IoFailure::is_disk_failure)) {
         SavedFolders::discard(state_dir, dir);
     }
 }

@@ -67,12 +67,13 @@ pub(super) fn report(
             ..LossEntry::new(&log.dir_name, (Some(end), None), Cause::AlreadyLost, RecordState::Missing)
         };
         if let Some((group, committed)) = beyond {
-            let mut problem = problem(replica, end, group, *committed);
-            if entry.accepted {
-                problem.finding.accept();
-            } else if age.is_some() && broker.is_last_in_sync(replica) {
-                problem.finding.severity = Severity::Loss;
-            }
+            let is_certain = age.is_some() && broker.is_last_in_sync(replica);
+            let problem = problem(replica, end, group, *committed).severity(if is_certain {
+                Severity::Loss
+            } else {
+                Severity::Warning
+            });
+            found.accepted_ends.extend(entry.accepted.then(|| log.dir_name.clone()));
             if is_dense(log) {
                 entry.count = Count::AtLeast(committed.0.abs_diff(end.0));
             }
@@ -90,7 +91,6 @@ fn problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Offset) -
          this disk. Kafka will give their offsets to new records, which the group can skip."
     );
     let mut problem = Problem::new(FindingCode::EndBelowHighWatermark, StartupEffect::Nothing, text)
-        .severity(Severity::Warning)
         .dir(&replica.dir.path)
         .partition(&replica.log.dir_name)
         .next("Restore a newer copy if there is one. Otherwise run krescue groups after the start.");

@@ -19,8 +19,7 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::cluster::missing::Holder;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
-use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
-use crate::present::leaders::REMOVED_HEAD;
+use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect};
 use crate::terms::{Offset, TopicPartition};
 
 /// The offsets `first..end`, which a replica lacks before its first segment.
@@ -58,7 +57,7 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
             (Some(since), None) => head.is_removed && head.written_before >= since,
         };
         if is_kept && (is_down || head.is_removed && broker.image().is_some() && head.is_settled()) {
-            found.replace_gap(head.replica, head.first);
+            found.add_compared_gap(head.replica, head.first);
             found.problems.push(head.problem(broker));
             found.losses.extend(head.losses().filter(|_| is_down));
         }
@@ -145,7 +144,7 @@ impl<'a> Head<'a> {
         let holder = self.leader.map_or_else(String::new, |id| format!(", which the leader, broker {id}, has"));
         let (rule, effect, next) = if self.replica.assigned.len() > 1 {
             let effect = "Kafka does not fetch them again. Once this broker leads, the other replicas delete them too";
-            (REMOVED_HEAD, effect, broker.refetch_advice(self.replica))
+            (ProblemKind::RemovedHead.name(), effect, broker.refetch_advice(self.replica))
         } else {
             let next = "Restore the segments from a backup if there is one.";
             ("removed_only_head", "Kafka did not delete them, and there is no other replica", next.to_owned())

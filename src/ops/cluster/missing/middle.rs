@@ -2,19 +2,17 @@
 
 use tokio::time::{Instant, timeout_at};
 
-use super::{MissingRecords, REMOVED_MIDDLE, Replica, TIMEOUT};
+use super::{MissingRecords, Replica, TIMEOUT};
+use crate::check::gaps::{ComparedGap, OnLeader};
 use crate::format::file_name::CLEANER_CHECKPOINT;
 use crate::format::record_batch::BatchHeader;
-use crate::log::{FindingCode, OffsetGap, Severity};
+use crate::log::OffsetGap;
 use crate::ops::cluster::missing::Holder;
-use crate::plan::loss::{Cause, LossEntry, RecordState};
-use crate::plan::preflight::{Problem, StartupEffect};
 
 pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
     let (config, cleaned) = (broker.config(), broker.checkpoints(CLEANER_CHECKPOINT));
     let mut gaps = Vec::new();
     for replica in replicas.iter().filter(|it| !it.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(it)) {
-        // Each replica compacts by itself, so the leader can still have what this one has rightly removed.
         let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|it| it.get(replica.partition));
         let emptied = replica.log.emptied_segments();
         let inner =
@@ -25,32 +23,22 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
     }
     let mut answers = ask_leaders(broker, &gaps).unwrap_or_default().into_iter();
     for (replica, gap) in gaps {
-        let answer = answers.next().flatten();
-        if answer == Some(false) {
-            continue;
+        let compared = ComparedGap {
+            log_dir: &replica.dir.path,
+            dir_name: &replica.log.dir_name,
+            gap,
+            on_leader: match answers.next().flatten() {
+                Some(true) => OnLeader::Records,
+                Some(false) => OnLeader::Nothing,
+                None => OnLeader::Unknown,
+            },
+            is_compacted: config.of(&replica.partition.topic).0.cleanup_policy.value.compacts(),
+        };
+        if let Some(problem) = compared.problem() {
+            found.problems.push(problem.next(broker.refetch_advice(replica)));
+            found.losses.extend(compared.loss());
+            found.add_compared_gap(replica, gap.after);
         }
-        let name = &replica.log.dir_name;
-        let mut finding = gap.finding();
-        if answer.is_some() {
-            finding.text = format!(
-                "Offsets {} to {} are in no segment, but the leader has records there. Kafka does not fetch them \
-                 again. Once this broker leads, consumers skip them.",
-                gap.from,
-                gap.to.plus(-1)
-            );
-            if !config.of(&replica.partition.topic).0.cleanup_policy.value.compacts() {
-                finding.severity = Severity::Loss;
-            }
-            let range = (Some(gap.from), Some(gap.to));
-            found.losses.push(LossEntry {
-                on_leader: true,
-                ..LossEntry::new(name, range, Cause::AlreadyLost, RecordState::Missing)
-            });
-        }
-        let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, "");
-        (problem.rule, problem.finding) = (REMOVED_MIDDLE, finding);
-        found.problems.push(problem.dir(&replica.dir.path).partition(name).next(broker.refetch_advice(replica)));
-        found.replace_gap(replica, gap.after);
     }
 }
 

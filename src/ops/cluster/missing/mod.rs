@@ -6,7 +6,7 @@ mod middle;
 mod old_disk;
 mod own_writes;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::time::Duration;
 
@@ -16,22 +16,16 @@ use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::host::Network;
 use crate::host::{Host, HostAccess};
-use crate::log::FindingCode;
 use crate::ops::Context;
+use crate::ops::check::rule_facts;
 use crate::ops::offline::repeated_options;
 use crate::ops::retention::EffectiveConfig;
-use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::plan::RecoveryPlan;
-use crate::plan::loss::{LossAccount, LossEntry};
+use crate::plan::loss::LossEntry;
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
 use crate::present::leaders::brokers;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
-
-/// The rule that reports a log dir which is older than the broker's last run.
-pub(crate) const OLD_DISK: &str = "old_disk";
-/// The rule that reports a gap between two segments which another replica may not have.
-pub(crate) const REMOVED_MIDDLE: &str = "removed_middle";
 
 /// The time for all requests of one kind.
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -44,7 +38,9 @@ pub(crate) struct MissingRecords {
     /// Whether [`Self::by_commits`] has yet to run.
     pub(crate) awaits_commits: bool,
     /// The partition and the file of each warning about a gap that `problems` explains better.
-    replaced: Vec<(String, String)>,
+    pub(crate) compared_gaps: BTreeSet<(String, String)>,
+    /// The partitions in `problems` whose log end an operator has accepted.
+    pub(crate) accepted_ends: BTreeSet<String>,
 }
 
 /// The broker of this host.
@@ -140,7 +136,7 @@ impl MissingRecords {
         plan: &RecoveryPlan,
     ) -> Vec<LossEntry> {
         let found = Self::search(context, host, facts, |broker, replicas, found| {
-            let last_stop = problems_and_last_stop(context, host, facts).1;
+            let last_stop = rule_facts(host, facts).last_stop;
             let old = old_disk::report(broker, replicas, last_stop.as_ref(), found);
             if !old.is_empty() {
                 commits::report(broker, replicas, plan, &old, found);
@@ -149,24 +145,8 @@ impl MissingRecords {
         found.losses
     }
 
-    /// Adds the results to a report, in place of what the files alone say about the same offsets.
-    pub(crate) fn replace_in(self, problems: &mut Vec<Problem>, loss: &mut LossAccount) {
-        problems.retain(|it| {
-            let place = it.partition.as_ref().zip(it.finding.file.as_ref());
-            it.finding.code != FindingCode::SegmentMissing
-                || !self.replaced.iter().any(|(name, file)| place == Some((name, file)))
-        });
-        problems.extend(self.problems);
-        let key = |it: &LossEntry| (it.cause, it.state, it.last_offset);
-        loss.entries.retain(|old| {
-            old.last_offset.is_none()
-                || !self.losses.iter().any(|new| key(new) == key(old) && new.partition == old.partition)
-        });
-        loss.merge(self.losses);
-    }
-
-    fn replace_gap(&mut self, replica: &Replica<'_>, segment: Offset) {
-        self.replaced.push((replica.log.dir_name.clone(), segment_file_name(segment, FileKind::Log)));
+    fn add_compared_gap(&mut self, replica: &Replica<'_>, segment: Offset) {
+        self.compared_gaps.insert((replica.log.dir_name.clone(), segment_file_name(segment, FileKind::Log)));
     }
 
     fn search(

@@ -7,7 +7,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::{MissingRecords, OLD_DISK, Replica};
+use super::{MissingRecords, Replica};
 use crate::cluster::BrokerImage;
 use crate::engine::read_broker_epoch;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
@@ -15,7 +15,7 @@ use crate::format::meta_properties::MetaProperties;
 use crate::log::{FindingCode, Severity};
 use crate::ops::cluster::missing::Holder;
 use crate::ops::metadata::committed_image;
-use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
+use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupEffect};
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
@@ -140,5 +140,5 @@ fn problem(broker: &Holder<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: A
         "This log dir is older than the broker's last run, as after a restore from a snapshot. {evidence}. {effect}."
     );
     let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    Problem { rule: OLD_DISK, ..problem.severity(Severity::Warning).dir(&dir.path).next(next) }
+    Problem { rule: ProblemKind::OldDisk.name(), ..problem.severity(Severity::Warning).dir(&dir.path).next(next) }
 }

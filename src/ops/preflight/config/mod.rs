@@ -12,7 +12,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::host::ports::has_role;
 use crate::host::{Host, Presence, VersionBasis};
 use crate::ops::{ErrorCode, OpError};
-use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::settings::{
     ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin, SettingsError, Source, Sourced, check_log_dirs, visible,
 };
@@ -20,8 +20,6 @@ use crate::terms::{KafkaVersion, Order, shell};
 
 /// The rule of the problems in the configuration.
 const RULE: &str = "config";
-/// The rule of the notes about what could not be checked.
-const UNCHECKED_RULE: &str = "config_unchecked";
 
 /// The first level of `metadata.version` that each release added, newest first.
 const FIRST_LEVELS: [(i16, KafkaVersion); 7] = [
@@ -103,7 +101,10 @@ fn setting_problems(host: &Host) -> Vec<Problem> {
 }
 
 fn unchecked(text: &str) -> Problem {
-    Problem { rule: UNCHECKED_RULE, ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text) }
+    Problem {
+        rule: ProblemKind::ConfigUnchecked.name(),
+        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text)
+    }
 }
 
 /// Returns the oldest release that can read the node's metadata.

@@ -5,6 +5,7 @@ mod verdict;
 
 use self::verdict::VerdictWatch;
 use crate::ops::startup::broker::Broker;
+use crate::present::start_verdict::start_headline;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -204,7 +205,7 @@ fn wait_for_log(
                 listener(Update::LastStop(stop))?;
             }
             if let Some(step) = stop_first(&broker.host, &report) {
-                listener(Update::Verdict { text: &report.assessment.headline(), stop: step.text().as_deref() })?;
+                listener(Update::Verdict { text: &start_headline(&report), stop: step.text().as_deref() })?;
             }
         }
         listener(Update::WaitingForProcess)?;

@@ -5,7 +5,10 @@ use std::time::Duration;
 
 use super::{Listener, Update};
 use crate::check::health::startup::StartupCheck;
-use crate::check::health::{Activity, Health, HealthFacts, HealthStep, Label, Startup};
+use crate::check::health::{HealthFacts, ProcessPhase, Startup};
+use crate::check::judge_process;
+use crate::check::label::Label;
+use crate::check::step::NextStep;
 use crate::host::Host;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, History};
@@ -13,6 +16,7 @@ use crate::ops::check::StartupChecker;
 use crate::ops::offline::repeated_options;
 use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, OpError};
+use crate::present::health::{health_headline, health_step};
 
 /// How long the first verdict waits for the check.
 const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
@@ -23,7 +27,7 @@ pub(super) struct VerdictWatch {
     checker: Option<(StartupChecker, Receiver<StartupCheck>)>,
     check: Option<StartupCheck>,
     history: History,
-    shown: Option<(Label, HealthStep)>,
+    shown: Option<(Label, NextStep)>,
 }
 
 impl VerdictWatch {
@@ -59,21 +63,22 @@ impl VerdictWatch {
         }
         self.checker.take_if(|_| report.is_some_and(|it| it.phase > BootPhase::Loading));
         let check = self.check.as_ref().filter(|_| is_ours);
-        let activity = match report {
+        let (phase, startup) = match report {
             Some(report) if report.end.is_none() => {
-                Activity::Starting(Startup { report, history: &self.history, zone: jiff::tz::TimeZone::system() })
+                (ProcessPhase::Running, Some(Startup { report, history: &self.history, problems: &[] }))
             }
-            None if check.is_some() => Activity::Launching,
+            None if check.is_some() => (ProcessPhase::Launching, None),
             _ => return Ok(()),
         };
-        let health = Health::of(&HealthFacts { activity, check, ..HealthFacts::default() });
-        let (code, now) = (health.step.stop_code(), Some((health.label, health.step.clone())));
-        let is_ordinary = code.is_none() && self.shown.is_none() && self.history.failed.len() < 2;
+        let health = judge_process(&HealthFacts { phase, startup, check, ..HealthFacts::default() }, None);
+        let step = health_step(&health);
+        let now = Some((health.label, step.clone()));
+        let is_ordinary = !step.is_stop() && self.shown.is_none() && self.history.failed.len() < 2;
         if is_ordinary || self.shown == now {
             return Ok(());
         }
         self.shown = now;
-        let stop = code.and(health.step.text(&format!("krescue{}", repeated_options(context))));
-        listener(Update::Verdict { text: &health.headline(), stop: stop.as_deref() })
+        let stop = step.text_with(&repeated_options(context)).filter(|_| step.is_stop());
+        listener(Update::Verdict { text: &health_headline(&health), stop: stop.as_deref() })
     }
 }

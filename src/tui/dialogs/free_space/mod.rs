@@ -338,10 +338,9 @@ impl Page<'_> {
             pinned.text(format!("Press {ADD_RECORDS} to add the oldest valid records."), self.theme.text);
         }
         let world = &self.state.world;
-        let full = world.logs.advice().and_then(|it| it.full_dir.as_ref());
+        let reported = world.logs.report().is_some_and(|it| it.is_offline(&self.form.dir));
         // krescue can clean up an offline log dir of a running broker, and retention cannot.
-        let is_offline =
-            world.is_offline(&self.form.dir) || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
+        let is_offline = world.is_offline(&self.form.dir) || reported;
         let is_running = matches!(world.presence(), Some(Presence::Running { .. }));
         if is_running && !is_offline && self.form.offer().is_some() {
             let text = "The broker is running now. Close this form and open it again for its ways.";

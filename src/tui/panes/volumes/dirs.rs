@@ -118,7 +118,7 @@ impl<'a> Page<'a> {
         }
         let used = row.facts.space.map(|space| space.used_percent());
         let full_in = match Projection::of(self.state, row) {
-            _ if row.is_full() => Cell::text("now", theme.danger),
+            _ if row.is_exhausted() => Cell::text("now", theme.danger),
             Some(it) if it.is_soon() => Cell::text(it.time(), theme.warn),
             Some(it) => plain(it.time()),
             None => plain("-".to_owned()),

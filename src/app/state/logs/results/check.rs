@@ -1,6 +1,6 @@
 //! Holds the newest report of the automatic check.
 //!
-//! A recording and the event loop of another program have no report. Their verdict comes from the rows.
+//! A recording and the event loop of another program have no report. `compat` makes one from their rows.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -13,18 +13,18 @@ use crate::app::state::advice::Advice;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::state::table::status::Status;
 use crate::app::state::{LogId, LogRow, Logs};
-use crate::app::verdict::{CheckStage, start_reason};
+use crate::app::verdict::{CheckStage, StartText};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
+use crate::check::problems::{DiskDamage, PartitionFindings, partition_problems};
 use crate::check::report::{HostReport, Stage};
 use crate::check::step::NextStep;
-use crate::log::{FindingCode, Severity};
+use crate::check::verdict::StartVerdict;
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::Problem;
 use crate::present::crash_cost::CrashCost;
-use crate::present::start_verdict::{Assessment, PartitionFindings, known_damage, partition_problems, problem_of};
 use crate::present::startup::last_stop::LastStop;
-use crate::terms::{Timestamp, permission_denied};
+use crate::terms::Timestamp;
 
 /// What the verdict needs beside the rows.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -85,11 +85,13 @@ impl PartialEq for Cache {
 
 #[derive(Debug, Clone)]
 struct Derived {
-    assessment: Assessment,
-    reason: String,
+    /// The report that stands in where no check runs.
+    of_rows: Option<HostReport>,
+    /// The reason for the verdict, once there is one.
+    text: Option<StartText>,
     /// The partitions whose damage costs no record, because Kafka refetches from the leader.
     refetched: BTreeSet<String>,
-    damage: Option<String>,
+    damage: Option<DiskDamage>,
 }
 
 impl Check {
@@ -158,7 +160,7 @@ impl Logs {
     pub(crate) fn awaits_verdict(&self) -> bool {
         match self.check_stage() {
             CheckStage::Preparing | CheckStage::Scanning => true,
-            CheckStage::Done => !self.is_judged_by_rows() && self.advice().is_none(),
+            CheckStage::Done => self.awaits_step(),
             CheckStage::Stopped | CheckStage::Failed(_) => false,
         }
     }
@@ -171,14 +173,20 @@ impl Logs {
         }
     }
 
-    /// Returns the verdict on starting the broker, as `preflight` gives it.
-    pub(crate) fn assessment(&self) -> &Assessment {
-        &self.derived().assessment
+    /// Checks whether the check has yet to choose its next step.
+    pub(crate) fn awaits_step(&self) -> bool {
+        self.has_check() && self.advice().is_none()
     }
 
-    /// Returns the reason for that verdict, with what a start now would lose.
-    pub(crate) fn start_reason(&self) -> &str {
-        &self.derived().reason
+    /// Returns the report that has a verdict, and the reason for that.
+    pub(crate) fn judged(&self) -> Option<(&HostReport, &StartText)> {
+        let derived = self.derived();
+        self.report().or(derived.of_rows.as_ref()).zip(derived.text.as_ref())
+    }
+
+    /// Returns the verdict on starting the broker, as `preflight` gives it.
+    pub(crate) fn start_verdict(&self) -> Option<StartVerdict> {
+        self.judged()?.0.verdict()
     }
 
     /// Returns the way to open the report's next step.
@@ -205,8 +213,9 @@ impl Logs {
         self.results.check.source = Source::Report(None);
     }
 
-    pub(crate) fn is_judged_by_rows(&self) -> bool {
-        self.results.check.source == Source::Rows
+    /// Checks whether a check sends its reports.
+    pub(crate) fn has_check(&self) -> bool {
+        matches!(self.results.check.source, Source::Report(_))
     }
 
     pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
@@ -236,9 +245,9 @@ impl Logs {
         self.results.check.is_at_gate = is_at_gate;
     }
 
-    /// Describes the damaged records that are known to be on disk.
-    pub(crate) fn damage(&self) -> Option<&str> {
-        self.derived().damage.as_deref()
+    /// Returns the damaged records that the scans of the rows have found.
+    pub(crate) fn damage_in_rows(&self) -> Option<&DiskDamage> {
+        self.derived().damage.as_ref()
     }
 
     /// Returns when the operator last dismissed the startup failures.
@@ -368,44 +377,27 @@ impl Logs {
 
     fn derived(&self) -> &Derived {
         self.results.check.cache.0.get_or_init(|| {
-            let problems = self.problems();
-            let assessment = match &self.results.check.source {
-                Source::Rows => Assessment::of(&problems),
-                Source::Report(Some(report)) if report.verdict().is_some() => report.assessment.clone(),
-                Source::Report(_) => Assessment::of(&[not_covered()]),
-            };
+            let of_rows = (!self.has_check()).then(|| crate::compat::row_verdict::report(self));
+            let report = self.report().or(of_rows.as_ref()).filter(|it| it.verdict().is_some());
             Derived {
-                reason: start_reason(self, &assessment),
-                damage: known_damage(&problems).or_else(|| known_damage(&self.report()?.problems)),
+                text: report.map(|it| StartText::of(self, it)),
+                damage: DiskDamage::of(&self.row_problems(&[])),
                 refetched: self.report().map(|it| it.loss.refetched_partitions()).unwrap_or_default(),
-                assessment,
+                of_rows,
             }
         })
     }
 
-    /// Collects the problems as `preflight` does: those of the rules, those of the partitions, and the missing checks.
-    fn problems(&self) -> Vec<Problem> {
-        let mut problems = match &self.results.check.rules {
-            Rules::Known(rules) => rules.problems.clone(),
-            Rules::Outdated => Vec::new(),
-            Rules::FromListing => {
-                let of_dirs = self.dirs.iter().flat_map(|dir| {
-                    let findings = dir.findings.iter();
-                    findings.map(|finding| problem_of(finding, &dir.path))
-                });
-                of_dirs.collect()
-            }
-        };
+    /// Checks whether the disk has changed since the log dirs were listed.
+    pub(crate) fn is_listing_outdated(&self) -> bool {
+        self.results.check.rules == Rules::Outdated
+    }
+
+    /// Returns the problems of the rows that still hold, and that the preflight rules have not `reported`.
+    pub(crate) fn row_problems(&self, reported: &[Problem]) -> Vec<Problem> {
         let rows = self.rows().filter(|row| row.findings.iter().any(is_problem));
-        let mut of_rows = partition_problems(rows.filter_map(|row| self.findings_of(row)), &problems);
-        of_rows.retain(|problem| self.is_current(problem));
-        if !self.rule_results().is_some_and(|rules| rules.is_broker_user) {
-            of_rows.iter_mut().for_each(mark_unknown_if_denied);
-        }
-        problems.extend(of_rows);
-        if !self.is_checked() {
-            problems.push(not_covered());
-        }
+        let mut problems = partition_problems(rows.filter_map(|row| self.findings_of(row)), reported);
+        problems.retain(|problem| self.is_current(problem));
         problems
     }
 
@@ -418,20 +410,5 @@ impl Logs {
         let dir = problem.dir.as_deref().and_then(|dir| self.dir_at(dir));
         let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.id(dir, name));
         problem.finding.survives_startup() || id.is_none_or(|id| !self.results.check.outdated.contains(&id))
-    }
-}
-
-fn not_covered() -> Problem {
-    let text = "The check has not covered every partition.";
-    Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text)
-}
-
-/// An error that only krescue's own permissions caused says nothing about Kafka's startup.
-fn mark_unknown_if_denied(problem: &mut Problem) {
-    let error = problem.finding.error_text();
-    if error.and_then(permission_denied).is_some() {
-        problem.at_boot = StartupEffect::Nothing;
-        problem.finding.code = FindingCode::Unreadable;
-        problem.finding.severity = Severity::Warning;
     }
 }

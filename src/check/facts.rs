@@ -1,0 +1,82 @@
+//! What a verdict rests on. A fact that was not read keeps its default, and raises no alarm.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::denied::Denials;
+use super::health::diagnosis::Diagnosis;
+use super::report::{BrokerState, Stage, StartRisk};
+use crate::log::Finding;
+use crate::plan::RecoveryPlan;
+use crate::plan::loss::LossAccount;
+use crate::plan::preflight::Problem;
+use crate::plan::volumes::Pressure;
+use crate::present::startup::last_stop::LastStop;
+use crate::terms::Offset;
+
+/// What a check has read so far. Each problem has the severity that it would have without any [`Evidence`].
+#[derive(Debug, Clone, Default)]
+pub(crate) struct CheckFacts {
+    pub(crate) stage: Stage,
+    pub(crate) broker: BrokerState,
+    /// What the preflight rules found in names, sizes, small files, the configuration and the server log.
+    pub(crate) by_rules: Vec<Problem>,
+    /// The scan of the partitions, or their listing.
+    pub(crate) scan: Option<Arc<RecoveryPlan>>,
+    /// The problems of the topic settings, and of the log dirs that the scan could not read.
+    pub(crate) on_host: Vec<Problem>,
+    /// The losses that stored plans have found in partitions whose batches were not read again.
+    pub(crate) planned: Vec<Problem>,
+    /// What the comparison with the other replicas, the groups' commits and the producers' rates has found.
+    pub(crate) compared: Vec<Problem>,
+    /// What a verification has found, also in the segments that startup does not read.
+    pub(crate) verified: Vec<Problem>,
+    /// The cuts that an earlier scan found and that the running startup has yet to make, by partition.
+    pub(crate) cuts_ahead: Vec<CutAhead>,
+    /// One entry for each check that did not run.
+    pub(crate) skipped: Vec<Problem>,
+    pub(crate) evidence: Evidence,
+    /// What is lost if the broker starts now.
+    pub(crate) loss: LossAccount,
+    pub(crate) last_stop: Option<LastStop>,
+    pub(crate) diagnoses: Vec<Diagnosis>,
+    pub(crate) pressure: Vec<Pressure>,
+    pub(crate) start_risk: Option<StartRisk>,
+    pub(crate) recovered_dirs: Vec<PathBuf>,
+    pub(crate) skipped_bytes: u64,
+}
+
+/// Damage at which a running startup will truncate a partition. Its files do not show which segments Kafka recovers.
+#[derive(Debug, Clone)]
+pub(crate) struct CutAhead {
+    pub(crate) partition: String,
+    pub(crate) first_offset: Option<Offset>,
+    pub(crate) finding: Finding,
+}
+
+/// What makes a problem less serious than its files suggest, or explains it better. Partitions are named by their dirs.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Evidence {
+    pub(crate) denials: Denials,
+    /// The emptied segments whose loss an operator has accepted, each with its base offset.
+    pub(crate) accepted_segments: BTreeSet<(String, Offset)>,
+    /// Whether an operator has accepted the loss of every partition that is gone.
+    pub(crate) has_accepted_partitions: bool,
+    /// The partitions whose log end an operator has accepted, although a group has committed beyond it.
+    pub(crate) accepted_ends: BTreeSet<String>,
+    /// The sole replicas that a job has cut on the operator's decision. Startup loses nothing more.
+    pub(crate) confirmed_cuts: BTreeSet<String>,
+    /// The partitions without a leader that this broker cannot lead.
+    pub(crate) followed: BTreeSet<String>,
+    /// The scanned partitions of which Kafka fetches again whatever it deletes.
+    pub(crate) refetched: BTreeSet<String>,
+    /// The listed partitions whose leader has all of their unflushed records.
+    pub(crate) copied: BTreeSet<String>,
+    /// The partitions that an evacuation has copied, so that they are in two log dirs.
+    pub(crate) evacuated: BTreeSet<String>,
+    /// The partitions whose missing segments are in the quarantine.
+    pub(crate) saved: BTreeSet<String>,
+    /// The gaps that were compared with the leader, each as its partition and the segment before it.
+    pub(crate) compared_gaps: BTreeSet<(String, String)>,
+}

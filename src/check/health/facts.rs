@@ -1,0 +1,139 @@
+//! The samples that the health rests on, and what follows from them together.
+
+use std::path::PathBuf;
+
+use super::cluster::ClusterHealth;
+use super::diagnosis::Diagnosis;
+use super::startup::StartupCheck;
+use crate::check::problems::DiskDamage;
+use crate::log::{FindingCode, Severity};
+use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::server_log::BootProblem;
+use crate::observe::{BootReport, CatchUp, History};
+use crate::plan::preflight::{Problem, ProblemKind, is_exhausted};
+use crate::plan::volumes::{DirState, Pressure};
+use crate::terms::Timestamp;
+
+/// What the process that holds the log dirs shows by itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum ProcessPhase {
+    /// The JVM has shown nothing of its startup yet.
+    Launching,
+    #[default]
+    Running,
+    Stopping,
+    /// A job of the krescue with this process id changes the log dirs.
+    OtherKrescue(u32),
+}
+
+/// The progress of a startup that is under way, and the failed ones before it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Startup<'a> {
+    pub(crate) report: &'a BootReport,
+    pub(crate) history: &'a History,
+    /// The problems that Kafka has logged in it.
+    pub(crate) problems: &'a [BootProblem],
+}
+
+/// What the cluster says about the replicas.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) enum ClusterAnswer<'a> {
+    #[default]
+    NotAsked,
+    Awaited,
+    Unreachable,
+    Current(&'a ClusterHealth),
+}
+
+/// A log dir and the space of its volume.
+#[derive(Debug, Clone)]
+pub(crate) struct DirSample {
+    pub(crate) path: PathBuf,
+    /// What the operator sees it as.
+    pub(crate) name: String,
+    pub(crate) state: DirState,
+    /// The bytes that the broker can write.
+    pub(crate) free: Option<u64>,
+    pub(crate) pressure: Option<Pressure>,
+}
+
+/// A temporary change of the cluster that is still in effect.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct EmergencySetting {
+    pub(crate) since: Timestamp,
+    pub(crate) seen_at: Timestamp,
+    pub(crate) description: String,
+}
+
+/// What was sampled of a running broker. A fact that was not measured keeps its default, and raises no alarm.
+#[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct HealthFacts<'a> {
+    pub(crate) phase: ProcessPhase,
+    pub(crate) startup: Option<Startup<'a>>,
+    pub(crate) check: Option<&'a StartupCheck>,
+    /// How many data losses Kafka reported in this process's startup.
+    pub(crate) startup_losses: u64,
+    pub(crate) dirs: Vec<DirSample>,
+    pub(crate) cluster: ClusterAnswer<'a>,
+    /// Whether only a cluster is known, and no broker on this host.
+    pub(crate) is_remote: bool,
+    pub(crate) has_hidden_topics: bool,
+    /// The time until this broker's replicas are in sync.
+    pub(crate) in_sync_in: Option<InSyncIn>,
+    /// The replicas in the cluster's answer.
+    pub(crate) replicas: &'a [ReplicaRow],
+    pub(crate) diagnoses: &'a [Diagnosis],
+    /// What the local metadata log shows. It stands in for the cluster's answer.
+    pub(crate) catch_up: Option<CatchUp>,
+    pub(crate) emergency_settings: Vec<EmergencySetting>,
+    /// The damage that a scan has found since the last check.
+    pub(crate) damage: Option<&'a DiskDamage>,
+}
+
+impl HealthFacts<'_> {
+    /// Returns the startup, unless the process shows that it does something else.
+    pub(super) fn starting(&self) -> Option<Startup<'_>> {
+        self.startup.filter(|_| self.phase == ProcessPhase::Running)
+    }
+
+    pub(crate) fn is_serving(&self) -> bool {
+        self.phase == ProcessPhase::Running && self.startup.is_none()
+    }
+
+    pub(super) fn answer(&self) -> Option<&ClusterHealth> {
+        match self.cluster {
+            ClusterAnswer::Current(health) => Some(health),
+            _ => None,
+        }
+    }
+}
+
+/// The samples, and the problems of the check if one has run.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Known<'a> {
+    pub(super) facts: &'a HealthFacts<'a>,
+    pub(super) problems: Option<&'a [Problem]>,
+}
+
+impl Known<'_> {
+    fn reports(self, dir: &DirSample, matches: impl Fn(&Problem) -> bool) -> Option<bool> {
+        Some(self.problems?.iter().any(|it| it.dir.as_ref() == Some(&dir.path) && matches(it)))
+    }
+
+    /// Returns the free bytes of `dir` if they are too few. Until the preflight rules have run, only the least that
+    /// any startup needs is known.
+    pub(super) fn full_at(self, dir: &DirSample) -> Option<u64> {
+        let lacks_space =
+            |it: &Problem| it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine;
+        dir.free.filter(|free| self.reports(dir, lacks_space).unwrap_or_else(|| is_exhausted(*free)))
+    }
+
+    pub(super) fn state(self, dir: &DirSample) -> DirState {
+        if self.reports(dir, |it| it.kind() == ProblemKind::Offline) == Some(true) {
+            DirState::Offline
+        } else {
+            dir.state
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! Gives each problem its severity, once, and the broker its verdict.
+
+use std::collections::{BTreeSet, HashSet};
+
+use super::facts::{CheckFacts, Evidence};
+use super::health::{Health, HealthFacts};
+use super::problems::{failing_disks, is_covered_elsewhere, scanned_problems, with_cuts_ahead};
+use super::report::{BrokerState, HostReport};
+use super::verdict::{Assessment, Impact};
+use crate::format::file_name::PartitionFile;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::loss::has_lost_tail;
+use crate::plan::preflight::Problem;
+use crate::present::leaders::CANNOT_LEAD;
+
+/// Judges a broker. `process` describes a broker whose log dirs are in use.
+pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> HostReport {
+    let problems = problems(facts);
+    HostReport {
+        stage: facts.stage,
+        broker: facts.broker,
+        assessment: Assessment::of(problems.iter().chain(&facts.skipped)),
+        health: process.map(|it| judge_process(it, Some(&problems))),
+        problems,
+        skipped: facts.skipped.clone(),
+        diagnoses: facts.diagnoses.clone(),
+        pressure: facts.pressure.clone(),
+        loss: facts.loss.clone(),
+        start_risk: facts.start_risk,
+        last_stop: facts.last_stop.clone(),
+        recovered_dirs: facts.recovered_dirs.clone(),
+        skipped_bytes: facts.skipped_bytes,
+        next: None,
+    }
+}
+
+/// The part of [`judge`] that gives the health, for newer samples of the process. `problems` are those of a report.
+pub(crate) fn judge_process(process: &HealthFacts<'_>, problems: Option<&[Problem]>) -> Health {
+    Health::of(process, problems)
+}
+
+/// The part of [`judge`] that needs only the preflight rules.
+pub(crate) fn judge_rules(by_rules: &[Problem], evidence: &Evidence) -> Vec<Problem> {
+    let found = by_rules.iter().filter(|it| !is_covered_elsewhere(it, evidence));
+    let mut problems: Vec<_> = found.map(|it| settle(it.clone(), Origin::Rules, evidence)).collect();
+    evidence.denials.summarize(&mut problems);
+    problems.extend(failing_disks(&problems));
+    problems
+}
+
+fn problems(facts: &CheckFacts) -> Vec<Problem> {
+    let evidence = &facts.evidence;
+    let mut problems = judge_rules(&facts.by_rules, evidence);
+    if let Some(scan) = &facts.scan {
+        let origin = Origin::Scan { is_stopped: facts.broker == BrokerState::Stopped };
+        let found = scanned_problems(scan, &problems).into_iter().filter(|it| !is_covered_elsewhere(it, evidence));
+        problems.extend(found.chain(facts.on_host.iter().cloned()).map(|it| settle(it, origin, evidence)));
+        evidence.denials.summarize(&mut problems);
+        problems.extend(failing_disks(&problems));
+    }
+    let planned = in_other_partitions(&facts.planned, &problems, |it| Impact::of(it) == Impact::DataLoss);
+    problems.extend(planned.into_iter().map(|it| settle(it, Origin::StoredPlan, evidence)));
+    problems.extend(facts.compared.iter().map(|it| settle(it.clone(), Origin::Comparison, evidence)));
+    let problems = with_cuts_ahead(problems, &facts.cuts_ahead);
+    let is_serious = |it: &Problem| it.finding.severity > Severity::Routine;
+    let verified = in_other_partitions(&facts.verified, &problems, is_serious).into_iter().filter(is_serious);
+    verified.map(|it| settle(it, Origin::Verification, evidence)).chain(problems).collect()
+}
+
+/// Returns the problems of `found` in whose partitions none of the `known` ones `counts`.
+fn in_other_partitions(found: &[Problem], known: &[Problem], counts: impl Fn(&Problem) -> bool) -> Vec<Problem> {
+    let known: HashSet<_> = known.iter().filter(|it| counts(it)).map(|it| &it.partition).collect();
+    found.iter().filter(|it| !known.contains(&it.partition)).cloned().collect()
+}
+
+/// Who has found a problem.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Rules,
+    Scan { is_stopped: bool },
+    StoredPlan,
+    Comparison,
+    Verification,
+}
+
+/// Why a problem does not forbid the start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Excuse {
+    /// An operator has accepted or confirmed the loss.
+    Accepted,
+    /// A replica that cannot lead spreads no loss. After a power cut, all brokers would otherwise wait for each other.
+    CannotLead,
+    /// Kafka fetches the records again.
+    Refetched,
+    /// Startup does not read the place.
+    NotAtStartup,
+}
+
+fn excuse(problem: &Problem, origin: Origin, evidence: &Evidence) -> Option<Excuse> {
+    let finding = &problem.finding;
+    let is_in = |names: &BTreeSet<String>| problem.partition.as_ref().is_some_and(|it| names.contains(it));
+    let (is_lost_tail, is_loss) = (has_lost_tail(finding), Impact::of(problem) == Impact::DataLoss);
+    match origin {
+        Origin::Verification => (!finding.survives_startup()).then_some(Excuse::NotAtStartup),
+        Origin::Comparison => (is_lost_tail && is_in(&evidence.accepted_ends)).then_some(Excuse::Accepted),
+        Origin::Rules if can_accept(problem) && is_accepted(problem, evidence) => Some(Excuse::Accepted),
+        _ if is_lost_tail && finding.severity == Severity::Loss && is_in(&evidence.confirmed_cuts) => {
+            Some(Excuse::Accepted)
+        }
+        _ if is_lost_tail && is_in(&evidence.followed) => Some(Excuse::CannotLead),
+        Origin::Scan { .. } if is_loss && is_in(&evidence.refetched) => Some(Excuse::Refetched),
+        _ => (is_loss && is_truncation(finding) && is_in(&evidence.copied)).then_some(Excuse::Refetched),
+    }
+}
+
+/// Returns `problem` with its final severity and advice.
+fn settle(mut problem: Problem, origin: Origin, evidence: &Evidence) -> Problem {
+    let excuse = excuse(&problem, origin, evidence);
+    let is_saved = problem.partition.as_ref().is_some_and(|it| evidence.saved.contains(it));
+    let finding = &mut problem.finding;
+    // The next step says what to do about these.
+    if origin == (Origin::Scan { is_stopped: true }) && is_covered_by_step(finding)
+        || is_saved && finding.code == FindingCode::SegmentMissing
+    {
+        finding.next.clear();
+    }
+    match excuse {
+        Some(Excuse::Accepted) => *finding = finding.accepted(),
+        Some(Excuse::CannotLead) => {
+            finding.severity = finding.severity.min(Severity::Warning);
+            CANNOT_LEAD.clone_into(&mut finding.next);
+        }
+        Some(Excuse::Refetched | Excuse::NotAtStartup) => finding.severity = Severity::Warning,
+        None => {}
+    }
+    problem
+}
+
+/// Checks whether a problem is a loss that has happened and that only an acceptance settles.
+pub(crate) fn can_accept(problem: &Problem) -> bool {
+    let finding = &problem.finding;
+    finding.severity == Severity::Loss
+        && (has_lost_tail(finding) || matches!(finding.code, FindingCode::SegmentEmptied | FindingCode::LogDir))
+}
+
+/// The scan itself applies the acceptances of lost tails.
+fn is_accepted(problem: &Problem, evidence: &Evidence) -> bool {
+    match (&problem.partition, PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default())) {
+        (Some(name), PartitionFile::Segment { offset, .. }) => {
+            evidence.accepted_segments.contains(&(name.clone(), offset))
+        }
+        (partition, _) => partition.is_none() && evidence.has_accepted_partitions,
+    }
+}
+
+/// Checks whether the next step of a stopped broker deals with `finding`, so that its own advice is not needed.
+pub(crate) fn is_covered_by_step(finding: &Finding) -> bool {
+    // Only the operator can tell whether that checkpoint is wrong.
+    (finding.damage.is_some() || finding.is_cut()) && finding.code != FindingCode::LogStartBeyondEnd
+}
+
+fn is_truncation(finding: &Finding) -> bool {
+    match finding.code {
+        FindingCode::LogStartBeyondEnd | FindingCode::SwapIncomplete => false,
+        code => code == FindingCode::SegmentDropped || finding.is_cut(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::verdict::StartVerdict;
+    use crate::plan::preflight::StartupEffect;
+
+    fn loss(code: FindingCode) -> Problem {
+        Problem::new(code, StartupEffect::Nothing, "").severity(Severity::Loss).partition("orders-0")
+    }
+
+    fn orders() -> BTreeSet<String> {
+        ["orders-0".to_owned()].into()
+    }
+
+    fn verdict(problem: Problem, evidence: Evidence) -> StartVerdict {
+        judge(&CheckFacts { by_rules: vec![problem], evidence, ..CheckFacts::default() }, None).assessment.verdict
+    }
+
+    #[test]
+    fn a_lost_tail_forbids_the_start_unless_it_is_confirmed_or_cannot_spread() {
+        let tail = || loss(FindingCode::EndBelowHighWatermark);
+        assert_eq!(verdict(tail(), Evidence::default()), StartVerdict::DoNotStart);
+        assert_eq!(
+            verdict(tail(), Evidence { followed: orders(), ..Evidence::default() }),
+            StartVerdict::StartWithCare
+        );
+        assert_eq!(
+            verdict(tail(), Evidence { confirmed_cuts: orders(), ..Evidence::default() }),
+            StartVerdict::SafeToStart
+        );
+    }
+
+    #[test]
+    fn a_leader_makes_up_for_a_truncation_but_not_for_a_moved_log_start() {
+        let copied = || Evidence { copied: orders(), ..Evidence::default() };
+        assert_eq!(verdict(loss(FindingCode::SegmentDropped), copied()), StartVerdict::StartWithCare);
+        assert_eq!(verdict(loss(FindingCode::LogStartBeyondEnd), copied()), StartVerdict::DoNotStart);
+    }
+
+    #[test]
+    fn damage_that_startup_does_not_read_is_a_warning() {
+        let report =
+            judge(&CheckFacts { verified: vec![loss(FindingCode::CrcMismatch)], ..CheckFacts::default() }, None);
+        assert_eq!(report.assessment.verdict, StartVerdict::StartWithCare);
+    }
+
+    #[test]
+    fn a_skipped_check_allows_no_all_clear() {
+        let skipped = vec![Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, "")];
+        let report = judge(&CheckFacts { skipped, ..CheckFacts::default() }, None);
+        assert_eq!((report.assessment.verdict, report.problems.len()), (StartVerdict::StartWithCare, 0));
+    }
+}

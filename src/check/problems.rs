@@ -1,0 +1,140 @@
+//! Combines the problems of several sources, so that each is reported once.
+
+use std::collections::{BTreeSet, HashSet};
+use std::path::Path;
+
+use super::facts::{CutAhead, Evidence};
+use crate::format::file_name::DirName;
+use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
+use crate::plan::RecoveryPlan;
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::terms::{IoFailure, Order, shell};
+
+/// The findings of one partition dir.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PartitionFindings<'a> {
+    pub(crate) log_dir: &'a Path,
+    pub(crate) dir_name: &'a str,
+    pub(crate) findings: &'a [Finding],
+}
+
+/// Returns the findings of the partitions in `scan` that the preflight rules have not `reported`, worst first.
+pub(super) fn scanned_problems(scan: &RecoveryPlan, reported: &[Problem]) -> Vec<Problem> {
+    let partitions = scan.log_dirs.iter().flat_map(|dir| {
+        let logs = dir.partitions.iter();
+        logs.map(|log| PartitionFindings { log_dir: &dir.path, dir_name: &log.dir_name, findings: &log.findings })
+    });
+    partition_problems(partitions, reported)
+}
+
+/// Returns the findings of the partitions that the preflight rules have not `reported`, worst first.
+pub(crate) fn partition_problems<'a>(
+    partitions: impl Iterator<Item = PartitionFindings<'a>>,
+    reported: &[Problem],
+) -> Vec<Problem> {
+    let places = |matches: fn(&Finding) -> bool| -> HashSet<(&Path, Option<&str>)> {
+        let matching = reported.iter().filter(|it| matches(&it.finding));
+        matching.filter_map(|it| Some((it.dir.as_deref()?, it.partition.as_deref()))).collect()
+    };
+    let fatal = places(|finding| finding.severity == Severity::Fatal);
+    let stray = places(|finding| finding.code == FindingCode::StrayPartition);
+    // One problem stands for all missing indexes of a log dir, and one for all copies of a partition.
+    let unindexed = places(|finding| finding.code == FindingCode::IndexMissing);
+    let duplicates = places(|finding| finding.code == FindingCode::DuplicatePartition);
+    let duplicates: HashSet<_> =
+        duplicates.iter().filter_map(|(_, name)| DirName::parse((*name)?).partition().cloned()).collect();
+    let mut problems = Vec::new();
+    for partition in partitions {
+        let place = (partition.log_dir, Some(partition.dir_name));
+        // Kafka does not serve a partition that it has marked as stray.
+        let is_unused = is_stray_dir(partition.dir_name);
+        let is_reported = |finding: &&Finding| match finding.code {
+            FindingCode::IndexMissing if unindexed.contains(&(partition.log_dir, None)) => true,
+            FindingCode::DuplicatePartition => {
+                DirName::parse(partition.dir_name).partition().is_some_and(|it| duplicates.contains(it))
+            }
+            FindingCode::PartitionMetadata if stray.contains(&place) => true,
+            _ if finding.severity == Severity::Fatal => fatal.contains(&place),
+            _ => is_unused,
+        };
+        let found = partition.findings.iter().filter(|it| !is_reported(it));
+        problems.extend(found.map(|it| Problem::of_finding(it, Some(partition.log_dir)).partition(partition.dir_name)));
+    }
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems
+}
+
+/// Checks whether the problem of an evacuation, or of a comparison with the leader, says the same and more.
+pub(super) fn is_covered_elsewhere(problem: &Problem, evidence: &Evidence) -> bool {
+    let Some(partition) = &problem.partition else {
+        return false;
+    };
+    match (problem.finding.code, &problem.finding.file) {
+        (FindingCode::DuplicatePartition, _) => evidence.evacuated.contains(partition),
+        (FindingCode::SegmentMissing, Some(file)) => {
+            evidence.compared_gaps.contains(&(partition.clone(), file.clone()))
+        }
+        _ => false,
+    }
+}
+
+/// Returns a warning for each log dir whose disk has failed a call, unless one of `problems` says so.
+pub(super) fn failing_disks(problems: &[Problem]) -> Vec<Problem> {
+    let failures = problems.iter().filter(|it| it.finding.failure().is_some_and(IoFailure::is_disk_failure));
+    let mut dirs: BTreeSet<&Path> = failures.filter_map(|it| it.dir.as_deref()).collect();
+    let names_disk = |it: &&Problem| {
+        it.finding.code == FindingCode::FailedDisk || it.kind() == ProblemKind::Evacuation && it.partition.is_none()
+    };
+    for named in problems.iter().filter(names_disk) {
+        dirs.retain(|dir| Some(*dir) != named.dir.as_deref());
+    }
+    let warning = |dir: &Path| {
+        let text = "The disk of this log dir is failing, and more of it may become unreadable.";
+        let next = format!(
+            "Check the kernel log. To copy its partitions to another disk, run: krescue evacuate {} --to DIR",
+            shell::quote(dir)
+        );
+        let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::FailsLater, text);
+        Problem { rule: "failed_disk", ..problem.severity(Severity::Warning).dir(dir).next(next) }
+    };
+    dirs.into_iter().map(warning).collect()
+}
+
+/// Reports each of the `cuts` first, in place of the damage that it removes.
+pub(super) fn with_cuts_ahead(mut problems: Vec<Problem>, cuts: &[CutAhead]) -> Vec<Problem> {
+    for cut in cuts {
+        let (removed, kept): (Vec<_>, Vec<_>) =
+            problems.into_iter().partition(|it| cut.removes(it.partition.as_deref(), &it.finding));
+        let first = removed.into_iter().next().map(|it| Problem { finding: cut.finding.clone(), ..it });
+        problems = first.into_iter().chain(kept).collect();
+    }
+    problems
+}
+
+impl CutAhead {
+    /// Checks whether the cut removes the damage that `finding` of `partition` reports.
+    pub(crate) fn removes(&self, partition: Option<&str>, finding: &Finding) -> bool {
+        partition == Some(&self.partition)
+            && finding.damage.is_some_and(|at| Some(at.first_offset) >= self.first_offset)
+    }
+}
+
+/// The damage that is known to be on a broker's disk.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum DiskDamage {
+    /// The first damaged place, and the number of the others.
+    Records { partition: String, damage: Damage, more: usize },
+    /// The oldest segments of this partition are missing.
+    RemovedHead(String),
+}
+
+impl DiskDamage {
+    pub(crate) fn of(problems: &[Problem]) -> Option<Self> {
+        let mut damaged = problems.iter().filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
+        let Some((name, damage)) = damaged.next() else {
+            let short = problems.iter().find(|it| it.kind() == ProblemKind::RemovedHead)?;
+            return short.partition.clone().map(Self::RemovedHead);
+        };
+        Some(Self::Records { partition: name.to_owned(), damage, more: damaged.count() })
+    }
+}

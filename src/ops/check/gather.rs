@@ -1,0 +1,205 @@
+//! Reads the facts that a verdict rests on.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use super::decisions::{OpenDecisions, confirmed_cuts};
+use super::restarts;
+use crate::check::report::{BrokerState, Stage};
+use crate::check::verdict::is_refetched;
+use crate::check::{CheckFacts, judge_rules};
+use crate::engine::Reading;
+use crate::host::encoding::hidden_settings;
+use crate::host::{Host, Presence, VersionBasis};
+use crate::log::{FindingCode, Severity};
+use crate::ops::cleanup::refill_problems;
+use crate::ops::cluster::missing::MissingRecords;
+use crate::ops::deleted::copy_back::copy_back;
+use crate::ops::leaders::startup::{Leadership, last_copies};
+use crate::ops::metadata::forgotten_topics;
+use crate::ops::offline::account::{Books, Effort, has_copy};
+use crate::ops::preflight::rules::run_rules;
+use crate::ops::preflight::split::half_splits;
+use crate::ops::scan::host_problems;
+use crate::ops::startup::last_stop::last_stop;
+use crate::plan::RecoveryPlan;
+use crate::plan::loss::{Cause, Copies, LossAccount, Outlook};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
+
+/// Returns what shows without a scan: the results of the preflight rules, an interrupted job, and the last stop.
+pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
+    let (context, mut facts) = (host.context(), run_rules(host, startup));
+    facts.broker = match host.presence {
+        Presence::Down => BrokerState::Stopped,
+        Presence::Running { .. } => BrokerState::Running,
+        Presence::Unknown { .. } => BrokerState::Unknown,
+    };
+    let recovered = startup.dirs.iter().filter(|it| it.is_clean() && !it.was_closed_by_kafka(startup.version));
+    facts.recovered_dirs = recovered.map(|it| it.path.clone()).collect();
+    if !host.presence.is_down() {
+        return facts;
+    }
+    let problems = &mut facts.by_rules;
+    problems.splice(0..0, half_splits(context, host).unwrap_or_default());
+    if !problems.iter().any(|it| it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss) {
+        problems.extend(forgotten_topics(context, host, startup));
+    }
+    if let Some((stop, found)) = last_stop(host, startup, &judge_rules(problems, &facts.evidence)) {
+        for problem in found.into_iter().rev() {
+            let at = problems.iter().position(|it| it.finding.severity <= problem.finding.severity);
+            problems.insert(at.unwrap_or(problems.len()), problem);
+        }
+        facts.last_stop = Some(stop);
+    }
+    facts
+}
+
+/// Works like [`rule_facts`], and also finds out whether a supervisor keeps restarting the broker.
+pub(super) fn first_facts(host: &Host) -> CheckFacts {
+    let mut facts = rule_facts(host, &host.startup());
+    if let Some(stop) = &mut facts.last_stop {
+        restarts::add_series(host, stop, &mut facts.by_rules);
+    }
+    facts
+}
+
+/// A scan or a listing, with what stands in for the batches that it has not read.
+#[derive(Clone, Copy)]
+pub(super) struct Scan<'a> {
+    pub(super) plan: &'a Arc<RecoveryPlan>,
+    pub(super) reading: Reading,
+    pub(super) decisions: Option<&'a OpenDecisions>,
+}
+
+/// Adds a scan to `facts`, with the loss account and the comparisons with the cluster. Returns whether the groups'
+/// commits have yet to be compared.
+pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>) -> bool {
+    let (context, host, plan) = (books.context, books.host, &**scan.plan);
+    let startup = host.startup();
+    (facts.stage, facts.scan, facts.start_risk) = (Stage::Scanned, Some(Arc::clone(scan.plan)), None);
+    facts.on_host = problems_on_host(host, &startup, plan);
+    facts.skipped = skipped_checks(host, scan.reading, &facts.by_rules);
+    let partitions = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
+    let with_findings = partitions.filter(|(_, log)| !log.findings.is_empty());
+    host.add_denials(
+        &mut facts.evidence.denials,
+        with_findings.map(|(dir, log)| (dir.path.as_path(), log.dir_name.as_str())),
+    );
+
+    let (leadership, effort) = match scan.reading {
+        Reading::Structure => (Leadership::default(), Effort::Given),
+        _ => (Leadership::assess(context, (host, &startup), Some(plan)), Effort::Full),
+    };
+    let mut loss = books.account(Some(plan), Outlook::StartNow, effort);
+    if let Some(decisions) = scan.decisions.filter(|_| !host.presence.is_running()) {
+        facts.planned = decisions.problems();
+        decisions.count_in(&mut loss);
+    }
+    let evidence = &mut facts.evidence;
+    evidence.followed = leadership.followed;
+    evidence.confirmed_cuts = confirmed_cuts(host, plan, &mut loss).unwrap_or_default();
+    evidence.refetched =
+        plan.partitions().filter(|log| is_refetched(log, &loss)).map(|log| log.dir_name.clone()).collect();
+    if scan.reading == Reading::Structure {
+        evidence.copied = prove_copies(host, plan, &mut loss);
+    }
+
+    let missing = MissingRecords::for_verdict(context, host, &startup, Some(plan), facts.last_stop.as_ref());
+    let refills = refill_problems(host, &startup, &facts.pressure);
+    facts.compared = [last_copies(context, Some(plan), &loss), leadership.problems, refills, missing.problems].concat();
+    (evidence.compared_gaps, evidence.accepted_ends) = (missing.compared_gaps, missing.accepted_ends);
+    loss.merge_compared(missing.losses);
+    if let Some((problem, saved)) = copy_back(context, host, &loss) {
+        facts.compared.push(problem);
+        evidence.saved = saved;
+    }
+    loss.merge(leadership.losses);
+    facts.loss = loss;
+    missing.awaits_commits
+}
+
+/// Adds the commits of the consumer groups that are beyond a log end. Returns how many problems that has added.
+pub(super) fn add_commits(facts: &mut CheckFacts, host: &Host, plan: &RecoveryPlan) -> usize {
+    let found = MissingRecords::by_commits(host.context(), host, &host.startup(), plan);
+    if !found.problems.is_empty() {
+        facts.loss.merge(found.losses);
+        facts.evidence.accepted_ends.extend(found.accepted_ends);
+        facts.compared.extend_from_slice(&found.problems);
+    }
+    found.problems.len()
+}
+
+/// Returns the listed partitions of a stopped broker whose leaders have what startup would delete, and says so in `loss`.
+fn prove_copies(host: &Host, listing: &RecoveryPlan, loss: &mut LossAccount) -> BTreeSet<String> {
+    let Some(cluster) = host.cluster().filter(|_| host.presence.is_down()) else {
+        return BTreeSet::new();
+    };
+    let copied = listing.partitions().filter(|log| has_copy(log, loss, cluster) == Some(true));
+    let copied: BTreeSet<_> = copied.map(|log| log.dir_name.clone()).collect();
+    for entry in &mut loss.entries {
+        if entry.cause == Cause::StartupRecovery && copied.contains(&entry.partition) {
+            entry.other_copies = Copies::Proved;
+        }
+    }
+    copied
+}
+
+/// Returns the problems of the topic settings, and of each log dir that has answered the rules but not the scan.
+fn problems_on_host(host: &Host, startup: &StartupFacts, plan: &RecoveryPlan) -> Vec<Problem> {
+    // The rules check each key of the configuration, with its line number.
+    let encoding = host.candidate.broker.path.as_deref().and_then(hidden_settings);
+    let of_topics =
+        host.topics().findings.iter().filter(|it| it.severity > Severity::Routine && encoding.as_ref() != Some(*it));
+    let mut unscanned: HashSet<_> =
+        startup.dirs.iter().filter_map(|dir| dir.logs().next().and(Some(&dir.path))).collect();
+    for dir in plan.log_dirs.iter().filter(|it| !it.partitions.is_empty()) {
+        unscanned.remove(&dir.path);
+    }
+    let causes = host_problems(host, plan).into_iter().filter(|it| it.finding.code == FindingCode::LogDir);
+    let causes = causes.filter(|it| it.dir.iter().any(|dir| unscanned.contains(dir)));
+    of_topics.map(|it| Problem::of_finding(it, None)).chain(causes).collect()
+}
+
+/// Returns one entry for each check that this run skips, unless `reported` has one already.
+fn skipped_checks(host: &Host, reading: Reading, reported: &[Problem]) -> Vec<Problem> {
+    let mut checks = Vec::new();
+    if reading == Reading::Structure {
+        let unread = skipped(
+            "Batches were not read, so it is unknown whether Kafka would truncate a partition.",
+            match host.presence {
+                Presence::Down => "Run krescue preflight without --structure or --fix.",
+                _ => "Run krescue preflight while the broker is stopped.",
+            },
+        );
+        checks.push(Problem { rule: ProblemKind::BatchesUnread.name(), ..unread });
+    }
+    let is_reported = reported.iter().any(|it| it.kind() == ProblemKind::ConfigUnchecked);
+    if host.candidate.broker.path.is_none() && !is_reported {
+        checks.push(skipped("The broker's configuration was not checked.", "Name server.properties with --config."));
+    }
+    if let Some(service) = &host.launch.unclear_service {
+        checks.push(skipped(
+            &format!("It is unknown whether {service} starts the broker with these log dirs."),
+            "Read its start script, and name the log dirs with --config and --log-dirs.",
+        ));
+    }
+    checks.extend(version_check(host));
+    checks
+}
+
+/// Returns a skipped check if the Kafka version is unknown, or is one that krescue was not tested with.
+pub(crate) fn version_check(host: &Host) -> Option<Problem> {
+    let version = host.version.version;
+    if host.version.basis == VersionBasis::Assumed {
+        return Some(skipped(
+            &format!("The Kafka version is unknown. The checks assume {version}."),
+            "Name the version with --kafka-version.",
+        ));
+    }
+    let text = format!("krescue was not tested against Kafka {version}.");
+    (!version.is_compared()).then(|| skipped(&text, ""))
+}
+
+fn skipped(text: &str, next: &str) -> Problem {
+    Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text).next(next)
+}

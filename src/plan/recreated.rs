@@ -1,0 +1,95 @@
+//! Recognizes a checkpoint's entries that belong to a deleted topic of the same name.
+
+use crate::terms::Timestamp;
+
+/// A broker creates a new topic's dirs within this many ms.
+const CREATION_MS: u64 = 10_000;
+
+/// What a log dir shows about the past of a partition. The times are those of files, in ns.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct PartitionPast {
+    /// When the checkpoint was written.
+    pub(crate) checkpointed_at: Option<i64>,
+    /// When the recovery points were written, if they lack the partition. Kafka rewrites them at once for a deletion.
+    pub(crate) dropped_at: Option<i64>,
+    /// Whether a deletion has left its `-delete` dir.
+    pub(crate) has_deleted_dir: bool,
+    /// When the topic was created again, according to the metadata log.
+    pub(crate) recreated_at: Option<Timestamp>,
+}
+
+/// The directory that a partition has now.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum CurrentDir {
+    /// It has none, or none with records.
+    Absent,
+    CreatedAt(i64),
+}
+
+impl PartitionPast {
+    /// Checks whether the partition was deleted after the checkpoint was written. File times alone do not show that,
+    /// because a copy changes them. Both functions are called only on a suspicion.
+    pub(crate) fn is_of_deleted_topic(
+        &self,
+        current: impl FnOnce() -> Option<CurrentDir>,
+        is_copy: impl FnOnce() -> bool,
+    ) -> bool {
+        let dropped_at = self.dropped_at.filter(|at| Some(*at) > self.checkpointed_at);
+        if !self.has_deleted_dir && dropped_at.is_none() && self.recreated_at.is_none() {
+            return false;
+        }
+        match current() {
+            None => false,
+            Some(CurrentDir::Absent) => self.has_deleted_dir || dropped_at.is_some() && !is_copy(),
+            Some(CurrentDir::CreatedAt(created)) => {
+                let is_by_kafka = self.recreated_at.is_some_and(|it| it.0.abs_diff(created / 1_000_000) <= CREATION_MS);
+                let since = if self.has_deleted_dir || is_by_kafka { self.checkpointed_at } else { dropped_at };
+                since.is_some_and(|since| created > since) && !is_copy()
+            }
+        }
+    }
+}
+
+/// Checks whether the file times show only the order in which the log dir was copied.
+///
+/// Kafka writes the local time into a comment of `meta.properties`. If the file has another time, a copy has set it.
+pub(crate) fn has_times_of_copy(meta_properties: &[u8], modified_ns: i64, watermarks_ns: i64) -> Option<bool> {
+    /// Time zones differ by multiples of this many seconds.
+    const ZONE_STEP: i64 = 900;
+    /// How far the comment and the time of Kafka's own file can differ, in seconds.
+    const TOLERANCE: i64 = 5;
+    /// A checkpoint that is this many seconds newer was written after the copy.
+    const LONGEST_COPY: i64 = 86_400;
+    let [modified, checkpointed] = [modified_ns, watermarks_ns].map(|it| it / 1_000_000_000);
+    let text = String::from_utf8_lossy(meta_properties);
+    let comments = text.lines().filter(|it| it.starts_with('#'));
+    let stated = comments.flat_map(str::split_whitespace).find_map(|word| {
+        let (minute, second) = word.split_once(':')?.1.split_once(':')?;
+        Some(60 * i64::from(minute.parse::<u8>().ok()?) + i64::from(second.parse::<u8>().ok()?))
+    })?;
+    let difference = (modified - stated).rem_euclid(ZONE_STEP);
+    let differs = difference.min(ZONE_STEP - difference) > TOLERANCE;
+    Some(differs && checkpointed - modified < LONGEST_COPY)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DROPPED: PartitionPast =
+        PartitionPast { checkpointed_at: Some(10), dropped_at: Some(20), has_deleted_dir: false, recreated_at: None };
+
+    #[test]
+    fn a_dir_is_of_a_new_topic_only_if_it_is_newer_than_the_deletion() {
+        let is_new = |created| DROPPED.is_of_deleted_topic(|| Some(CurrentDir::CreatedAt(created)), || false);
+        assert_eq!([is_new(15), is_new(25)], [false, true]);
+    }
+
+    #[test]
+    fn the_times_of_a_copy_prove_no_deletion() {
+        for current in [CurrentDir::Absent, CurrentDir::CreatedAt(25)] {
+            assert!(DROPPED.is_of_deleted_topic(|| Some(current), || false));
+            assert!(!DROPPED.is_of_deleted_topic(|| Some(current), || true));
+        }
+    }
+}

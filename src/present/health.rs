@@ -1,0 +1,221 @@
+//! Words the verdict on a broker whose log dirs are in use, and its step.
+
+use jiff::tz::TimeZone;
+
+use super::pressure::{cause_text, filling_state};
+use super::replicas;
+use super::start_verdict::disk_damage_text;
+use super::text::{age, bytes, clock, count, plural, progress, sentence};
+use crate::check::health::cluster::{ClusterHealth, Membership};
+use crate::check::health::{Health, HealthCause, StartupProgress};
+use crate::check::step::{NextStep, StepKind};
+use crate::observe::server_log::BootPhase;
+use crate::plan::volumes::DirState;
+
+const WAIT_FOR_SYNC: &str = "wait until the replicas are in sync.";
+
+/// Returns the verdict and its reason, with the times of this host's zone.
+pub(crate) fn health_headline(health: &Health) -> String {
+    format!("{}: {}", health.label.text(), health_sentences(health, &TimeZone::system()).join(" "))
+}
+
+/// Returns the reason for a verdict.
+pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> {
+    let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
+    let also = health.also.as_ref().map(|it| format!("Also: {}", statement(it, zone)));
+    let sentences =
+        losses.into_iter().chain([statement(&health.cause, zone)]).chain(details(&health.cause)).chain(also);
+    sentences.filter(|it| !it.is_empty()).collect()
+}
+
+/// Returns what a cause is.
+pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
+    let fixed = match cause {
+        HealthCause::ForbiddenStartup { .. } => "This startup is not safe.",
+        HealthCause::CannotRegister { .. } => "The broker cannot register with a controller.",
+        HealthCause::Launching => "The JVM is running.",
+        HealthCause::Stopping => "The broker is shutting down.",
+        HealthCause::Absent(Membership::Fenced) => "The process is up, but the cluster sees this broker as down.",
+        HealthCause::Absent(_) => "The process is up, but this broker does not answer requests.",
+        HealthCause::Stuck(None) => "The replicas here do not catch up.",
+        HealthCause::NotAsked => "The cluster was not asked about the replicas.",
+        HealthCause::Awaited => "The broker is running.",
+        HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
+        HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
+        HealthCause::NotListed => "All replicas are in sync, but the cluster does not list this node as a broker.",
+        HealthCause::InSync { partitions: 0, .. } => "The cluster answers and has no partitions.",
+        HealthCause::InSync { partitions, .. } => {
+            return format!("All replicas of {} are in sync.", plural(*partitions, "partition", "partitions"));
+        }
+        HealthCause::KillAhead { at, by, .. } => {
+            return format!("The broker will be killed at {} by {by}.", clock(*at, zone));
+        }
+        HealthCause::DoomedLoop { history, .. } | HealthCause::CrashLoop { history } => return sentence(history),
+        HealthCause::FailuresOvercome { progress, .. } | HealthCause::Starting(progress) => {
+            return startup_text(*progress);
+        }
+        HealthCause::OtherKrescue(pid) => return format!("Another krescue (process {pid}) is changing the log dirs."),
+        HealthCause::StartupLosses(losses) => return losses_text(*losses),
+        HealthCause::Diagnosed(found) => return found.reason.clone(),
+        HealthCause::Full { dir, free, .. } => return format!("{dir} has {} free.", bytes(*free)),
+        HealthCause::FailedDir { dir, state } => {
+            return format!("The log dir {dir} is {}.", state.label().to_lowercase());
+        }
+        HealthCause::Filling { worst: (dir, pressure), .. } => return filling_state(dir, pressure),
+        HealthCause::Leaderless(offline) => return format!("{} offline, without a leader.", partitions_are(*offline)),
+        HealthCause::BelowMinIsr(below) => return format!("{} below min.insync.replicas.", partitions_are(*below)),
+        HealthCause::Stuck(Some((id, cause))) => {
+            return format!("Broker {id} does not catch up: {}.", replicas::cause(cause));
+        }
+        HealthCause::CatchingUp { replicas, seconds_left, dead_peer } => {
+            let behind = plural(*replicas, "replica here is", "replicas here are");
+            let peer = dead_peer.map_or_else(String::new, |id| format!(", and broker {id} is down"));
+            return format!("{behind} not in sync yet{}{peer}.", progress(None, *seconds_left));
+        }
+        HealthCause::CatchingUpOnDisk(seen) => match seen.fenced {
+            None => "The broker is up, but has not registered with the controller.",
+            Some(true) => "The broker is up, but the controller still fences it.",
+            Some(false) => {
+                return format!("{} of {} not in sync yet.", count(seen.not_in_sync), partitions_are(seen.partitions));
+            }
+        },
+        HealthCause::UnderReplicated { partitions, .. } => {
+            return format!("{} under-replicated.", partitions_are(*partitions));
+        }
+        HealthCause::EmergencySetting { first, more } => {
+            let others = if *more == 0 { String::new() } else { format!(" (and {more} more)") };
+            return format!(
+                "An emergency setting from {} is still in effect{others}.",
+                age(first.since, first.seen_at)
+            );
+        }
+        HealthCause::Damaged(known) => return format!("{}.", disk_damage_text(known)),
+    };
+    fixed.to_owned()
+}
+
+/// Returns what follows the statement of the main cause.
+fn details(cause: &HealthCause) -> Vec<String> {
+    match cause {
+        HealthCause::ForbiddenStartup { hazard, .. } => vec![hazard.clone()],
+        HealthCause::KillAhead { progress, .. } => vec![startup_text(*progress)],
+        HealthCause::CrashLoop { .. } => vec!["This one may succeed.".to_owned()],
+        HealthCause::FailuresOvercome { failed, .. } => {
+            vec![format!("The cause of the {failed} failed startups before it is gone.")]
+        }
+        HealthCause::Launching => vec![NOT_LOADING.to_owned()],
+        HealthCause::Full { is_offline, pressure, .. } => {
+            let effect = if *is_offline {
+                "Kafka has taken it offline, and runs no retention there."
+            } else {
+                "Kafka takes a full log dir offline."
+            };
+            [effect.to_owned()].into_iter().chain(pressure.as_ref().map(cause_text)).collect()
+        }
+        HealthCause::Filling { worst, urgent } => {
+            [cause_text(&worst.1)].into_iter().chain(urgent.as_ref().map(|it| filling_state(&it.0, &it.1))).collect()
+        }
+        HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
+        HealthCause::Awaited => vec!["Asking the cluster about its replicas.".to_owned()],
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the step that the cause of a verdict calls for.
+pub(crate) fn health_step(health: &Health) -> NextStep {
+    let see_replicas =
+        |purpose: &str, then: &str| StepKind::SeeReplicas { purpose: purpose.to_owned(), then: then.to_owned() };
+    let fix_replicas = |then: &str| see_replicas("to see the replicas.", then);
+    let kind = match &health.cause {
+        HealthCause::Diagnosed(found) => return found.step.clone(),
+        HealthCause::ForbiddenStartup { stop, pid, .. } => {
+            return NextStep::stop(StepKind::StopNow { command: stop.clone(), pid: *pid });
+        }
+        HealthCause::KillAhead { stop, .. } | HealthCause::DoomedLoop { stop, .. } => {
+            return NextStep::stop(StepKind::RecoverOffline(stop.clone()));
+        }
+        HealthCause::CannotRegister { remedy } => StepKind::Plain(format!("{remedy}.")),
+        HealthCause::CrashLoop { .. }
+        | HealthCause::FailuresOvercome { .. }
+        | HealthCause::Starting(_)
+        | HealthCause::Launching => StepKind::FollowStartup,
+        HealthCause::Stopping => StepKind::Plain(
+            "wait until the process has exited. After a kill, the next startup needs a recovery.".to_owned(),
+        ),
+        HealthCause::OtherKrescue(_) => StepKind::Plain("wait for its job.".to_owned()),
+        HealthCause::StartupLosses(_) => StepKind::SeeLosses,
+        HealthCause::Full { is_offline, .. } => StepKind::FreeSpace { is_served: !is_offline },
+        HealthCause::Filling { .. } => StepKind::FreeSpace { is_served: true },
+        HealthCause::FailedDir { state, .. } => StepKind::RepairDisk { is_offline: *state == DirState::Offline },
+        HealthCause::Absent(_) => fix_replicas("read Kafka's server.log, and check the broker's network."),
+        HealthCause::Leaderless(_) | HealthCause::BelowMinIsr(_) => {
+            fix_replicas("bring back the replicas that are down or behind.")
+        }
+        HealthCause::Stuck(Some((_, cause))) => fix_replicas(replicas::remedy(cause)),
+        HealthCause::Stuck(None) => fix_replicas("select a replica to see its cause."),
+        HealthCause::CatchingUp { .. } | HealthCause::CatchingUpOnDisk(_) => {
+            let warning = "Do not stop another broker yet.";
+            see_replicas(&format!("to watch the lag. {warning}"), &format!("{WAIT_FOR_SYNC} {warning}"))
+        }
+        HealthCause::UnderReplicated { dead_peer, .. } => {
+            let (purpose, then) = match dead_peer {
+                Some(id) => (format!("to see broker {id}, which is down."), format!("start broker {id}.")),
+                None => ("to see who is behind.".to_owned(), WAIT_FOR_SYNC.to_owned()),
+            };
+            let warning = "Do not stop this broker yet.";
+            see_replicas(&format!("{purpose} {warning}"), &format!("{then} {warning}"))
+        }
+        HealthCause::EmergencySetting { .. } => StepKind::RestoreSetting,
+        HealthCause::Damaged(_) => StepKind::SeeDamage,
+        HealthCause::Unreachable | HealthCause::HiddenTopics | HealthCause::NotListed => {
+            see_replicas("to see why.", "fix the cause. The verdict then changes by itself.")
+        }
+        HealthCause::InSync { only_here: Some(0), .. } => {
+            StepKind::Plain("nothing to do. Before a stop, run krescue preflight --stop.".to_owned())
+        }
+        HealthCause::InSync { only_here: Some(only), .. } => StepKind::Plain(format!(
+            "nothing to do. Stopping this broker takes {} offline.",
+            plural(*only, "partition", "partitions")
+        )),
+        HealthCause::NotAsked | HealthCause::Awaited | HealthCause::InSync { only_here: None, .. } => StepKind::Nothing,
+    };
+    kind.into()
+}
+
+const NOT_LOADING: &str = "Kafka has not begun to load its partitions.";
+
+fn startup_text(startup: StartupProgress) -> String {
+    match startup.phase {
+        BootPhase::Starting => NOT_LOADING.to_owned(),
+        BootPhase::Loading => {
+            let verb = if startup.is_recovery { "recovering" } else { "loading" };
+            let subject = match startup.partitions {
+                0 => "its partitions".to_owned(),
+                total => plural(total, "partition", "partitions"),
+            };
+            format!("Kafka is {verb} {subject}{}.", progress(startup.percent, startup.seconds_left))
+        }
+        BootPhase::CatchingUp => "The partitions are loaded. Kafka is joining the cluster.".to_owned(),
+        BootPhase::Opening | BootPhase::Ended => {
+            "The partitions are loaded. Kafka is opening its listeners.".to_owned()
+        }
+    }
+}
+
+fn losses_text(losses: u64) -> String {
+    format!("Kafka reported {} in this startup.", plural(losses, "data loss", "data losses"))
+}
+
+impl ClusterHealth {
+    pub(crate) fn summary(&self) -> String {
+        let brokers = plural(self.brokers_up, "broker is", "brokers are");
+        match self.under_replicated {
+            0 => format!("{brokers} up, no partition is under-replicated"),
+            count => format!("{brokers} up, {} under-replicated", partitions_are(count)),
+        }
+    }
+}
+
+fn partitions_are(count: u64) -> String {
+    plural(count, "partition is", "partitions are")
+}

@@ -1,0 +1,83 @@
+//! Words the next step for a command.
+
+use serde::Serialize;
+
+use super::text::{bytes, capitalized, duration, sentence};
+use crate::check::step::{NextStep, StepKind};
+use crate::terms::shell;
+
+/// The fields of a next step in a JSON summary.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[expect(clippy::struct_field_names, reason = "they are flattened into a summary")]
+pub(crate) struct NextFields {
+    next_command: Option<Vec<String>>,
+    next_text: Option<String>,
+    next_code: Option<String>,
+}
+
+impl NextStep {
+    /// Returns the step in full sentences.
+    pub(crate) fn text(&self) -> Option<String> {
+        self.text_with("")
+    }
+
+    /// Works like [`Self::text`]. A command in it gets the global `options` that name this broker, each after a space.
+    pub(crate) fn text_with(&self, options: &str) -> Option<String> {
+        let run = |what: &str, command: &str| format!("{what}: krescue{options} {command}");
+        Some(match &self.kind {
+            // The list of problems or of unfinished work has the step.
+            StepKind::Nothing | StepKind::RestoreSetting | StepKind::SeeDamage => return None,
+            StepKind::Plan { action, .. } => sentence(action),
+            StepKind::Outside(text) => text.clone(),
+            StepKind::Start(None) => "Start the broker.".to_owned(),
+            StepKind::Start(Some(command)) => format!("Start the broker: {command}"),
+            StepKind::Plain(text) | StepKind::SeeReplicas { then: text, .. } => capitalized(text),
+            StepKind::StopNow { command, pid } => capitalized(&stop_now(command.as_deref(), *pid)),
+            StepKind::RecoverOffline(stop) => {
+                let stop =
+                    stop.as_ref().map_or_else(|| " and whatever restarts it".to_owned(), |it| format!(" ({it})"));
+                run(&format!("Stop the broker{stop}, then recover it offline"), "recover --hand-over clean")
+            }
+            StepKind::NameVersion => "Name the Kafka version with --kafka-version.".to_owned(),
+            StepKind::FollowStartup => run("Wait, and follow the startup", "watch"),
+            StepKind::SeeLosses => run("Follow the startup", "watch"),
+            StepKind::RepairDisk { .. } => run("Repair or replace the disk. See the cause", "volumes"),
+            StepKind::FreeSpace { .. } => run("See what fills it", "volumes"),
+            StepKind::CheckAgain { .. } => run("Check again", "preflight"),
+        })
+    }
+
+    /// Returns the step's command for a shell, if it is a plan.
+    pub(crate) fn command(&self) -> Option<String> {
+        Some(format!("krescue {}", shell::join(self.arguments()?)))
+    }
+
+    pub(crate) fn fields(&self) -> NextFields {
+        NextFields {
+            next_command: self.arguments().map(<[String]>::to_vec),
+            next_text: self.text(),
+            next_code: self.code.clone(),
+        }
+    }
+}
+
+/// Words the step that stops the broker. `command` is that of its service.
+pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
+    match (command, pid) {
+        (Some(command), _) => format!("stop the broker now: {command}"),
+        // After SIGTERM, Kafka can go on recovering for seconds.
+        (None, Some(pid)) => {
+            format!("stop the broker now, and whatever restarts it: kill -9 {pid}")
+        }
+        (None, None) => "stop the broker now, and whatever restarts it.".to_owned(),
+    }
+}
+
+/// Returns the action of a recovery that spares Kafka `saved` bytes, which the scan has read at `bytes_per_second`.
+pub(crate) fn faster_recovery(saved: u64, bytes_per_second: Option<u64>) -> String {
+    let saving = match bytes_per_second {
+        Some(rate @ 1..) => format!("about {} of startup", duration(saved.div_ceil(rate))),
+        _ => format!("Kafka from reading {}", bytes(saved)),
+    };
+    format!("recover the broker, which saves {saving}")
+}
