@@ -4,12 +4,14 @@
 //!
 //! # The flow
 //!
-//! 1. **Inspect.** [`mod@format`] decodes the files, and [`log`] reports what is wrong with them as [`log::Finding`]s.
+//! 1. **Inspect.** A scan decodes the files, and reports what is wrong with them as [`log::Finding`]s.
 //!    Nothing changes, and damage is a result, not an `Err`.
 //! 2. **Plan.** [`plan`] turns the findings into steps that name every byte they would change.
 //!    [`engine::start_plan`] does both for whole log dirs.
 //! 3. **Apply.** [`engine::PlanStore`] stores the plan under its hash, and [`engine::start_job`] applies it in a
 //!    process of its own. Deleted data goes to a quarantine, so that the plan can be undone.
+//!
+//! These pages show the items that this flow needs. The other public items are hidden, and keep compiling.
 //!
 //! # Scan a log dir
 //!
@@ -106,26 +108,38 @@
 #[cfg(all(test, feature = "tui"))]
 extern crate self as krescue;
 
+#[doc(hidden)]
 pub mod app;
 mod check;
 pub mod cli;
+#[doc(hidden)]
 pub mod client;
+#[doc(hidden)]
 pub mod cluster;
 mod compat;
 #[cfg(feature = "tui")]
+#[doc(hidden)]
 pub mod dashboard;
 pub mod demo;
+#[doc(hidden)]
 pub mod disk;
 pub mod engine;
+#[doc(hidden)]
 pub mod format;
 mod host;
 pub mod log;
+#[doc(hidden)]
 pub mod mirror;
+#[doc(hidden)]
 pub mod observe;
+#[doc(hidden)]
 pub mod ops;
 pub mod plan;
+#[doc(hidden)]
 pub mod present;
+#[doc(hidden)]
 pub mod settings;
 pub mod terms;
 #[cfg(feature = "tui")]
+#[doc(hidden)]
 pub mod tui;

@@ -2,7 +2,9 @@
 
 mod admin_run;
 mod apply;
+#[doc(hidden)]
 pub mod args;
+#[doc(hidden)]
 pub mod command;
 mod confirm;
 mod context;
@@ -18,5 +20,9 @@ mod value;
 
 #[doc(hidden)]
 pub use crate::compat::cli::*;
+
 pub use run::run;
-pub use value::HashPrefix;
+
+// Rustdoc shows only what a program needs. These items are released too.
+#[doc(hidden)]
+pub use self::value::HashPrefix;

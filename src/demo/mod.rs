@@ -24,23 +24,29 @@ mod tree;
 pub(crate) mod volumes;
 
 pub(crate) use broker::ANSWERS;
-pub use broker::write_broker;
 #[cfg(feature = "tui")]
 pub(crate) use broker::{write_no_leader, write_only_copy};
 #[cfg(feature = "tui")]
 pub(crate) use dying_disk::{is_evacuated, retire_disk, write_dying_disk};
 #[cfg(feature = "tui")]
 pub(crate) use full_disk::fill_disk;
-pub use full_disk::{FullDisk, FullVolume, write_full_disk};
-pub use large::{LargeSpec, write_large};
 #[cfg(feature = "tui")]
 pub(crate) use large_metadata::register_partitions;
 pub(crate) use marker::{MARKER, Marker, VERSION_KEY};
 #[cfg(feature = "tui")]
 pub(crate) use metadata::write_lost_metadata;
-pub use mirror::{DemoMirror, write_mirror};
-pub use recordings::{boot_recording, cluster_recording};
-pub use retention::write_retention;
 #[cfg(feature = "tui")]
 pub(crate) use retention::write_size_limited;
+
 pub use tree::{DemoError, DemoTree, write_crashed};
+
+// Rustdoc shows only what a program needs. These items are released too.
+#[doc(hidden)]
+pub use self::{
+    broker::write_broker,
+    full_disk::{FullDisk, FullVolume, write_full_disk},
+    large::{LargeSpec, write_large},
+    mirror::{DemoMirror, write_mirror},
+    recordings::{boot_recording, cluster_recording},
+    retention::write_retention,
+};

@@ -171,10 +171,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn listings_and_small_files_are_remembered_only_between_begin_and_end() {
-        let (dir, disk) = (tempfile::tempdir().unwrap(), Snapshot::default());
+    fn listings_and_small_files_are_remembered_unless_the_view_is_live() {
+        let (dir, disk) = (tempfile::tempdir().unwrap(), Snapshot::remembering());
+        let live = Snapshot::default();
         let files = ["small", "large"].map(|it| dir.path().join(it));
-        let write_and_read = |byte| {
+        let write_and_read = |disk: &Snapshot, byte| {
             for (path, len) in files.iter().zip([4096, 4097]) {
                 fs::write(path, vec![byte; len]).unwrap();
             }
@@ -187,13 +188,13 @@ mod tests {
             };
             (files.each_ref().map(last), disk.list(dir.path()).unwrap().len())
         };
-        assert_eq!(write_and_read(1), ([1, 1], 3));
-        disk.begin();
-        assert_eq!(write_and_read(2), ([2, 2], 4));
-        assert_eq!(write_and_read(3), ([2, 3], 4));
+        assert_eq!(write_and_read(&live, 1), ([1, 1], 3));
+
+        assert_eq!(write_and_read(&disk, 2), ([2, 2], 4));
+        assert_eq!(write_and_read(&disk, 3), ([2, 3], 4));
         assert_eq!(RealStorage.list(dir.path()).unwrap().len(), 5);
         assert!(disk.remove(&files[0]).is_err());
-        disk.end();
-        assert_eq!(write_and_read(4), ([4, 4], 6));
+
+        assert_eq!(write_and_read(&live, 4), ([4, 4], 6));
     }
 }

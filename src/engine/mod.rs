@@ -27,44 +27,20 @@ mod store;
 mod survey;
 
 pub(crate) use apply::obstacles::{Obstacle, Shortage, check_obstacles};
-pub use apply::run::apply_here;
 pub(crate) use apply::unchanged::is_failed_dir;
-pub use audit::audit_file::{AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit};
 pub(crate) use audit::audit_file::{AuditRecord, read_audit_records, read_standing_records};
-pub use audit::job_audit::audit_refusal;
-pub use backup::kept_plans::{PlanBackup, list_backups, purge_backup};
 pub(crate) use backup::saves::Save;
-pub use error::EngineError;
-pub use event::{DirProgress, JobEvent, JobOutcome, LogState, Phase, Progress};
 pub(crate) use export::{
     ExportCheckpoints, ExportCounts, ExportFilter, ExportSink, ExportSource, ExportedRecord, Isolation,
     Part as ExportPart, RecordLines, SkipReason, Skipped,
 };
 pub(crate) use job::handle::set_job_log_file;
 pub(crate) use job::handle::start_job_for;
-pub use job::handle::{
-    BriefEvent, JOB_SUBCOMMAND, JobHandle, JobState, JobSummary, Tail, interrupted_clock, list_jobs, request_stop,
-    start_job,
-};
 pub(crate) use job::job_dir::jobs_dir;
-pub use job::job_run::run_job;
-pub use job::job_spec::{Confirmed, JobId, JobSpec, ParseJobIdError, Who};
 pub(crate) use mirror_facts::{CommitReach, read_commits};
-pub use mirror_facts::{
-    FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_group_commits, read_uncopied,
-};
 pub(crate) use planning::bad_sectors::is_unreadable_index;
-pub use planning::cleanup_job::{CleanupDraft, CleanupSpec, GroupsLookup, ProofLookup, make_cleanup};
 pub(crate) use planning::evacuation::{EvacuationSpec, plan_evacuation};
-pub use planning::index_repair::{WrongIndex, is_wrong_index, plan_indexes};
-pub use planning::plan_job::{PlanHandle, plan_here, start_plan};
-pub use planning::plan_spec::{
-    BrokerActivity, Decisions, PlanSpec, Reading, Replicas, TieredTopics, TopicConfigs, TruncationSpec,
-};
-pub use planning::relocation_job::{RelocationSpec, make_relocation};
-pub use planning::salvage::spec::SalvageSpec;
 pub(crate) use planning::salvage::spec::{AcknowledgedCut, Donor, DonorError};
-pub use planning::undo_plan::plan_undo;
 pub(crate) use planning::{
     cleanup_held::HeldSpace,
     cleanup_job::{CleanupFiles, PartitionOnDisk, moves_a_log_start},
@@ -79,34 +55,64 @@ pub(crate) use planning::{
 pub(crate) use prescan::{PassDir, PassFailure, Prescanner};
 pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
-pub use read::follower_logs::{ReplicaOnDisk, read_follower_logs};
 pub(crate) use read::follower_logs::{read_broker_epoch, read_histories, topic_id};
 pub(crate) use read::gaps::read_around_bad_sectors;
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
-pub use read::metadata_dir::{follow_metadata_dir, read_metadata_dir};
 pub(crate) use read::metadata_dir::{read_current_files, read_valid_records};
-pub use read::node_files::{NodeFiles, read_node_files};
 pub(crate) use read::obsolete_strays::obsolete_strays;
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
 pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
-pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
 pub(crate) use segments::{Frontier, last_timed_offset, read_retention_with_times, read_segment_time};
-pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
 pub(crate) use store::damage_store::damaged_partitions;
-pub use store::live_store::{ActiveChange, LiveStore, audit_live};
 pub(crate) use store::live_store::{audit_change, audit_confirmed};
-pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub(crate) use store::prune::prune_history;
 pub(crate) use store::scans::{SavedFolders, SavedScans, ScanStore, StoredScan, release_scan_space};
 pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
-pub use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};
-pub use survey::volume_facts::volume_facts;
-pub use survey::volume_samples::{keep_volume_samples, volume_samples};
-pub use survey::volume_survey::{SurveyEvent, log_files, survey, survey_all};
 
 #[doc(hidden)]
 pub use crate::compat::engine::*;
+
+pub use error::EngineError;
+pub use event::{JobEvent, JobOutcome, Progress};
+pub use job::handle::{JobHandle, start_job};
+pub use job::job_spec::{JobId, JobSpec};
+pub use planning::plan_job::{PlanHandle, start_plan};
+pub use planning::plan_spec::{PlanSpec, Reading};
+pub use planning::undo_plan::plan_undo;
+pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
+
+// Rustdoc shows only what a program needs. These items are released too.
+#[doc(hidden)]
+pub use self::{
+    apply::run::apply_here,
+    audit::audit_file::{AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit},
+    audit::job_audit::audit_refusal,
+    backup::kept_plans::{PlanBackup, list_backups, purge_backup},
+    event::{DirProgress, LogState, Phase},
+    job::handle::{BriefEvent, JOB_SUBCOMMAND, JobState, JobSummary, Tail, interrupted_clock, list_jobs, request_stop},
+    job::job_run::run_job,
+    job::job_spec::{Confirmed, ParseJobIdError, Who},
+    mirror_facts::{
+        FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_group_commits, read_uncopied,
+    },
+    planning::cleanup_job::{CleanupDraft, CleanupSpec, GroupsLookup, ProofLookup, make_cleanup},
+    planning::index_repair::{WrongIndex, is_wrong_index, plan_indexes},
+    planning::plan_job::plan_here,
+    planning::plan_spec::{BrokerActivity, Decisions, Replicas, TieredTopics, TopicConfigs, TruncationSpec},
+    planning::relocation_job::{RelocationSpec, make_relocation},
+    planning::salvage::spec::SalvageSpec,
+    read::follower_logs::{ReplicaOnDisk, read_follower_logs},
+    read::metadata_dir::{follow_metadata_dir, read_metadata_dir},
+    read::node_files::{NodeFiles, read_node_files},
+    read::startup_facts::{StartupReadProgress, read_startup_facts},
+    segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention},
+    store::live_store::{ActiveChange, LiveStore, audit_live},
+    store::verify_store::{VerifiedLog, VerifyStore, verify_stamp},
+    survey::volume_facts::volume_facts,
+    survey::volume_samples::{keep_volume_samples, volume_samples},
+    survey::volume_survey::{SurveyEvent, log_files, survey, survey_all},
+};

@@ -32,31 +32,38 @@ mod usage;
 mod walk;
 mod whole_batches;
 
-pub use cut_search::{CutFound, CutSearch};
-pub use damage::{Damage, DamageSigns};
 pub(crate) use damage::{DamageCause, DamagedPlace, Surroundings};
-pub use finding::{Finding, FindingCode, Severity};
-pub use header_walk::{NextOffsetWalk, WalkUntil, Walked};
-pub use index_check::IndexFault;
-pub use index_search::{OffsetIndexSearch, TimeIndexSearch, txn_index_cut};
-pub use leader_epochs::LeaderEpochs;
-pub use offset_gap::{GapSearch, OffsetGap, gap_suspects};
-pub use offset_search::{Lookup, OffsetSearch};
-pub use parser::{Feed, SegmentLimits, SegmentParser};
-pub use producer_event::{DataRun, EpochStart, Marker, ProducerEvent};
-pub use producer_replay::{ProducerReplay, Replayed};
-pub use producer_state::ProducerState;
 pub(crate) use scan_state::SavedMark;
-pub use segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport};
-pub use segment_scanner::SegmentScanner;
-pub use split_walk::{Piece, Split, SplitIndexing, SplitWalk};
-pub use time_walk::{HeaderTimes, TimeWalk};
 pub(crate) use transaction_walk::OpenTransactions;
-pub use usage::{Usage, UsageByKind, UsageKind};
-pub use walk::valid_batches;
 pub(crate) use walk::{
     BatchWalk, Corrected, Correction, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource, Witnesses,
     correct, header_at, shows_compaction, valid_at,
+};
+
+pub use damage::Damage;
+pub use finding::{Finding, FindingCode, Severity};
+
+// Rustdoc shows only what a program needs. These items are released too.
+#[doc(hidden)]
+pub use self::{
+    cut_search::{CutFound, CutSearch},
+    damage::DamageSigns,
+    header_walk::{NextOffsetWalk, WalkUntil, Walked},
+    index_check::IndexFault,
+    index_search::{OffsetIndexSearch, TimeIndexSearch, txn_index_cut},
+    leader_epochs::LeaderEpochs,
+    offset_gap::{GapSearch, OffsetGap, gap_suspects},
+    offset_search::{Lookup, OffsetSearch},
+    parser::{Feed, SegmentLimits, SegmentParser},
+    producer_event::{DataRun, EpochStart, Marker, ProducerEvent},
+    producer_replay::{ProducerReplay, Replayed},
+    producer_state::ProducerState,
+    segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport},
+    segment_scanner::SegmentScanner,
+    split_walk::{Piece, Split, SplitIndexing, SplitWalk},
+    time_walk::{HeaderTimes, TimeWalk},
+    usage::{Usage, UsageByKind, UsageKind},
+    walk::valid_batches,
 };
 
 /// Checks whether a partition dir has the name that Kafka gives to a stray partition.

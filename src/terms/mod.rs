@@ -34,10 +34,18 @@ mod timestamp;
 
 pub(crate) use io_failure::{DISK_HANGS, IoFailure, lead_in};
 pub(crate) use isr_exits::IsrExits;
-pub use kafka_version::{KafkaVersion, ParseVersionError};
-pub use offset::{LeaderEpoch, Offset, Position};
 pub(crate) use order::Order;
-pub use partition::{TopicPartition, Uuid};
-pub use producer::{ProducerEpoch, ProducerId};
 pub(crate) use recurrence::Recurrence;
+
+pub use kafka_version::KafkaVersion;
+pub use offset::{LeaderEpoch, Offset, Position};
+pub use partition::TopicPartition;
 pub use timestamp::Timestamp;
+
+// Rustdoc shows only what a program needs. These items are released too.
+#[doc(hidden)]
+pub use self::{
+    kafka_version::ParseVersionError,
+    partition::Uuid,
+    producer::{ProducerEpoch, ProducerId},
+};

@@ -5,6 +5,7 @@
 mod checks;
 
 mod advice;
+mod agreement;
 mod apply_job;
 mod architecture;
 mod balance;

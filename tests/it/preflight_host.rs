@@ -150,10 +150,10 @@ fn a_recovery_warns_if_the_next_startup_would_destroy_data() {
         findings.iter().find(is_fatal).cloned()
     };
     for (hand_over, options, word) in [
-        ("none", "nr_inodes=60", "inodes, but only"),
-        ("verify", "nr_inodes=60", "inodes, but only"),
-        ("none", "size=1m", "too little for the startup"),
-        ("verify", "size=1m", "too little for the startup"),
+        ("none", "nr_inodes=60", "free inodes"),
+        ("verify", "nr_inodes=60", "free inodes"),
+        ("none", "size=1m", "but its volume has only"),
+        ("verify", "size=1m", "but its volume has only"),
     ] {
         let tree = Tree::t4_unflushed();
         mount_tmpfs(&tree.path("mount"), options);
@@ -168,7 +168,7 @@ fn a_recovery_warns_if_the_next_startup_would_destroy_data() {
         let told = risk(&tree, hand_over).unwrap();
         let text = told["text"].as_str().unwrap();
         assert!(text.contains(word), "{text}");
-        assert!(text.contains("empties segments"), "{text}");
+        assert!(text.contains("empty the segments that it recovers"), "{text}");
         assert_ne!(told["next"], "");
     }
 }

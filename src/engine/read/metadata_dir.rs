@@ -175,8 +175,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let log = dir.path().join("00000000000000000000.log");
         std::fs::write(&log, case_batch(0, 1)).unwrap();
-        let listed = crate::disk::Snapshot::default();
-        listed.begin();
+        let listed = crate::disk::Snapshot::remembering();
         assert_eq!(files(&listed, dir.path()).unwrap().len(), 1);
         std::fs::remove_file(&log).unwrap();
         for dir in [dir.path(), &dir.path().join("missing")] {

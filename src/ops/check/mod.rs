@@ -143,7 +143,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     let scan = Scan { plan: &plan, reading, decisions: checked.decisions.as_ref() };
     let books = Books { context, host, inventory: Inventory::of(host, &startup) };
     let mut awaits_commits = gather::add_scan(&mut facts, &books, scan);
-    if !is_scan && let Some(with_answer) = ask_about_losses(host, &facts, scan) {
+    if !is_scan && let Some(with_answer) = with_answer_of_peers(host, &facts, scan) {
         facts = with_answer;
     }
     if is_forbidden && let Some(bans) = Bans::load(host) {
@@ -180,7 +180,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
 
 /// Returns the facts of a listing again, with the answer of the other brokers. They are asked only if nothing but a
 /// loss forbids the start, because the leaders may make up for it.
-fn ask_about_losses(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) -> Option<CheckFacts> {
+fn with_answer_of_peers(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) -> Option<CheckFacts> {
     let worst = || judge(unasked, None).problems.iter().map(Impact::of).min();
     if !host.presence.is_down() || host.has_cluster_answer() || worst() != Some(Impact::DataLoss) {
         return None;
