@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn a_lost_tail_forbids_the_start_unless_it_is_confirmed_or_cannot_spread() {
-        let tail = || loss(FindingCode::EndBelowHighWatermark);
+        let tail = || loss(FindingCode::EndBelowHighWatermark).loses(0);
         assert_eq!(verdict(tail(), Evidence::default()), StartVerdict::DoNotStart);
         assert_eq!(
             verdict(tail(), Evidence { followed: orders(), ..Evidence::default() }),

@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::check::denied::Denials;
+use crate::disk::unless_hung;
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::{Candidate, Host};
 use crate::log::FindingCode;
@@ -18,7 +19,10 @@ impl Candidate {
     pub(crate) fn runs_as_broker_user(&self) -> bool {
         let user = nix::unistd::geteuid().as_raw();
         let mut dirs = self.broker.log_dirs.value.iter();
-        dirs.any(|dir| fs::metadata(dir.join(META_PROPERTIES)).is_ok_and(|file| file.uid() == user))
+        dirs.any(|dir| {
+            unless_hung(dir, |it| fs::metadata(it.join(META_PROPERTIES)).ok().map(|file| file.uid()))
+                == Some(Some(user))
+        })
     }
 
     /// Returns the log dirs that krescue may not list although the broker may be using them.

@@ -102,8 +102,8 @@ fn rank(verdict: &str) -> usize {
 
 /// Returns the verdict of `preflight` on the broker of `seed`, and whether its startup fails.
 fn compare(seed: u64) -> (String, bool) {
-    let (home, mut random) = (fast_tempdir(), Random::new(seed));
-    let tree = krescue::demo::write_broker(&home.path().join("broker")).unwrap();
+    let (home, folder, mut random) = (fast_tempdir(), fast_tempdir(), Random::new(seed));
+    let tree = krescue::demo::write_broker(folder.path()).unwrap();
     // The demo's own damage would decide every verdict.
     for name in ["payments-1", "orders-2"] {
         fs::remove_dir_all(tree.log_dirs[0].join(name)).unwrap();
@@ -177,8 +177,8 @@ fn every_command_the_metrics_and_the_banner_give_one_verdict() {
 /// Kafka replaces this file by a rename, so it starts although it may not write to it.
 #[test]
 fn a_read_only_epoch_checkpoint_is_fatal_for_no_command() {
-    let home = fast_tempdir();
-    let tree = krescue::demo::write_broker(&home.path().join("broker")).unwrap();
+    let (home, folder) = (fast_tempdir(), fast_tempdir());
+    let tree = krescue::demo::write_broker(folder.path()).unwrap();
     Fault::ReadOnlyEpochs.apply(&tree.log_dirs[0].join("orders-1"), &mut Random::new(0));
     if is_root() {
         tree.log_dirs.iter().for_each(|it| give_away(it));

@@ -45,7 +45,7 @@ impl Host {
     /// Returns the user that the broker runs as.
     pub(crate) fn broker_user(&self) -> Option<&StartupUser> {
         let find = || {
-            let dirs = self.candidate.broker.log_dirs.value.iter().cloned().chain(configured_metadata_dir(self));
+            let dirs = self.log_dirs.iter().cloned().chain(configured_metadata_dir(self));
             let owners = dirs.filter_map(|dir| {
                 let owner = *LogDirListing::read(self.disk(), &dir).ok()?.file(META_PROPERTIES)?;
                 Some((dir.join(META_PROPERTIES), owner.uid, owner.gid))

@@ -148,8 +148,9 @@ fn the_layers_only_reexport_the_adapters() {
 #[test]
 fn pure_layers_use_only_the_events_of_the_engine() {
     let engine = read("engine/mod.rs");
-    let (_, mut group) = engine.split_once("pub use event::").unwrap();
-    let events: Vec<String> = expand(&[], &mut group).into_iter().map(|it| it.name).collect();
+    let groups = ["pub use event::", "    event::"].map(|start| engine.split_once(start).unwrap().1);
+    let events: Vec<String> =
+        groups.into_iter().flat_map(|mut group| expand(&[], &mut group)).map(|it| it.name).collect();
     // An audit entry is a stored event.
     let is_event = |name: &String| events.contains(name) || name.starts_with("Audit");
     let table = layer_table();

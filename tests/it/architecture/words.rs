@@ -27,6 +27,7 @@ const TYPED_TEXT: &[&str] = &["app/state/replicas/table.rs", "app/state/segments
 /// The one reader of each sentence or keyword that a stored file or public type holds in place of a value.
 const STORED_SENTENCES: &[&str] = &[
     "app/state/logs/mod.rs",
+    "log/finding.rs",
     "ops/admin/apply.rs",
     "plan/salvage/refusal.rs",
     "plan/version_source.rs",
@@ -34,7 +35,6 @@ const STORED_SENTENCES: &[&str] = &[
     "present/metadata.rs",
     "present/mirror/mod.rs",
     "present/replicas/facts.rs",
-    "check/crash_loop.rs",
     "terms/io_failure.rs",
     "tui/theme.rs",
 ];
