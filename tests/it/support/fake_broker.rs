@@ -45,6 +45,11 @@ impl FakeBroker {
             .stdout(out)
             .spawn()
             .unwrap();
+        // The kernel reports a successful exec before the new command line can be read.
+        let cmdline = format!("/proc/{}/cmdline", child.id());
+        while std::fs::read(&cmdline).is_ok_and(|it| it.is_empty()) {
+            std::thread::yield_now();
+        }
         Self(child)
     }
 
