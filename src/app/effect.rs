@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 
-use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget};
-use crate::terms::Position;
+use crate::plan::{ChangeRequest, HandOver, OnLoss, PlanFormat, TruncationTarget};
+use crate::terms::{KafkaVersion, Position};
 
 use super::event::Level;
 use super::state::LogId;
-use super::state::forms::FormRequest;
-use crate::present::mirror::failover::FailoverRequest;
+use super::state::forms::Submission;
+use super::state::forms::query::Question;
+use crate::present::mirror::failover::{ChecklistRequest, FailoverRequest};
 use crate::present::recording::Fact;
 
 /// The source of a log line. Each source has its own level.
@@ -61,7 +62,7 @@ pub struct PlanRequest {
 
 /// One effect outside of the state.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Effect {
+pub(crate) enum AppEffect {
     /// Opens the broker of this index among those found.
     OpenBroker(usize),
     /// Lists names, sizes and checkpoints. For a stopped broker, the automatic check follows.
@@ -74,16 +75,12 @@ pub enum Effect {
     SampleVolumes,
     /// Lists the files of a dir.
     ListFiles {
-        /// The log dir that contains the partition dir.
         dir: PathBuf,
-        /// The name of the partition dir.
         name: String,
     },
     /// Finds what can be deleted to free space.
     OfferFree {
-        /// A log dir on the volume.
         dir: PathBuf,
-        /// The number of bytes to free.
         target: u64,
     },
     /// Reads batches and makes a plan.
@@ -96,63 +93,68 @@ pub enum Effect {
     CancelPlan,
     /// Starts the job that applies a stored plan. The plan must have been shown and confirmed.
     Apply {
-        /// The hash of the stored plan to apply.
         plan: String,
     },
     /// Asks a job to stop after its current step.
     StopJob {
-        /// The id of the job.
         job: String,
     },
     /// Reads bytes of a file for the detail view.
     ReadBytes {
-        /// The partition that the file belongs to.
         log: LogId,
-        /// The file, with its path.
         file: PathBuf,
-        /// The position in the file.
         position: Position,
     },
     /// Starts or pauses the polling of the running cluster.
     WatchCluster(bool),
     /// Polls the running cluster now.
     AskCluster,
-    /// Plans a change of the running cluster.
-    PlanLive(AdminRequest),
     /// Plans the failover of consumer groups to a flow's target cluster.
     PlanFailover(FailoverRequest),
-    /// Applies a stored plan to the running cluster. The plan must have been shown and confirmed.
-    ApplyLive {
-        /// The hash of the stored plan to apply.
-        hash: String,
-    },
     /// Reads the state of MirrorMaker 2.
     ReadMirror,
-    /// Reads the facts that a form shows.
-    ReadForm(FormRequest),
     /// Writes the screen to a file.
     SaveScreen,
     /// Starts a recording, or ends the running one.
     Record {
-        /// The file; `None` for a new one in the state dir.
         file: Option<PathBuf>,
-        /// The current facts, which are written at the start of the recording.
         known: Vec<Fact>,
     },
     /// Throws away input that was typed ahead.
     DrainInput,
     /// Writes a line to krescue's log.
     Log {
-        /// The source of the line.
         target: Target,
-        /// The level of the line.
         level: Level,
-        /// The message to log.
         text: String,
     },
     /// Ends the program.
     Quit,
+    /// Plans a change to the running cluster.
+    PlanChange(ChangeRequest),
+    /// Plans the balance of a running broker. The throttle is in bytes per second.
+    PlanBalance {
+        broker: i32,
+        throttle: Option<u64>,
+    },
+    /// Applies the stored and confirmed plan with this hash to the running cluster.
+    ApplyChange {
+        hash: String,
+        format: PlanFormat,
+        /// Whether the change is meant to stay.
+        is_lasting: bool,
+    },
+    MakeChecklist(ChecklistRequest),
+    /// Makes all later checks and plans for this Kafka version.
+    UseVersion(KafkaVersion),
+    Ask(Question),
+    /// Works out what a form has submitted. It cancels the previous submission.
+    Submit(Submission),
+    CancelSubmission,
 }
+
+/// The effects of one event, in the order in which they run.
+pub(super) type Effects = Vec<AppEffect>;
 
 #[doc(hidden)]
 pub use crate::compat::app::effect::*;

@@ -1,30 +1,38 @@
 //! The events that change the state.
 
+use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::action::{Action, PaneId};
+use super::effect::PlanRequest;
+use super::state::advice::{Advice, PlanFacts, Refused};
+use super::state::forms::admin::{ActiveChanges, CheckedPlan};
+use super::state::forms::query::Answer;
+use super::state::forms::service::ServiceEvent;
+use super::state::forms::{FormResult, Submission};
+use super::state::free_space::FreeFacts;
+use super::state::lifecycle::Lifecycle;
+use super::state::{KilledJob, LogId, RetentionFacts, StoredReplicas, WorkKind};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::startup::StartupCheck;
+use crate::check::report::HostReport;
 use crate::engine::{JobEvent, Progress};
 use crate::observe::cluster::HiddenTopics;
 use crate::observe::{BootReport, History};
+use crate::plan::cleanup::BackupPlace;
 use crate::plan::preflight::Problem;
-use crate::plan::volumes::FileUsage;
-use crate::plan::{LivePlan, RecoveryPlan};
-use crate::terms::{Position, Timestamp};
-
-use super::action::Action;
-use super::effect::PlanRequest;
-use super::state::advice::{Advice, StartOutlook};
-use super::state::forms::FormReply;
-use super::state::volumes::VolumeUpdate;
-use super::state::{KilledJob, LogId, RetentionFacts, StoredReplicas, TemporaryChange, WorkKind};
-use crate::app::state::lifecycle::Lifecycle;
+use crate::plan::volumes::{FileUsage, Pressure, SpaceFacts, UsedSample};
+use crate::plan::{BrokerResult, RecoveryPlan};
 use crate::present::admin::freeing::Freeing;
-use crate::present::cleanup::offer::FreeOffer;
+use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
+use crate::present::crash_cost::CrashCost;
 use crate::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts};
 use crate::present::mirror::MirrorRead;
+use crate::present::mirror::failover::ChecklistRequest;
 use crate::present::replicas::facts::ClusterFacts;
-use crate::present::startup::last_stop::LastStop;
 use crate::present::volumes::VolumesFacts;
+use crate::terms::{Position, Timestamp};
 
 /// The level of a notice or a log line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,42 +84,12 @@ pub struct RuleResults {
     pub is_broker_user: bool,
 }
 
-/// A step of the automatic check, which runs the preflight rules and then a read-only scan of all partitions.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub enum CheckEvent {
-    /// The check began.
-    Started,
-    /// The preflight rules ran.
-    Rules(Arc<RuleResults>),
-    /// The scan began at this time. It reports with [`Event::Work`] and [`Event::Progress`].
-    ScanStarted(Timestamp),
-    /// The scan covered all partitions.
-    Scanned(Arc<RecoveryPlan>),
-    /// The loss account of a start was drawn up from that scan.
-    Accounted(Arc<StartOutlook>),
-    /// The trials of the possible steps have ended. This also happens for a running broker with a full volume.
-    Advised(Arc<Advice>),
-    /// The scan was stopped before its end.
-    Stopped,
-    /// The scan failed for this reason.
-    Failed(String),
-    /// The server log of the stopped broker was read.
-    LastStop(Arc<LastStop>),
-    /// The process that holds the log dirs entered a phase.
-    Lifecycle(Lifecycle),
-    /// The configuration, a log dir or a result of the rules has changed.
-    HostChanged,
-}
-
 /// Something that happened outside of the state.
-#[derive(Debug, Clone)]
-pub enum Event {
+#[derive(Debug)]
+pub(crate) enum AppEvent {
     /// A key was pressed or a command typed.
     Action {
-        /// The requested action.
         action: Action,
-        /// The time of the event.
         at: Timestamp,
     },
     /// The clock advanced to this time.
@@ -132,55 +110,39 @@ pub enum Event {
     Volumes(Result<Arc<VolumesFacts>, String>),
     /// The files of a dir were listed, or could not be.
     Files {
-        /// The log dir that contains the partition dir.
         dir: PathBuf,
-        /// The name of the partition dir.
         name: String,
-        /// The files, or the error of the listing.
         files: Result<Vec<FileUsage>, String>,
     },
     /// The deletions that would free space were found, or that failed.
     FreeOffer(Result<Arc<FreeOffer>, String>),
     /// A job was already running. Its events are replayed from the first one.
     JobFound {
-        /// The kind of work.
         kind: WorkKind,
-        /// The plan that the job applies.
         plan: Arc<RecoveryPlan>,
-        /// The hash of the plan that the job applies.
         hash: String,
-        /// The time at which the work began.
         at: Timestamp,
     },
     /// The last job on these log dirs was killed before it finished.
     JobKilled(KilledJob),
     /// A scan or a job began.
     WorkStarted {
-        /// The kind of work.
         kind: WorkKind,
-        /// The time at which the work began.
         at: Timestamp,
     },
     /// The scan or job reported something.
     Work(JobEvent),
     /// The counters of the scan or job were sampled.
     Progress {
-        /// The totals since the work began.
         progress: Progress,
-        /// The time of the event.
         at: Timestamp,
     },
     /// A plan was made and stored.
     Planned {
-        /// The new plan.
         plan: Arc<RecoveryPlan>,
-        /// The hash that identifies the plan.
         hash: String,
-        /// The request that the plan answers.
         request: PlanRequest,
-        /// Why the plan is not stored, so that it cannot be applied.
         unstored: Option<String>,
-        /// The time of the event.
         at: Timestamp,
     },
     /// A verify ended. Its findings were reported for each partition.
@@ -199,9 +161,7 @@ pub enum Event {
     PastBoots(Box<History>),
     /// The bytes for the detail view were read.
     Bytes {
-        /// The partition that the bytes were read from.
         log: LogId,
-        /// The bytes and their fields.
         view: BytesView,
     },
     /// The plans that were applied from this state dir, newest first.
@@ -210,52 +170,92 @@ pub enum Event {
     Cluster(Box<ClusterFacts>),
     /// No broker of the cluster answered.
     ClusterLost {
-        /// The error.
         cause: String,
-        /// The time of the event.
         at: Timestamp,
     },
-    /// The set of topics that ACLs hide changed. It applies to the [`Event::Cluster`] events that follow.
+    /// The set of topics that ACLs hide changed. It applies to the [`Self::Cluster`] events that follow.
     HiddenTopics(HiddenTopics),
-    /// A plan for the running cluster was made.
-    LivePlanned {
-        /// The new plan.
-        plan: Arc<LivePlan>,
-        /// The hash that identifies the plan.
-        hash: String,
-        /// The equivalent command for Kafka's own tools.
-        line: String,
-    },
-    /// No plan for the running cluster could be made.
-    LivePlanFailed(String),
-    /// A plan was applied to the running cluster, or that failed.
-    LiveEnded {
-        /// The hash of the plan that was applied or failed.
-        hash: String,
-        /// The results, one sentence each, or the error.
-        result: Result<Vec<String>, String>,
-    },
-    /// The space that a live change has freed so far was measured.
-    Freed(Box<Freeing>),
-    /// The changes of the running cluster whose old values must be restored.
-    InForce(Vec<TemporaryChange>),
     /// The state of MirrorMaker 2 was read.
     Mirror(MirrorRead),
-    /// The facts that a form asked for were read.
-    FormRead(Box<FormReply>),
     /// The replica state was read from the metadata log on disk.
     StoredReplicas(Arc<StoredReplicas>),
-    /// Facts about the volumes arrived between two walks.
-    VolumeUpdate(Box<VolumeUpdate>),
-    /// The automatic check advanced.
-    Check(CheckEvent),
     /// A notice for the operator.
     Notice {
-        /// The level of the notice.
         level: Level,
-        /// The text of the notice.
         text: String,
     },
+    /// The automatic check began. It runs the preflight rules, and then a read-only scan of all partitions.
+    CheckStarted,
+    /// The event loop of another program ran the preflight rules. The check sends a [`Self::Report`] instead.
+    RulesRan(Arc<RuleResults>),
+    /// The scan of the check began at this time. It reports with [`Self::Work`] and [`Self::Progress`].
+    CheckScanStarted(Timestamp),
+    /// The scan of the check covered all partitions.
+    CheckScanned(Arc<RecoveryPlan>),
+    /// The check was stopped before its end.
+    CheckStopped,
+    /// The check failed for this reason.
+    CheckFailed(String),
+    /// The check has a newer report. The advice is the way to open its next step, if it has one.
+    Report(Arc<HostReport>, Option<Arc<Advice>>),
+    Lifecycle(Lifecycle),
+    StartupChecked(StartupCheck),
+    Diagnosed(Vec<Diagnosis>),
+    CrashCosts(Vec<CrashCost>),
+    /// What fills each volume, after a walk.
+    Pressures(Vec<Pressure>),
+    HostChanged,
+    /// A row was clicked in a summary or a preview, which has no cursor.
+    RowClicked {
+        pane: PaneId,
+        index: usize,
+        name: String,
+    },
+    /// The gate has begun to compare a confirmed plan with the disk.
+    GateStarted,
+    /// The bytes that the job which is about to end was measured to free.
+    SpaceFreed(u64),
+    /// The facts of the plan that the next event brings.
+    PlanFacts(Arc<PlanFacts>),
+    /// The bytes that the requested plan has read, and those that it will read.
+    PlanProgress {
+        done: u64,
+        total: u64,
+    },
+    PlanRefused(Refused),
+    /// The title of each applied plan, by hash.
+    AppliedTitles(HashMap<String, String>),
+    /// A change to the running cluster was planned.
+    ChangePlanned(Arc<CheckedPlan>),
+    /// No change could be planned, for this reason.
+    ChangeNotPlanned(String),
+    /// A change was applied with these results, or failed with this error.
+    ChangeEnded {
+        hash: String,
+        result: Result<Vec<String>, String>,
+    },
+    /// The space that a change has freed so far was measured, with the result of each broker.
+    ChangeFreed(Box<Freeing>, Vec<BrokerResult>),
+    /// The changes whose old values are saved were listed.
+    ChangesListed(ActiveChanges),
+    Checklist(ChecklistRequest, Vec<String>),
+    Answered(Answer),
+    Service(ServiceEvent),
+    CleanupCandidates(Arc<CleanupCandidates>),
+    CleanupAlternatives(Box<FreeOffer>),
+    FreeFacts(Box<FreeFacts>),
+    BackupPlace(BackupPlace),
+    /// What a form has submitted has a result.
+    FormAnswered(Submission, Box<FormResult>),
+    /// The usage samples that earlier runs stored in the state dir.
+    StoredUsage(Vec<UsedSample>),
+    /// The space of each log dir that could be measured.
+    SpaceMeasured {
+        at: Timestamp,
+        dirs: BTreeMap<PathBuf, SpaceFacts>,
+    },
+    /// The bytes of stale files that are proved safe to delete, for each log dir that could be checked.
+    Reclaimable(BTreeMap<PathBuf, u64>),
 }
 
 #[doc(hidden)]

@@ -1,6 +1,8 @@
 //! The released paths of items that have moved or were renamed.
 #![expect(missing_docs, reason = "the items are documented at their new paths")]
 
+pub use crate::compat::effect::Effect;
+pub use crate::compat::event::{Event, update};
 pub use crate::present::recording::Verified;
 
 pub(crate) mod lines {
@@ -12,10 +14,12 @@ pub(crate) mod cluster_volumes {
 }
 
 pub(crate) mod effect {
+    pub use crate::compat::effect::Effect;
     pub use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat, Shorten};
 }
 
 pub(crate) mod event {
+    pub use crate::compat::event::{CheckEvent, Event};
     pub use crate::present::recording::Verified;
 }
 
@@ -27,9 +31,16 @@ pub(crate) mod recording {
     pub use crate::present::recording::{Fact, Header, Recorded};
 }
 
-pub(crate) mod situation {
+pub mod situation {
+    pub use crate::compat::situation::Situation;
     pub use crate::present::start_verdict::do_not_start;
     pub use crate::present::urgency::Urgency;
+}
+
+pub(crate) mod forms {
+    pub use crate::compat::forms::{
+        AdminCheck, BrokerResults, ClusterChange, ClusterReview, FormAnswer, FormReply, FormRequest, Query, QueryAnswer,
+    };
 }
 
 pub(crate) mod state {
@@ -37,6 +48,7 @@ pub(crate) mod state {
         BrokerActivity as Beside, FinishedJob as Ended, OneTimeEvents as Once, PROMPT_GUARD_MS as PROMPT_DEAF_MS,
         StartupProblem as BootTold, TemporaryChange as KeptChange, WhatIfExtent as WhatIfReach,
     };
+    pub use crate::compat::event::VolumeUpdate;
     pub use crate::present::admin::freeing::Freeing;
     pub use crate::present::cleanup::offer::{
         CleanupCandidates as FreeCandidates, FreeLine, FreeOffer, FreePiece, KeptLeftover, free_lines,

@@ -11,7 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::clock::now;
 use super::inspect::Message;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::host::Host;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, ProcessIdentity};
@@ -46,11 +46,11 @@ impl BootObserver {
         watch_lifecycle(process, Arc::clone(&host), [&has_ended, &stop].map(Arc::clone), messages.clone());
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
-            let send = |event: Event| drop(messages.send(Message::of(event)));
+            let send = |event: AppEvent| drop(messages.send(Message::Event(event)));
             let checks = messages.clone();
             let checker = Cell::new(launched_at(&host, process).map(|_| {
                 StartupChecker::start(&context, &host, bans, move |it| {
-                    drop(checks.send(Message::of(AppEvent::StartupChecked(it))));
+                    drop(checks.send(Message::Event(AppEvent::StartupChecked(it))));
                 })
             }));
             let watch = BackgroundWatch {
@@ -62,13 +62,13 @@ impl BootObserver {
                     if report.phase > BootPhase::Loading {
                         checker.set(None);
                     }
-                    send(Event::Boot(Box::new(report.clone())));
+                    send(AppEvent::Boot(Box::new(report.clone())));
                 },
             };
             if let Err(error) = watch.run() {
                 let text = format!("Cannot read the broker's server log: {error}");
                 let level = Level::Warn;
-                send(Event::Notice { level, text });
+                send(AppEvent::Notice { level, text });
             }
             has_ended.store(true, Ordering::Relaxed);
         });
@@ -100,7 +100,7 @@ fn watch_lifecycle(
             };
             if last.replace(phase) != Some(phase) {
                 let event = AppEvent::Lifecycle(Lifecycle { pid: Some(process.pid), phase });
-                drop(messages.send(Message::of(event)));
+                drop(messages.send(Message::Event(event)));
             }
             std::thread::sleep(SHUTDOWN_INTERVAL);
         }

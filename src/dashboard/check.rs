@@ -13,7 +13,7 @@ use super::clock::now;
 use super::host_watch::RuleDigest;
 use super::inspect::Message;
 use super::planning::Task;
-use crate::app::Event;
+use crate::app::AppEvent;
 use crate::app::state::advice::Advice;
 use crate::check::report::HostReport;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
@@ -35,7 +35,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What the thread reports.
 pub(super) enum CheckMessage {
-    Progress(Vec<Event>),
+    Progress(Vec<AppEvent>),
     /// What later runs of the rules are compared with, and the number of files that a run lists.
     Digest(Box<RuleDigest>, usize),
     Report(Reported),
@@ -163,9 +163,9 @@ impl CheckWorker {
             let has_ended = matches!(first, Err(RecvTimeoutError::Disconnected));
             if is_shown {
                 let events = first.into_iter().chain(handle.events().try_iter());
-                let mut events: Vec<Event> = events.map(Event::Work).collect();
+                let mut events: Vec<AppEvent> = events.map(AppEvent::Work).collect();
                 let (progress, at) = (handle.progress(), now());
-                events.push(Event::Progress { progress, at });
+                events.push(AppEvent::Progress { progress, at });
                 self.send(CheckMessage::Progress(events));
             }
             if has_ended {

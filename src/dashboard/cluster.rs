@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
-use crate::app::Event;
+use crate::app::AppEvent;
 use crate::app::state::StoredReplicas;
 use crate::cluster::MetadataImage;
 use crate::host::{Candidate, Host, Identity, topic_settings};
@@ -83,8 +83,8 @@ impl Drop for ClusterWatch {
 }
 
 fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: watch::Receiver<Demand>) {
-    let send = |event: Event| messages.send(Message::of(event)).is_ok();
-    let lost = |cause: String| Event::ClusterLost { cause, at: now() };
+    let send = |event: AppEvent| messages.send(Message::Event(event)).is_ok();
+    let lost = |cause: String| AppEvent::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
     let mut for_later = sampler.candidate.clone();
     if let Some(stopped) = for_later.take_if(|candidate| candidate.pid.is_none()) {
@@ -110,9 +110,9 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
                     // This goes first, so that no frame shows the visible replicas as all in sync.
                     if hidden != reported {
                         reported = hidden.clone();
-                        send(Event::HiddenTopics(hidden));
+                        send(AppEvent::HiddenTopics(hidden));
                     }
-                    (pause_after(&facts.rows), Event::Cluster(Box::new(facts)))
+                    (pause_after(&facts.rows), AppEvent::Cluster(Box::new(facts)))
                 }
                 Err(error) => {
                     if let Some(candidate) = for_later.take() {
@@ -140,7 +140,7 @@ fn spawn_stored(sampler: &Sampler, candidate: Candidate, messages: &UnboundedSen
             let configured = candidate.broker.node_id.as_ref().map(|id| id.value);
             let node_id = configured.or_else(|| Identity::read(log_dirs).node_id);
             let stored = Arc::new(StoredReplicas::new(&image, node_id));
-            let _ = messages.send(Message::of(Event::StoredReplicas(stored)));
+            let _ = messages.send(Message::Event(AppEvent::StoredReplicas(stored)));
         }
     });
 }

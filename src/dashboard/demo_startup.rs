@@ -11,8 +11,8 @@ use super::clock::now;
 use super::inspect::{Message, with_current_time};
 use super::replay::{ReplayClock, spawn_replay};
 use super::run::Dashboard;
+use crate::app::AppEvent;
 use crate::app::state::forms::service::ServiceEvent;
-use crate::app::{AppEvent, Event};
 use crate::demo::startup::{FileChange, RecordedStartup, is_recorded};
 use crate::engine::volume_facts;
 use crate::host::Host;
@@ -49,7 +49,7 @@ impl Dashboard {
         clock::skip_to(startup.begins);
         let replay = ReplayClock::new(startup.begins, 1);
         self.replay = Some(replay.clone());
-        self.update(Event::Tick(startup.begins));
+        self.update(AppEvent::Tick(startup.begins));
         self.update(AppEvent::Service(ServiceEvent::Replayed));
         if let Some(facts) = self.state.world.volumes.as_deref().cloned() {
             self.update(without_forecast(facts));
@@ -69,7 +69,7 @@ impl Dashboard {
                 clock::skip_to(replay.now());
                 for event in read_files(&with_current_time(&context), &host.refreshed()) {
                     // Sending fails only after the dashboard has closed.
-                    let _ = messages.send(Message::of(event));
+                    let _ = messages.send(Message::Event(event));
                 }
             }
         });
@@ -78,20 +78,20 @@ impl Dashboard {
 }
 
 /// Reads the facts of the Segments and Volumes panes.
-fn read_files(context: &Context, host: &Host) -> [Event; 2] {
+fn read_files(context: &Context, host: &Host) -> [AppEvent; 2] {
     let segments = read_logs(context, host, (None, None), Extent::Everything, &|| true)
         .map(|read| Arc::new(super::retention::facts(context, read)))
         .map_err(|error| error.to_string());
     let mut walk = Walk::new(context, volume_facts(&host.log_dirs));
     walk.run(host.disk(), |_| ControlFlow::Continue(()));
     let volumes = VolumesFacts { report: walk.report(100), dirs_done: walk.done, dirs_total: walk.total, at: now() };
-    [Event::Retention(segments), without_forecast(volumes)]
+    [AppEvent::Retention(segments), without_forecast(volumes)]
 }
 
 /// A replay projects the trend. Here that is only the catch-up, because no producer wrote during the recording.
-fn without_forecast(mut facts: VolumesFacts) -> Event {
+fn without_forecast(mut facts: VolumesFacts) -> AppEvent {
     for row in &mut facts.report.rows {
         row.full_in = [None; 2];
     }
-    Event::Volumes(Ok(Arc::new(facts)))
+    AppEvent::Volumes(Ok(Arc::new(facts)))
 }

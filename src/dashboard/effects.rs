@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::app::state::Overlay;
 use crate::app::state::forms::query::Question;
-use crate::app::{AppEffect, AppEvent, Effect, Event, Level};
+use crate::app::{AppEffect, AppEvent, Level};
 use crate::disk::files;
 use crate::engine::Confirmed;
 use crate::ops::mirror::read_mirror;
@@ -38,7 +38,43 @@ impl Dashboard {
         let (context, messages) = (&self.context, &self.messages);
         let candidate = || self.candidates.get(self.chosen).cloned();
         match effect {
-            AppEffect::Released(effect) => self.run_released(effect),
+            AppEffect::OpenBroker(index) => {
+                self.chosen = index;
+                self.start_inspection(Purpose::First);
+                list_in_force(&self.context, &self.messages);
+            }
+            AppEffect::List => {
+                let has_ended = self.job.take_if(|job| !job.runs()).is_some();
+                self.start_inspection(if has_ended { Purpose::AfterJob } else { Purpose::Again });
+            }
+            AppEffect::ReadRetention => self.read_retention(),
+            AppEffect::ReadVolumes => self.read_volumes(),
+            AppEffect::SampleVolumes => self.sample_volumes(),
+            AppEffect::ListFiles { dir, name } => self.list_files(dir, name),
+            AppEffect::OfferFree { dir, target } => self.offer_free(dir, target),
+            AppEffect::Plan(request) => self.plan(request),
+            AppEffect::Preflight => self.request_check(),
+            AppEffect::ListKept => send_backups(&self.context, &self.messages),
+            AppEffect::CancelPlan => self.cancel_plan(),
+            AppEffect::Apply { plan } => self.apply(plan),
+            AppEffect::StopJob { .. } => {
+                let stopped = self.job.as_ref().map(WatchedJob::stop);
+                if let Some(Err(error)) = stopped {
+                    self.tell(Level::Error, error.sentence());
+                }
+            }
+            AppEffect::ReadBytes { log, file, position } => {
+                spawn_event(&self.messages, move || {
+                    let view = read_bytes(file, position);
+                    AppEvent::Bytes { log, view }
+                });
+            }
+            AppEffect::WatchCluster(looks) => self.watch_cluster(looks),
+            AppEffect::AskCluster => {
+                if let Some(cluster) = &self.cluster {
+                    cluster.at_once();
+                }
+            }
             AppEffect::PlanBalance { broker, throttle } => {
                 plan_balance(context, candidate(), (broker, throttle), messages);
             }
@@ -52,56 +88,14 @@ impl Dashboard {
             }
             AppEffect::UseVersion(version) => self.use_version(version),
             AppEffect::Ask(question) => self.answer_query(question),
-        }
-    }
-
-    fn run_released(&mut self, effect: Effect) {
-        match effect {
-            Effect::OpenBroker(index) => {
-                self.chosen = index;
-                self.start_inspection(Purpose::First);
-                list_in_force(&self.context, &self.messages);
-            }
-            Effect::List => {
-                let has_ended = self.job.take_if(|job| !job.runs()).is_some();
-                self.start_inspection(if has_ended { Purpose::AfterJob } else { Purpose::Again });
-            }
-            Effect::ReadRetention => self.read_retention(),
-            Effect::ReadVolumes => self.read_volumes(),
-            Effect::SampleVolumes => self.sample_volumes(),
-            Effect::ListFiles { dir, name } => self.list_files(dir, name),
-            Effect::OfferFree { dir, target } => self.offer_free(dir, target),
-            Effect::Plan(request) => self.plan(request),
-            Effect::Preflight => self.request_check(),
-            Effect::ListKept => send_backups(&self.context, &self.messages),
-            Effect::CancelPlan => self.cancel_plan(),
-            Effect::Apply { plan } => self.apply(plan),
-            Effect::StopJob { .. } => {
-                let stopped = self.job.as_ref().map(WatchedJob::stop);
-                if let Some(Err(error)) = stopped {
-                    self.tell(Level::Error, error.sentence());
-                }
-            }
-            Effect::ReadBytes { log, file, position } => {
-                spawn_event(&self.messages, move || {
-                    let view = read_bytes(file, position);
-                    Event::Bytes { log, view }
-                });
-            }
-            Effect::WatchCluster(looks) => self.watch_cluster(looks),
-            Effect::AskCluster => {
-                if let Some(cluster) = &self.cluster {
-                    cluster.at_once();
-                }
-            }
-            Effect::PlanLive(_) | Effect::PlanFailover(_) | Effect::ApplyLive { .. } => self.run_effect(effect.into()),
-            Effect::ReadMirror => self.read_mirror(),
-            Effect::ReadForm(request) => self.read_form(request),
-            Effect::SaveScreen => self.save_screen(),
-            Effect::Record { file, known } => self.record(file, known),
-            Effect::DrainInput => self.flags.drain = true,
-            Effect::Log { target, level, text } => log_view::log(target, level, &text),
-            Effect::Quit => self.flags.quit = true,
+            AppEffect::ReadMirror => self.read_mirror(),
+            AppEffect::Submit(submission) => self.submit(submission),
+            AppEffect::CancelSubmission => self.cancel_submission(),
+            AppEffect::SaveScreen => self.save_screen(),
+            AppEffect::Record { file, known } => self.record(file, known),
+            AppEffect::DrainInput => self.flags.drain = true,
+            AppEffect::Log { target, level, text } => log_view::log(target, level, &text),
+            AppEffect::Quit => self.flags.quit = true,
         }
     }
 
@@ -119,13 +113,13 @@ impl Dashboard {
         spawn_event(&self.messages, move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
             let read = read.map_err(|error| error.in_one_line());
-            Event::Mirror(read.map(Arc::new))
+            AppEvent::Mirror(read.map(Arc::new))
         });
     }
 
     /// Shows a notice.
     pub(super) fn tell(&mut self, level: Level, text: String) {
-        self.update(Event::Notice { level, text });
+        self.update(AppEvent::Notice { level, text });
     }
 
     /// Returns the open broker for a pane or a form.
@@ -137,7 +131,7 @@ impl Dashboard {
     fn read_retention(&mut self) {
         let Some(host) = self.opened(self.state.world.retention.is_none()) else {
             let cause = "no broker is open".to_owned();
-            return self.update(Event::Retention(Err(cause)));
+            return self.update(AppEvent::Retention(Err(cause)));
         };
         read_retention(&self.context, host, &self.messages);
     }
@@ -146,7 +140,7 @@ impl Dashboard {
     fn read_volumes(&mut self) {
         let Some(host) = self.opened(self.state.world.volumes.is_none()) else {
             let cause = "no broker is open".to_owned();
-            return self.update(Event::Volumes(Err(cause)));
+            return self.update(AppEvent::Volumes(Err(cause)));
         };
         read_volumes(&self.context, host, &self.failures, &self.messages);
     }
@@ -155,7 +149,7 @@ impl Dashboard {
     fn offer_free(&mut self, dir: PathBuf, target: u64) {
         let Some(host) = self.opened(self.is_snapshot_current()) else {
             let cause = "no broker is open".to_owned();
-            return self.update(Event::FreeOffer(Err(cause)));
+            return self.update(AppEvent::FreeOffer(Err(cause)));
         };
         let amount = Amount {
             bytes: target,
@@ -168,7 +162,7 @@ impl Dashboard {
     fn apply(&mut self, hash: String) {
         let shown = self.state.world.plan.as_ref().filter(|it| it.hash == hash);
         let (Some(shown), Some(host), None) = (shown, self.host.clone(), &self.gate) else {
-            return self.update(Event::ApplyFailed("A newer plan replaced this one.".to_owned()));
+            return self.update(AppEvent::ApplyFailed("A newer plan replaced this one.".to_owned()));
         };
         let (context, plan, name) = (Arc::clone(&self.context), Arc::clone(&shown.plan), hash.clone());
         self.abandon_inspection();
@@ -190,10 +184,10 @@ impl Dashboard {
             Ok(job) => {
                 let kind = kind(job.id(), &hash);
                 self.job = Some(WatchedJob::new(job));
-                self.update(Event::WorkStarted { kind, at: now() });
+                self.update(AppEvent::WorkStarted { kind, at: now() });
             }
             Err(error) => {
-                self.update(Event::ApplyFailed(error_text(&error)));
+                self.update(AppEvent::ApplyFailed(error_text(&error)));
                 // The gate passed this plan before, so the host has changed, and the next step may have too.
                 self.start_inspection(Purpose::Again);
             }
@@ -228,8 +222,7 @@ impl Dashboard {
     /// Records what an event reports about the host.
     pub(super) fn record_event(&mut self, event: &AppEvent) {
         if self.recorder.is_some()
-            && let AppEvent::Released(event) = event
-            && let Some(fact) = Fact::of(event)
+            && let Some(fact) = Fact::of_event(event)
         {
             self.record_fact(fact);
         }
@@ -273,6 +266,9 @@ fn affects_only_screen(effect: &AppEffect) -> bool {
     matches!(
         effect,
         AppEffect::Ask(Question::Copy(_))
-            | AppEffect::Released(Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit)
+            | AppEffect::SaveScreen
+            | AppEffect::DrainInput
+            | AppEffect::Log { .. }
+            | AppEffect::Quit
     )
 }

@@ -6,7 +6,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::error_text;
 use super::inspect::{Message, spawn_event, with_current_time};
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::mirror::checklist::failover_checklist;
@@ -25,10 +25,10 @@ pub(super) fn make_checklist(
         Ok(checklist) => {
             if let Some(text) = checklist.written {
                 let level = Level::Note;
-                let _ = listener.send(Message::of(Event::Notice { level, text }));
+                let _ = listener.send(Message::Event(AppEvent::Notice { level, text }));
             }
             AppEvent::Checklist(request, checklist.lines)
         }
-        Err(error) => Event::Notice { level: Level::Error, text: error_text(&error) }.into(),
+        Err(error) => AppEvent::Notice { level: Level::Error, text: error_text(&error) },
     });
 }

@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::app::event::CheckEvent;
 use crate::app::state::KilledJob;
 use crate::app::state::forms::service::ServiceEvent;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::engine::{JobId, JobState, JobSummary};
 use crate::host::HostAccess;
 use crate::host::presence::wait_for_job_exit;
@@ -59,21 +58,12 @@ pub(super) enum Message {
     JobRuns(JobId),
 }
 
-impl Message {
-    pub(super) fn of(event: impl Into<AppEvent>) -> Self {
-        Self::Event(event.into())
-    }
-}
-
 /// Makes an event in a thread of its own, and sends it.
-pub(super) fn spawn_event<E: Into<AppEvent>>(
-    messages: &UnboundedSender<Message>,
-    make: impl FnOnce() -> E + Send + 'static,
-) {
+pub(super) fn spawn_event(messages: &UnboundedSender<Message>, make: impl FnOnce() -> AppEvent + Send + 'static) {
     let messages = messages.clone();
     std::thread::spawn(move || {
         // Sending fails only after the dashboard has closed.
-        let _ = messages.send(Message::of(make()));
+        let _ = messages.send(Message::Event(make()));
     });
 }
 
@@ -175,21 +165,21 @@ impl InspectionThread {
             self.emit(AppEvent::Lifecycle(Lifecycle { pid, phase }));
         }
         self.send(Message::Inspected(Arc::clone(&host)));
-        self.emit(Event::Opened(Box::new(facts)));
+        self.emit(AppEvent::Opened(Box::new(facts)));
         let is_available = control::is_available(context, &host) || super::demo_startup::is_available();
         self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
         let checks = host.presence.is_down() && !is_job_running;
         if checks {
-            self.emit(Event::Check(CheckEvent::Started));
+            self.emit(AppEvent::CheckStarted);
         }
         let listed = list_log_dirs(context, &host);
         // On a refresh, a listing without the preflight problems would hide them until the second listing arrives.
         match &listed {
             Ok(listed) if self.purpose == Purpose::First || !checks => {
-                self.emit(Event::Listed(listed.clone()));
+                self.emit(AppEvent::Listed(listed.clone()));
             }
             Ok(_) => {}
-            Err(error) => self.emit(Event::ListFailed(error.sentence())),
+            Err(error) => self.emit(AppEvent::ListFailed(error.sentence())),
         }
         if let Some(job) = job {
             // A newer inspection does not look for jobs, so this news must not be ignored.
@@ -202,7 +192,7 @@ impl InspectionThread {
         }
         if let (Some(unit), broker::Presence::Down) = (&host.candidate.unit, &host.presence) {
             let history = History::of_unit(Path::new("/"), unit);
-            self.emit(Event::PastBoots(Box::new(history)));
+            self.emit(AppEvent::PastBoots(Box::new(history)));
         }
     }
 
@@ -212,11 +202,11 @@ impl InspectionThread {
         if let Some(host) = host.ok().filter(|host| host.presence.is_down()) {
             self.send(Message::Listed(Arc::new(host), Vec::new()));
         }
-        self.emit(Event::ListFailed(cause));
+        self.emit(AppEvent::ListFailed(cause));
     }
 
-    fn emit(&self, event: impl Into<AppEvent>) {
-        self.send(Message::of(event));
+    fn emit(&self, event: AppEvent) {
+        self.send(Message::Event(event));
     }
 
     fn send(&self, item: Message) {
@@ -236,7 +226,7 @@ pub(super) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, mes
                     _ => Level::Warn,
                 };
                 let text = finding.text.clone();
-                let _ = messages.send(Message::of(Event::Notice { level, text }));
+                let _ = messages.send(Message::Event(AppEvent::Notice { level, text }));
             }
             Arc::new(host)
         });
@@ -257,7 +247,7 @@ pub(super) fn poll_presence(candidate: &Candidate, host: Option<&Arc<Host>>, mes
 fn job_message(context: &Context, last: JobSummary) -> Option<Message> {
     match last.state {
         JobState::Running => Some(Message::JobRuns(last.id)),
-        JobState::Killed => Some(Message::of(Event::JobKilled(KilledJob {
+        JobState::Killed => Some(Message::Event(AppEvent::JobKilled(KilledJob {
             job: last.id.to_string(),
             act: find_plan(context, &last.spec.plan).ok().map(|stored| stored.plan.act),
             plan: last.spec.plan,

@@ -7,7 +7,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::state::TemporaryChange;
 use crate::app::state::forms::admin::{ActiveChanges, CheckedPlan};
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::engine::{Confirmed, LiveStore};
 use crate::host::{Candidate, Host, HostAccess};
 use crate::ops::admin::apply::AppliedPlan;
@@ -114,7 +114,7 @@ pub(super) fn apply_change(
     spawn_event(messages, move || {
         let applied = find_plan(&context, format, &hash)
             .and_then(|plan| apply(&context, candidate.clone(), &plan, is_lasting, &listener));
-        let _ = listener.send(Message::of(AppEvent::ChangesListed(active_changes(&context))));
+        let _ = listener.send(Message::Event(AppEvent::ChangesListed(active_changes(&context))));
         let result = applied.map_err(|error| one_line(&error)).map(|applied| {
             let done = result_lines(&applied);
             if let Some(applied) = applied.change {
@@ -143,7 +143,7 @@ fn apply(
     let mut started = Some(AppEvent::ChangeEnded { hash: plan.hash.clone(), result: Ok(vec![BALANCING.to_owned()]) });
     let mut on_progress = |_: i64, _: Option<u64>| {
         if let Some(event) = started.take() {
-            let _ = messages.send(Message::of(event));
+            let _ = messages.send(Message::Event(event));
         }
     };
     let end = match plan.live().map(|live| &live.act) {
@@ -210,7 +210,7 @@ fn follow_freed(
                 };
                 let reported = AppEvent::ChangeFreed(Box::new(freeing), sample.brokers);
                 // The receiver is dropped when the dashboard ends.
-                if messages.send(Message::of(reported)).is_err() || is_over {
+                if messages.send(Message::Event(reported)).is_err() || is_over {
                     return Ok(());
                 }
                 tokio::time::sleep(PAUSE).await;
@@ -219,7 +219,7 @@ fn follow_freed(
         if let Err(error) = followed {
             let text = format!("Cannot measure the freed space: {}", one_line(&error));
             let level = Level::Warn;
-            let _ = messages.send(Message::of(Event::Notice { level, text }));
+            let _ = messages.send(Message::Event(AppEvent::Notice { level, text }));
         }
     });
 }
@@ -245,7 +245,7 @@ pub(super) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
         let unreadable = dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable());
         for text in unreadable.chain(throttle::reminders(&context)) {
             let level = Level::Warn;
-            let _ = notices.send(Message::of(Event::Notice { level, text }));
+            let _ = notices.send(Message::Event(AppEvent::Notice { level, text }));
         }
         AppEvent::ChangesListed(active_changes(&context))
     });

@@ -1,7 +1,7 @@
 //! The dashboard's event loop, which connects the state, the screen, the use cases and the clock.
 //!
 //! The loop waits for keys, messages from worker threads and ticks. It handles all pending input, then draws at most
-//! one frame. It runs the effects that [`update`](crate::app::update) returns. Slow effects run in threads, which send
+//! one frame. It runs the effects that `app::handle` returns. Slow effects run in threads, which send
 //! their results back as messages.
 
 mod advice;

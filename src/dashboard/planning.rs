@@ -13,8 +13,8 @@ use super::inspect::{Message, Opened};
 use super::request::{arguments, cleanup_request, partition_of, request_of, rescue_request};
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
-use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
-use crate::app::{AppEvent, Event, Level};
+use crate::app::state::forms::{FormResult, PartitionDir, Submission};
+use crate::app::{AppEvent, Level};
 use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
 use crate::host::Host;
 use crate::host::HostAccess;
@@ -50,7 +50,7 @@ impl Drop for Task {
 #[derive(Debug, Clone)]
 pub(super) enum Asked {
     Plan(PlanRequest),
-    Form(FormRequest),
+    Form(Submission),
 }
 
 /// Everything that answers one request of the screen.
@@ -70,8 +70,8 @@ pub(super) struct Worker {
 impl Worker {
     pub(super) fn run(&self) {
         let done = match &self.asked {
-            Asked::Form(FormRequest::Truncation { partition, target }) => self.preview(partition, *target),
-            Asked::Form(FormRequest::Repairs { partitions, .. }) => self.compare(partitions),
+            Asked::Form(Submission::Truncation { partition, target }) => self.preview(partition, *target),
+            Asked::Form(Submission::Repairs { partitions, .. }) => self.compare(partitions),
             _ => self.plan(),
         };
         if let Err(error) = done {
@@ -82,14 +82,14 @@ impl Worker {
     fn request(&self, host: &Host) -> Result<Request, OpError> {
         match (&self.asked, &self.step) {
             (Asked::Plan(wanted), _) => request_of(&self.context, host, wanted),
-            (Asked::Form(FormRequest::AcceptLoss), _) => Ok(Request::AcceptLoss),
-            (Asked::Form(FormRequest::Evacuate(dir)), _) => {
+            (Asked::Form(Submission::AcceptLoss), _) => Ok(Request::AcceptLoss),
+            (Asked::Form(Submission::Evacuate(dir)), _) => {
                 Ok(Request::Evacuate(EvacuationRequest::new(dir.clone(), Vec::new())))
             }
-            (Asked::Form(FormRequest::Rescue(rescue)), _) => rescue_request(rescue),
-            (Asked::Form(FormRequest::Cleanup(it)), _) => Ok(cleanup_request(host, &it.request, &it.rows)),
-            (Asked::Form(FormRequest::Step(_)), Some(step)) => Ok(step.clone()),
-            (Asked::Form(FormRequest::Recovery { .. } | FormRequest::Repairs { .. }), _) => {
+            (Asked::Form(Submission::Rescue(rescue)), _) => rescue_request(rescue),
+            (Asked::Form(Submission::Cleanup(it)), _) => Ok(cleanup_request(host, &it.request, &it.rows)),
+            (Asked::Form(Submission::Step(_)), Some(step)) => Ok(step.clone()),
+            (Asked::Form(Submission::Recovery { .. } | Submission::Repairs { .. }), _) => {
                 Ok(Request::Recover(self.recovery()))
             }
             _ => Err(OpError::failed("this step is out of date").hint("Press r to check again.")),
@@ -102,7 +102,7 @@ impl Worker {
             Some(Request::Recover(recovery)) => recovery.clone(),
             _ => Recovery::default(),
         };
-        if let Asked::Form(FormRequest::Recovery { decisions, hand_over }) = &self.asked {
+        if let Asked::Form(Submission::Recovery { decisions, hand_over }) = &self.asked {
             let decisions = decisions.iter();
             let decisions = decisions.filter_map(|(dir, it)| Some((partition_of(dir)?, *it)));
             recovery.decisions = decisions.collect();
@@ -161,9 +161,9 @@ impl Worker {
         let plan = Arc::new(plan);
         match &self.asked {
             Asked::Plan(request) => {
-                self.emit(Event::Planned { plan, hash, request: request.clone(), unstored, at: now() });
+                self.emit(AppEvent::Planned { plan, hash, request: request.clone(), unstored, at: now() });
             }
-            Asked::Form(_) => self.answer(FormAnswer::Recovery { plan, hash, unstored }),
+            Asked::Form(_) => self.answer(FormResult::Planned { plan, hash, unstored }),
         }
         Ok(())
     }
@@ -190,7 +190,7 @@ impl Worker {
         };
         let is_wanted = |log: &PartitionPlan| partitions.iter().any(|it| it.name == log.dir_name);
         let repairs = repair_options((context, &host), (&scan, &base), is_wanted, planner.observer)?;
-        self.answer(FormAnswer::Choices(RepairChoices(repairs)));
+        self.answer(FormResult::Choices(RepairChoices(repairs)));
         Ok(())
     }
 
@@ -212,33 +212,32 @@ impl Worker {
         if let Some(draft) = planner.plan(&request)? {
             let plan = draft.made.plan;
             let loss = LossAccount::of_plan(&plan, Outlook::AfterPlan, &host.holders());
-            self.answer(FormAnswer::Preview(Box::new(plan), Arc::new(PlanFacts::of_loss("", loss))));
+            self.answer(FormResult::Preview(Box::new(plan), Arc::new(PlanFacts::of_loss("", loss))));
         }
         Ok(())
     }
 
     fn fail(&self, cause: String) {
         match self.asked {
-            Asked::Plan(_) => self.emit(Event::PlanFailed(cause)),
-            Asked::Form(_) => self.answer(FormAnswer::Failed(cause)),
+            Asked::Plan(_) => self.emit(AppEvent::PlanFailed(cause)),
+            Asked::Form(_) => self.answer(FormResult::Failed(cause)),
         }
     }
 
-    fn answer(&self, answer: FormAnswer) {
+    fn answer(&self, answer: FormResult) {
         match (&self.asked, answer) {
             (Asked::Form(request), answer) => {
-                let reply = FormReply::Answer(request.clone(), answer);
-                self.emit(Event::FormRead(Box::new(reply)));
+                self.emit(AppEvent::FormAnswered(request.clone(), Box::new(answer)));
             }
-            (Asked::Plan(_), FormAnswer::Progress { done, total }) => {
+            (Asked::Plan(_), FormResult::Progress { done, total }) => {
                 self.emit(AppEvent::PlanProgress { done, total });
             }
             (Asked::Plan(_), _) => {}
         }
     }
 
-    fn emit(&self, event: impl Into<AppEvent>) {
-        self.send(Message::of(event));
+    fn emit(&self, event: AppEvent) {
+        self.send(Message::Event(event));
     }
 
     fn send(&self, message: Message) {
@@ -270,7 +269,7 @@ impl Observer for Progress<'_> {
             } else if reported.elapsed() >= POLL {
                 reported = Instant::now();
                 let (done, total) = handle.progress().bytes();
-                self.0.answer(FormAnswer::Progress { done, total });
+                self.0.answer(FormResult::Progress { done, total });
             }
         }
         Ok(handle.join()?)
@@ -285,7 +284,7 @@ impl Observer for Progress<'_> {
         let too_full = too_full.filter_map(|it| still_missing("After this cleanup", it, ""));
         for text in warnings.chain(too_full.map(|it| it.text)) {
             let level = Level::Warn;
-            self.0.emit(Event::Notice { level, text });
+            self.0.emit(AppEvent::Notice { level, text });
         }
         Ok(())
     }

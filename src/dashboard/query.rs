@@ -10,7 +10,7 @@ use super::request::{naming_the_broker, partition_of};
 use super::run::Dashboard;
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Answer, Question, Report};
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::engine::CommitReach;
 use crate::ops::OpError;
 use crate::ops::offline::account::commits_within;
@@ -44,7 +44,7 @@ impl Dashboard {
                         Ok(text) => (Level::Note, text),
                         Err(error) => (Level::Error, error_text(&error)),
                     };
-                    Event::Notice { level, text }
+                    AppEvent::Notice { level, text }
                 });
             }
             Question::OfferService(id, action) => self.offer_service(id, action),

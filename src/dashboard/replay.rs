@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::app::Event;
+use crate::app::AppEvent;
 use crate::present::recording::Recorded;
 use crate::terms::Timestamp;
 
@@ -61,12 +61,12 @@ pub(super) fn spawn_replay(facts: Vec<Recorded>, clock: ReplayClock, messages: &
     std::thread::spawn(move || {
         for recorded in facts {
             std::thread::sleep(clock.until(recorded.at));
-            if messages.send(Message::of(recorded.into_event())).is_err() {
+            if messages.send(Message::Event(recorded.replayed())).is_err() {
                 return;
             }
         }
         let text = "The recording ends here.".to_owned();
         let level = crate::app::Level::Note;
-        let _ = messages.send(Message::of(Event::Notice { level, text }));
+        let _ = messages.send(Message::Event(AppEvent::Notice { level, text }));
     });
 }

@@ -7,8 +7,8 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::clock::now;
 use super::inspect::{Message, Opened, spawn_event};
 use super::live::with_cluster;
+use crate::app::AppEvent;
 use crate::app::state::RetentionFacts;
-use crate::app::{AppEvent, Event};
 use crate::host::{Host, Presence};
 use crate::ops::cleanup::backup_place;
 use crate::ops::cluster::ReportedLogs;
@@ -21,7 +21,7 @@ pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let host = opened.for_pane(&context);
-        let _ = listener.send(Message::of(AppEvent::BackupPlace(backup_place(&context, &host))));
+        let _ = listener.send(Message::Event(AppEvent::BackupPlace(backup_place(&context, &host))));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &host.presence {
             Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => (None, None),
@@ -31,7 +31,7 @@ pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &
             },
         };
         let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Everything, &is_wanted);
-        Event::Retention(
+        AppEvent::Retention(
             read.map(|mut read| {
                 read.sources.silence = failure;
                 Arc::new(facts(&context, read))

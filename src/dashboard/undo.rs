@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::engine::{PlanBackup, PlanStore, list_backups};
 use crate::ops::Context;
 use crate::present::facts::BackupFacts;
@@ -20,17 +20,17 @@ pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
     let (context, sender) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         // A command may have changed a setting since the dashboard was opened.
-        let _ = sender.send(Message::of(AppEvent::ChangesListed(active_changes(&context))));
+        let _ = sender.send(Message::Event(AppEvent::ChangesListed(active_changes(&context))));
         let state_dir = context.state_dir().map_err(|error| error.to_string());
         let kept = state_dir.and_then(|dir| {
             let kept = list_backups(&dir.value, now()).map_err(|error| error.sentence())?;
             // The receiver is gone once the dashboard has closed.
-            let _ = sender.send(Message::of(titles(&dir.value, &kept)));
+            let _ = sender.send(Message::Event(titles(&dir.value, &kept)));
             Ok(kept)
         });
         match kept {
-            Ok(kept) => Event::Kept(kept.into_iter().rev().map(facts).collect()),
-            Err(text) => Event::Notice { level: Level::Error, text },
+            Ok(kept) => AppEvent::Kept(kept.into_iter().rev().map(facts).collect()),
+            Err(text) => AppEvent::Notice { level: Level::Error, text },
         }
     });
 }

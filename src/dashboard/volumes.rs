@@ -11,8 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::clock::now;
 use super::inspect::{Message, Opened, spawn_event, with_current_time};
 use super::run::Dashboard;
-use crate::app::state::volumes::VolumeUpdate;
-use crate::app::{AppEvent, Event};
+use crate::app::AppEvent;
 use crate::disk::RealStorage;
 use crate::engine::log_files;
 use crate::ops::Context;
@@ -31,8 +30,8 @@ use crate::terms::Timestamp;
 const REPORT_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Sends facts to the state. Sending fails only after the dashboard has ended.
-fn send_update(messages: &UnboundedSender<Message>, update: VolumeUpdate) {
-    let _ = messages.send(Message::of(Event::VolumeUpdate(Box::new(update))));
+fn send(messages: &UnboundedSender<Message>, event: AppEvent) {
+    let _ = messages.send(Message::Event(event));
 }
 
 /// Walks all log dirs in a thread, and reports the usage as it is counted.
@@ -52,7 +51,7 @@ pub(super) fn read_volumes(
             usage::reinspect_volumes(&host, &mut failures)
         };
         let mut walk = Walk::new(&context, facts);
-        send_update(&messages, VolumeUpdate::Stored(walk.samples.clone()));
+        send(&messages, AppEvent::StoredUsage(walk.samples.clone()));
         let mut next_report = send_progress(&walk, &messages);
         walk.run(host.disk(), |walk| {
             if Instant::now() >= next_report {
@@ -65,12 +64,12 @@ pub(super) fn read_volumes(
             facts.usage.is_whole = true;
         }
         let proved = reclaimable(&context, &host, &walk.facts);
-        send_update(&messages, VolumeUpdate::Reclaimable(proved));
+        send(&messages, AppEvent::Reclaimable(proved));
         send_progress(&walk, &messages);
         let dirs = walk.facts.into_iter().map(|facts| facts.dir);
-        send_update(&messages, measure(dirs, with_current_time(&context).now));
+        send(&messages, measure(dirs, with_current_time(&context).now));
         let pressures = read_pressures(&context, &host, Examine::Always);
-        let _ = messages.send(Message::of(AppEvent::Pressures(pressures)));
+        send(&messages, AppEvent::Pressures(pressures));
     });
 }
 
@@ -87,7 +86,7 @@ impl Dashboard {
             } else {
                 log_files(&RealStorage, &dir, &name)
             };
-            Event::Files { dir, name, files }
+            AppEvent::Files { dir, name, files }
         });
     }
 
@@ -97,20 +96,20 @@ impl Dashboard {
         let rows = walked.flat_map(|facts| &facts.report.rows);
         let dirs: Vec<PathBuf> = rows.map(|row| row.facts.dir.clone()).collect();
         let at = with_current_time(&self.context).now;
-        spawn_event(&self.messages, move || Event::VolumeUpdate(Box::new(measure(dirs.into_iter(), at))));
+        spawn_event(&self.messages, move || measure(dirs.into_iter(), at));
     }
 }
 
-fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> VolumeUpdate {
+fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> AppEvent {
     let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs.filter_map(|dir| space_of(&dir).map(|it| (dir, it))).collect();
-    VolumeUpdate::Space { at, dirs }
+    AppEvent::SpaceMeasured { at, dirs }
 }
 
 /// Sends what the walk has counted so far. Returns when the next report is due.
 fn send_progress(walk: &Walk, messages: &UnboundedSender<Message>) -> Instant {
     let begun = Instant::now();
     let facts = VolumesFacts { report: walk.report(100), dirs_done: walk.done, dirs_total: walk.total, at: now() };
-    let _ = messages.send(Message::of(Event::Volumes(Ok(Arc::new(facts)))));
+    send(messages, AppEvent::Volumes(Ok(Arc::new(facts))));
     // A report that takes long to build is sent less often.
     Instant::now() + REPORT_INTERVAL + begun.elapsed() * 4
 }

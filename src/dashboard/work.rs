@@ -8,7 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::WorkKind;
 use crate::app::state::advice::PlanFacts;
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::engine::{
     EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore, Reading, start_plan,
 };
@@ -50,10 +50,10 @@ impl RunningScan {
     }
 
     /// Returns the new events and the progress.
-    pub(super) fn poll(&self) -> Vec<Event> {
-        let reported = self.handle.events().try_iter().map(Event::Work);
-        let mut events: Vec<Event> = reported.collect();
-        events.push(Event::Progress { progress: self.handle.progress(), at: now() });
+    pub(super) fn poll(&self) -> Vec<AppEvent> {
+        let reported = self.handle.events().try_iter().map(AppEvent::Work);
+        let mut events: Vec<AppEvent> = reported.collect();
+        events.push(AppEvent::Progress { progress: self.handle.progress(), at: now() });
         events
     }
 
@@ -71,16 +71,16 @@ impl RunningScan {
         spawn_event(messages, move || {
             let Self { handle, request } = self;
             match handle.join() {
-                Ok(made) if request.verifies => Event::Verified(verified(&made.plan)),
-                Ok(made) => Event::Planned {
+                Ok(made) if request.verifies => AppEvent::Verified(verified(&made.plan)),
+                Ok(made) => AppEvent::Planned {
                     hash: made.hash(),
                     plan: Arc::new(made.plan),
                     request,
                     unstored: Some("the broker was not known to be stopped".to_owned()),
                     at: now(),
                 },
-                Err(EngineError::Cancelled) => Event::PlanCancelled,
-                Err(error) => Event::PlanFailed(error.sentence()),
+                Err(EngineError::Cancelled) => AppEvent::PlanCancelled,
+                Err(error) => AppEvent::PlanFailed(error.sentence()),
             }
         });
     }
@@ -144,7 +144,7 @@ impl WatchedJob {
         let facts = PlanFacts::of_loss(&stored.hash, store.loss_of(&stored));
         let facts = AppEvent::PlanFacts(Arc::new(facts));
         let event =
-            Event::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
+            AppEvent::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
         Ok((Self::new(handle), [facts, event.into()]))
     }
 
@@ -168,27 +168,27 @@ impl WatchedJob {
         if self.ended {
             return Vec::new();
         }
-        let events = self.new_events().into_iter().map(AppEvent::from);
+        let events = self.new_events();
         let freed = self.ended.then(|| self.handle.freed()).flatten();
         freed.map(AppEvent::SpaceFreed).into_iter().chain(events).collect()
     }
 
-    fn new_events(&mut self) -> Vec<Event> {
+    fn new_events(&mut self) -> Vec<AppEvent> {
         let tail = match self.handle.tail() {
             Ok(tail) => tail,
             Err(error) => {
                 let text = format!("Cannot follow the job: {}", error.sentence());
                 let level = Level::Error;
-                return vec![Event::Notice { level, text }];
+                return vec![AppEvent::Notice { level, text }];
             }
         };
-        let mut events: Vec<Event> = Vec::new();
+        let mut events: Vec<AppEvent> = Vec::new();
         if let Some(progress) = tail.progress {
-            events.push(Event::Progress { progress, at: now() });
+            events.push(AppEvent::Progress { progress, at: now() });
         }
         for event in tail.events {
             self.ended |= matches!(event, JobEvent::Ended { .. });
-            events.push(Event::Work(event));
+            events.push(AppEvent::Work(event));
         }
         let outcome = match tail.state {
             JobState::Running => None,
@@ -197,7 +197,7 @@ impl WatchedJob {
         };
         if let Some(outcome) = outcome.filter(|_| !self.ended) {
             self.ended = true;
-            events.push(Event::Work(JobEvent::Ended { outcome }));
+            events.push(AppEvent::Work(JobEvent::Ended { outcome }));
         }
         events
     }

@@ -21,12 +21,12 @@ pub struct Pen<'a> {
 
 impl Pen<'_> {
     /// Writes text at a position of the area and returns the column after it.
-    pub(super) fn put(&mut self, at: (u16, u16), text: &str, style: Style) -> u16 {
+    pub(crate) fn put(&mut self, at: (u16, u16), text: &str, style: Style) -> u16 {
         put(self.buf, self.area, at, text, style)
     }
 
     /// Gives a whole row a style.
-    pub(super) fn fill(&mut self, y: u16, style: Style) {
+    pub(crate) fn fill(&mut self, y: u16, style: Style) {
         fill(self.buf, self.area, y, style);
     }
 }
@@ -34,7 +34,7 @@ impl Pen<'_> {
 /// Writes `text` at column `x` of row `y` of `area`, both counted from its corner; what does not fit is cut.
 ///
 /// Returns the column after the text.
-pub(super) fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, style: Style) -> u16 {
+pub(crate) fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, style: Style) -> u16 {
     let area = area.intersection(buf.area);
     if y >= area.height || x >= area.width {
         return x;
@@ -53,7 +53,7 @@ pub(super) fn put_right(buf: &mut Buffer, area: Rect, (after, y): (u16, u16), te
 }
 
 /// Gives a whole row a style.
-pub(super) fn fill(buf: &mut Buffer, area: Rect, y: u16, style: Style) {
+pub(crate) fn fill(buf: &mut Buffer, area: Rect, y: u16, style: Style) {
     if y < area.height {
         let row = Rect::new(area.x, area.y + y, area.width, 1);
         buf.set_style(row.intersection(buf.area), style);
@@ -71,12 +71,12 @@ pub(super) fn strip_unprintable(buf: &mut Buffer) {
 }
 
 /// Returns how many columns a text takes.
-pub(super) fn width(text: &str) -> u16 {
+pub(crate) fn width(text: &str) -> u16 {
     u16::try_from(text.width()).unwrap_or(u16::MAX)
 }
 
 /// Shortens text to `room` columns and ends it with `…`.
-pub(super) fn cut(text: &str, room: u16) -> String {
+pub(crate) fn cut(text: &str, room: u16) -> String {
     if width(text) <= room {
         return text.to_owned();
     }
@@ -97,7 +97,7 @@ pub(super) fn cut(text: &str, room: u16) -> String {
 }
 
 /// Shortens a name, or the name in a title, and keeps what tells it apart from the host's other topics.
-pub(super) fn cut_middle(text: &str, room: u16) -> String {
+pub(crate) fn cut_middle(text: &str, room: u16) -> String {
     super::names::shorten(text, room, &[])
 }
 
@@ -118,7 +118,7 @@ pub(super) fn cut_in_half(text: &str, room: u16) -> String {
 }
 
 /// Breaks a text into lines of at most `room` columns, at spaces where there are any.
-pub(super) fn wrap(text: &str, room: u16) -> Vec<String> {
+pub(crate) fn wrap(text: &str, room: u16) -> Vec<String> {
     let room = usize::from(room.max(1));
     let mut lines = Vec::new();
     let mut line = String::new();

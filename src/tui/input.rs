@@ -7,7 +7,7 @@ use super::drawn::{Drawn, DrawnTable, Resort, Target};
 use super::{Root, dialogs, keymap};
 use crate::app::kit::cursor;
 use crate::app::state::Overlay;
-use crate::app::{Action, AppEvent, Event, Level, PaneId, State, command};
+use crate::app::{Action, AppEvent, Level, PaneId, State, command};
 use crate::terms::Timestamp;
 
 impl Root {
@@ -47,7 +47,7 @@ impl Root {
     /// Returns the event of a click or of the wheel. A click never confirms a plan.
     pub(crate) fn on_mouse(&self, state: &State, mouse: MouseEvent, at: Timestamp) -> Option<AppEvent> {
         let cell = Position::new(mouse.column, mouse.row);
-        let event = |action| Some(AppEvent::from(Event::Action { action, at }));
+        let event = |action| Some(AppEvent::Action { action, at });
         let target = match mouse.kind {
             MouseEventKind::ScrollUp => Target::Key(KeyCode::Up),
             MouseEventKind::ScrollDown => Target::Key(KeyCode::Down),
@@ -56,7 +56,7 @@ impl Root {
                 let is_harmless = matches!(target, Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown));
                 if state.view.top().is_some_and(Overlay::has_prompt) && !is_harmless {
                     let text = "A click never confirms a plan. Use the keyboard.".to_owned();
-                    return Some(Event::Notice { level: Level::Note, text }.into());
+                    return Some(AppEvent::Notice { level: Level::Note, text });
                 }
                 target
             }

@@ -16,7 +16,6 @@ pub mod panes;
 mod root;
 pub mod terminal;
 pub mod theme;
-pub mod widgets;
 
 pub use canvas::to_text;
 pub use root::{Appearance, Charset, Root};

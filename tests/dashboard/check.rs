@@ -3,7 +3,7 @@
 use super::event_loop::{EventLoop, folder};
 use super::namespace::inside;
 use crate::app::operation::Operation;
-use crate::app::{Effect, Event};
+use crate::app::{AppEffect, AppEvent};
 use crate::check::report::Stage;
 use crate::dashboard::input::Input;
 use crate::dashboard::inspect::Message;
@@ -37,7 +37,7 @@ fn a_row_never_overrules_a_report() {
     for stage in [Stage::Rules, Stage::Complete] {
         session.run_to(stage);
         let before = session.banner();
-        session.dashboard.update(Event::Work(JobEvent::Finding {
+        session.dashboard.update(AppEvent::Work(JobEvent::Finding {
             log_dir: session.folder.path().join("data1"),
             dir_name: Some("payments-1".to_owned()),
             finding: Finding::new(FindingCode::CrcMismatch, Severity::Fatal, "Broken."),
@@ -113,7 +113,7 @@ fn the_banner_waits_for_the_gate_and_its_refusal_starts_a_check() {
     let settings = &mut std::sync::Arc::make_mut(&mut dashboard.context).settings;
     (settings.policy, settings.read_only) = (policy, read_only);
     let plan = dashboard.state.world.plan.as_ref().unwrap().hash.clone();
-    dashboard.run_effect(Effect::Apply { plan }.into());
+    dashboard.run_effect(AppEffect::Apply { plan });
     assert_eq!(session.banner().key, None);
     session.dashboard.finish_gate();
     assert!(session.dashboard.job.is_none());

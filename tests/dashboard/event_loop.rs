@@ -9,7 +9,7 @@ use super::fixtures::NOW;
 use crate::app::operation::Operation;
 use crate::app::state::World;
 use crate::app::verdict::HostVerdict;
-use crate::app::{Action, Event, State};
+use crate::app::{Action, AppEvent, State};
 use crate::check::report::Stage;
 use crate::dashboard::inspect::Message;
 use crate::dashboard::run::{Dashboard, Opening, Show};
@@ -108,6 +108,6 @@ impl EventLoop {
 
     pub(super) fn act(&mut self, operation: Operation) {
         let (action, at) = (Action::Do(operation), self.dashboard.state.now);
-        self.dashboard.update(Event::Action { action, at });
+        self.dashboard.update(AppEvent::Action { action, at });
     }
 }

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use super::event_loop::EventLoop;
 use super::session::{SIZES, Session};
 use crate::app::state::Pending;
-use crate::app::{AppEvent, Effect, Event, PaneId, PlanRequest, Scope, State};
+use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest, Scope, State};
 use crate::check::report::Stage;
 use crate::dashboard::check::CheckMessage;
 use crate::dashboard::inspect::Message;
@@ -47,18 +47,23 @@ impl Host {
     pub(super) fn press(&mut self, keys: &str) {
         self.session.type_keys(keys);
         let mut effects = self.session.take();
-        effects.retain(|it| matches!(it, Effect::ReadForm(_) | Effect::Plan(_) | Effect::ReadBytes { .. }));
+        effects.retain(|it| {
+            matches!(
+                it,
+                AppEffect::Submit(_) | AppEffect::CancelSubmission | AppEffect::Plan(_) | AppEffect::ReadBytes { .. }
+            )
+        });
         self.run(effects, |State { view, .. }| {
             let has_bytes = view.detail.as_ref().is_none_or(|it| it.asked.is_none() || it.bytes.is_some());
             has_bytes && view.dialogs.request.is_none() && view.pending == Pending::Nothing
         });
     }
 
-    fn run(&mut self, effects: Vec<Effect>, is_done: impl Fn(&State) -> bool) {
+    fn run(&mut self, effects: Vec<AppEffect>, is_done: impl Fn(&State) -> bool) {
         let (state, event_loop) = (&mut self.session.state, &mut self.event_loop);
         std::mem::swap(state, &mut event_loop.dashboard.state);
         for effect in effects {
-            event_loop.dashboard.run_effect(effect.into());
+            event_loop.dashboard.run_effect(effect);
         }
         event_loop.run_filtered(is_done, make_repeatable);
         std::mem::swap(state, &mut event_loop.dashboard.state);
@@ -95,19 +100,24 @@ fn make_repeatable(state: &mut State, message: &mut Message) -> bool {
         Message::Inspection(_, message) => return make_repeatable(state, message),
         Message::Check(_, CheckMessage::Progress(events)) => {
             for event in events {
-                if let (Event::Progress { at, .. }, Some(work)) = (event, &mut state.world.work) {
+                if let (AppEvent::Progress { at, .. }, Some(work)) = (event, &mut state.world.work) {
                     (*at, work.started, work.at) = (NOW, NOW, NOW);
                 }
             }
         }
-        Message::Event(AppEvent::Released(event)) => match &mut **event {
-            Event::Opened(broker) => broker.at = state.now,
-            Event::Planned { at, .. } => *at = state.now,
-            Event::PlanFailed(cause) => panic!("{cause}"),
-            Event::Volumes(_) | Event::VolumeUpdate(_) | Event::Retention(_) => return false,
+        Message::Event(event) => match event {
+            AppEvent::Opened(broker) => broker.at = state.now,
+            AppEvent::Planned { at, .. } => *at = state.now,
+            AppEvent::PlanFailed(cause) => panic!("{cause}"),
+            AppEvent::Volumes(_)
+            | AppEvent::StoredUsage(_)
+            | AppEvent::SpaceMeasured { .. }
+            | AppEvent::Reclaimable(_)
+            | AppEvent::Retention(_)
+            | AppEvent::BackupPlace(_)
+            | AppEvent::Pressures(_) => return false,
             _ => {}
         },
-        Message::Event(AppEvent::BackupPlace(_) | AppEvent::Pressures(_)) => return false,
         _ => {}
     }
     true

@@ -5,13 +5,13 @@ use crossterm::event::KeyCode;
 use super::fixtures::{NOW, Plan, crashed, hash, with_plan};
 use super::session::Session;
 use crate::app::state::{Choice, Overlay, WorkKind};
-use crate::app::{Effect, Event, Scope};
+use crate::app::{AppEffect, AppEvent, Scope};
 use crate::engine::{JobEvent, JobOutcome};
 use crate::plan::{HandOver, OnLoss, TruncationTarget};
 use crate::terms::{LeaderEpoch, Offset};
 
-fn apply(session: &Session) -> Effect {
-    Effect::Apply { plan: hash(session) }
+fn apply(session: &Session) -> AppEffect {
+    AppEffect::Apply { plan: hash(session) }
 }
 
 fn armed_with(plan: Plan) -> Session {
@@ -22,9 +22,9 @@ fn armed_with(plan: Plan) -> Session {
 }
 
 /// Returns the effects so far, without the polling of the cluster that a change of pane starts or stops.
-fn requests(session: &mut Session) -> Vec<Effect> {
+fn requests(session: &mut Session) -> Vec<AppEffect> {
     let mut effects = session.take_acts();
-    effects.retain(|effect| !matches!(effect, Effect::WatchCluster(_)));
+    effects.retain(|effect| !matches!(effect, AppEffect::WatchCluster(_)));
     effects
 }
 
@@ -73,7 +73,7 @@ fn a_plan_is_applied_only_once() {
 fn the_menu_decides_on_the_open_partition() {
     let mut session = crashed();
     session.type_keys(":payments-1\nxK");
-    let [Effect::ReadBytes { .. }, Effect::Plan(request)] = &requests(&mut session)[..] else {
+    let [AppEffect::ReadBytes { .. }, AppEffect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
     assert_eq!(request.on_loss, OnLoss::LikeKafka);
@@ -97,7 +97,7 @@ fn each_repair_has_its_letter_and_its_command() {
             let mut session = crashed();
             session.type_keys(&format!(":payments-1\n{keys}"));
             let acts = requests(&mut session);
-            let Some(Effect::Plan(request)) = acts.last() else {
+            let Some(AppEffect::Plan(request)) = acts.last() else {
                 panic!("{keys}: {acts:?}");
             };
             assert_eq!(request.on_loss, way, "{keys}");
@@ -125,7 +125,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
         let mut session = crashed();
         session.type_keys(&format!(":orders-1\nxt{words}\n"));
         let acts = requests(&mut session);
-        let Some(Effect::Plan(request)) = acts.last() else {
+        let Some(AppEffect::Plan(request)) = acts.last() else {
             panic!("{words}: {acts:?}");
         };
         assert_eq!(request.truncation, Some(target));
@@ -134,7 +134,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
     let mut session = crashed();
     session.type_keys(":truncate orders-1 to-offset x\n");
     assert!(session.screen(80, 24).contains("x is not a whole number"));
-    assert!(!session.take_acts().iter().any(|act| matches!(act, Effect::Plan(_))));
+    assert!(!session.take_acts().iter().any(|act| matches!(act, AppEffect::Plan(_))));
 }
 
 #[test]
@@ -152,15 +152,16 @@ fn write_mode_ends_after_ten_idle_minutes() {
 fn quitting_asks_while_something_runs() {
     let mut session = with_plan(Plan::Trim);
     session.type_keys("q");
-    assert_eq!(requests(&mut session), [Effect::Quit]);
-    session.event(Event::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: hash(&session) }, at: NOW });
+    assert_eq!(requests(&mut session), [AppEffect::Quit]);
+    session
+        .event(AppEvent::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: hash(&session) }, at: NOW });
     session.type_keys("q");
     assert_eq!(requests(&mut session), []);
     session.press(KeyCode::Esc);
     session.type_keys("qt");
-    assert_eq!(requests(&mut session), [Effect::StopJob { job: "J".to_owned() }]);
-    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Stopped }));
-    assert_eq!(requests(&mut session), [Effect::Quit]);
+    assert_eq!(requests(&mut session), [AppEffect::StopJob { job: "J".to_owned() }]);
+    session.event(AppEvent::Work(JobEvent::Ended { outcome: JobOutcome::Stopped }));
+    assert_eq!(requests(&mut session), [AppEffect::Quit]);
 }
 
 #[test]
@@ -189,7 +190,7 @@ fn the_marked_partitions_are_recovered_together() {
     session.type_keys("2/orders\n /click\n ");
     session.press(KeyCode::Esc);
     session.type_keys("gxa");
-    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
+    let [AppEffect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
     let Scope::Logs(logs) = &request.scope else {
@@ -211,7 +212,7 @@ fn a_frozen_screen_thaws_before_a_plan_is_shown() {
 fn a_hand_over_is_chosen_in_the_plan() {
     let mut session = crashed();
     session.type_keys(":plan\nA");
-    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
+    let [AppEffect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
     assert_eq!(request.hand_over, HandOver::Clean);
@@ -221,8 +222,8 @@ fn a_hand_over_is_chosen_in_the_plan() {
 fn the_result_of_a_job_outlasts_a_slow_check() {
     let mut session = armed_with(Plan::Indexes);
     let kind = WorkKind::Apply { job: "1".to_owned(), plan: hash(&session) };
-    session.event(Event::WorkStarted { kind, at: NOW });
-    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
+    session.event(AppEvent::WorkStarted { kind, at: NOW });
+    session.event(AppEvent::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
     session.later(60_000);
     assert!(session.state.view.notice.is_some());
     session.type_keys("2");

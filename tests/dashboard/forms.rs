@@ -8,7 +8,7 @@ use super::fixtures::{Host, Plan, crashed, hash, keep, with_plan};
 use super::screen_text::shows_whole;
 use super::session::Session;
 use crate::app::state::{Overlay, PROMPT_GUARD_MS};
-use crate::app::{Effect, PaneId};
+use crate::app::{AppEffect, PaneId};
 use crate::plan::TruncationTarget;
 use crate::terms::Offset;
 
@@ -45,7 +45,7 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     session.later(PROMPT_GUARD_MS);
     session.type_keys("2 partitions 208 records\n");
     let plan = hash(session);
-    assert_eq!(session.take_acts(), [Effect::Apply { plan }]);
+    assert_eq!(session.take_acts(), [AppEffect::Apply { plan }]);
     assert!(!session.state.session.is_armed());
     assert_eq!(session.state.view.pane, PaneId::Overview);
 }
@@ -148,7 +148,7 @@ fn a_truncation_is_checked_and_previewed_as_it_is_typed() {
     host.session.press(KeyCode::Backspace);
     host.session.type_keys("\n");
     let effects = host.session.take_acts();
-    let Some(Effect::Plan(request)) = effects.last() else {
+    let Some(AppEffect::Plan(request)) = effects.last() else {
         panic!("{effects:?}");
     };
     assert_eq!(request.truncation, Some(TruncationTarget::Offset(Offset(100))));

@@ -24,3 +24,6 @@ mod skip;
 #[expect(dead_code, reason = "the integration tests use the rest")]
 #[path = "../it/support/sweep.rs"]
 mod sweep;
+
+// What the shared session is driven with.
+use crate::app::{AppEffect as Effect, AppEvent as Event, handle as update};

@@ -4,7 +4,7 @@ use crossterm::event::KeyCode;
 
 use super::fixtures::crashed;
 use super::session::SIZES;
-use crate::app::{Event, Level, PaneId};
+use crate::app::{AppEvent, Level, PaneId};
 
 const PANES: [(PaneId, &str); 4] = [
     (PaneId::Recovery, "2 Recovery"),
@@ -60,7 +60,7 @@ fn the_filter_belongs_to_the_focused_pane() {
 fn a_long_notice_is_shown_whole_and_the_keys_stay() {
     let mut session = crashed();
     let text = format!("Cannot write /srv/{}/state: the disk is full.", "日本語".repeat(20));
-    session.event(Event::Notice { level: Level::Error, text: text.clone() });
+    session.event(AppEvent::Notice { level: Level::Error, text: text.clone() });
     session.assert_readable(&text);
     let screen = session.screen(80, 24);
     assert!(screen.trim_end().ends_with("? Help  q Quit"), "{screen}");

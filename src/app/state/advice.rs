@@ -6,10 +6,6 @@ use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
 use crate::present::offline::options::PartitionRepairs;
 use crate::terms::Timestamp;
 
-/// The content of a released event that no program can make.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StartOutlook(());
-
 /// The next step for the whole broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Advice {

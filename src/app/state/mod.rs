@@ -41,7 +41,7 @@ pub use segments::{
 pub use table::{LogColumn, LogTable};
 pub use view::{Detail, DetailItem, Focus, HandOverChoice, NOTICE_MS, Notice, Pending, View};
 pub use volume_items::{FilesOfLog, UsageItem, UsageKey};
-pub use volumes::{VolumeColumn, VolumeSort, VolumeUpdate, VolumesView, row_of};
+pub use volumes::{VolumeColumn, VolumeSort, VolumesView, row_of};
 pub use work::{Work, WorkKind, seconds};
 pub use world::{BrokerActivity, FinishedJob, Frozen, KilledJob, Setup, ShownPlan, State, Subject, World};
 

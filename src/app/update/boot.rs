@@ -1,7 +1,7 @@
 //! Applies the reports of a watched startup to the state.
 
 use crate::app::Effects;
-use crate::app::effect::{Effect, Target};
+use crate::app::effect::{AppEffect, Target};
 use crate::app::event::Level;
 use crate::app::state::{Boot, LogId, OneTimeEvents, StartupProblem, State, is_same_dir};
 use crate::engine::LogState;
@@ -70,7 +70,7 @@ pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut
         state.view.table.touch();
         let text = text::sentence(&status::ended_by(&end, kernel.as_ref()));
         notify(state, effects, level, &text);
-        effects.push(Effect::List);
+        effects.push(AppEffect::List);
     }
 }
 
@@ -117,7 +117,7 @@ fn on_trouble(state: &mut State, report: &BootReport, trouble: &BootProblem, eff
         row.boot.get_or_insert_default().record_event(severity, &told);
     }
     let place = name.map_or_else(String::new, |name| format!("{name}: "));
-    effects.push(Effect::Log {
+    effects.push(AppEffect::Log {
         target: Target::Finding,
         level: if severity == Severity::Loss { Level::Error } else { Level::Warn },
         text: format!("{place}{}", told.text),

@@ -8,8 +8,8 @@ use super::work::finish_scan;
 use super::{forms, segments, volumes};
 use crate::app::Effects;
 use crate::app::action::Action;
-use crate::app::effect::{Effect, Target};
-use crate::app::event::{CheckEvent, Level, RuleResults};
+use crate::app::effect::{AppEffect, Target};
+use crate::app::event::{Level, RuleResults};
 use crate::app::state::advice::Advice;
 use crate::app::state::{State, Work, WorkKind};
 use crate::app::verdict::{ClusterHealth, gist, place, sentence};
@@ -21,6 +21,7 @@ use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::text::plural;
+use crate::terms::Timestamp;
 
 /// How many preflight problems get a log line. The Recovery pane lists all of them.
 const MAX_LOGGED_PROBLEMS: usize = 10;
@@ -51,7 +52,7 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
     let is_stopped = world.presence() == Some(&Presence::Down);
     let has_job = world.running().is_some_and(Work::is_apply);
     if is_stopped && !has_job && !is_first && world.health.has_other_leaders(&before) {
-        effects.push(Effect::List);
+        effects.push(AppEffect::List);
     }
     if is_first || world.health.differs_from(&before) {
         let verb = if is_first { "answers" } else { "changed" };
@@ -85,42 +86,40 @@ pub(super) fn on_action(state: &mut State, action: &Action) {
     }
 }
 
-pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Effects) {
-    let world = &mut state.world;
-    match event {
-        CheckEvent::Started => {
-            world.logs.on_check_started();
-            // A recovery must not reuse a plan that is older than the check.
-            if state.view.all_overlays().next().is_none() {
-                world.plan.take_if(|shown| !shown.applied);
-            }
-        }
-        CheckEvent::Rules(rules) => on_rules(state, rules, effects),
-        CheckEvent::ScanStarted(at) => {
-            world.logs.on_check_scan_started(state.session.forbidden().is_some());
-            world.work = Some(Work::new(WorkKind::Scan, at));
-            state.view.table.touch();
-        }
-        CheckEvent::Scanned(plan) => {
-            finish_scan(state, JobOutcome::Done);
-            state.world.logs.on_check_scanned(&plan, state.now);
-            effects.push(summary(state, &plan));
-        }
-        CheckEvent::Stopped if world.logs.is_check_scanning() => {
-            world.logs.stop_check();
-            finish_scan(state, JobOutcome::Stopped);
-            let text = "The check was stopped before its end.".to_owned();
-            effects.push(log(Target::Krescue, Level::Note, text));
-        }
-        CheckEvent::Failed(cause) => {
-            let text = format!("The check failed. {}", sentence(&cause));
-            effects.push(log(Target::Krescue, Level::Error, text));
-            world.logs.on_check_failed(cause.clone());
-            finish_scan(state, JobOutcome::Failed { cause });
-        }
-        // The others have events of their own.
-        _ => {}
+pub(super) fn on_started(state: &mut State) {
+    state.world.logs.on_check_started();
+    // A recovery must not reuse a plan that is older than the check.
+    if state.view.all_overlays().next().is_none() {
+        state.world.plan.take_if(|shown| !shown.applied);
     }
+}
+
+pub(super) fn on_scan_started(state: &mut State, at: Timestamp) {
+    state.world.logs.on_check_scan_started(state.session.forbidden().is_some());
+    state.world.work = Some(Work::new(WorkKind::Scan, at));
+    state.view.table.touch();
+}
+
+pub(super) fn on_scanned(state: &mut State, plan: &Arc<RecoveryPlan>, effects: &mut Effects) {
+    finish_scan(state, JobOutcome::Done);
+    state.world.logs.on_check_scanned(plan, state.now);
+    effects.push(summary(state, plan));
+}
+
+pub(super) fn on_stopped(state: &mut State, effects: &mut Effects) {
+    if state.world.logs.is_check_scanning() {
+        state.world.logs.stop_check();
+        finish_scan(state, JobOutcome::Stopped);
+        let text = "The check was stopped before its end.".to_owned();
+        effects.push(log(Target::Krescue, Level::Note, text));
+    }
+}
+
+pub(super) fn on_failed(state: &mut State, cause: String, effects: &mut Effects) {
+    let text = format!("The check failed. {}", sentence(&cause));
+    effects.push(log(Target::Krescue, Level::Error, text));
+    state.world.logs.on_check_failed(cause.clone());
+    finish_scan(state, JobOutcome::Failed { cause });
 }
 
 /// Takes the newest report of the check, and opens its step if a form waits for that.
@@ -139,7 +138,7 @@ pub(super) fn on_report(
     forms::on_advised(state, effects);
 }
 
-fn on_rules(state: &mut State, rules: Arc<RuleResults>, effects: &mut Effects) {
+pub(super) fn on_rules(state: &mut State, rules: Arc<RuleResults>, effects: &mut Effects) {
     let world = &mut state.world;
     effects.extend(new_problems(world.logs.rule_results(), &rules));
     world.logs.on_rules(rules);
@@ -152,7 +151,7 @@ fn on_rules(state: &mut State, rules: Arc<RuleResults>, effects: &mut Effects) {
 }
 
 /// Returns a log line for each problem that the previous run of the rules did not report.
-fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<Effect> {
+fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<AppEffect> {
     let worst = rules.problems.iter().take(MAX_LOGGED_PROBLEMS);
     let new = worst.filter(|problem| before.is_none_or(|it| !it.problems.contains(problem)));
     new.filter_map(|problem| {
@@ -168,7 +167,7 @@ fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<Effect
     .collect()
 }
 
-fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
+fn summary(state: &State, plan: &RecoveryPlan) -> AppEffect {
     let logs = &state.world.logs;
     let verdict = logs.start_verdict().unwrap_or(StartVerdict::StartWithCare);
     let scanned = plan.partitions().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
@@ -180,6 +179,6 @@ fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
     log(Target::Krescue, level, text)
 }
 
-fn log(target: Target, level: Level, text: String) -> Effect {
-    Effect::Log { target, level, text }
+fn log(target: Target, level: Level, text: String) -> AppEffect {
+    AppEffect::Log { target, level, text }
 }

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::app::AppEffect;
 use crate::app::action::{Action, FormKind, PaneId};
-use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::kit::cursor;
 use crate::app::operation::Operation;
@@ -115,7 +115,7 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
     dialog.lines.clear();
     dialog.fields.ways.clear();
     dialog.error = None;
-    effects.push(Effect::OfferFree { dir, target });
+    effects.push(AppEffect::OfferFree { dir, target });
 }
 
 /// Takes the facts of the volume. With the ways of a running broker, no offer follows.

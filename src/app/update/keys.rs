@@ -1,7 +1,7 @@
 //! Dispatches an action to the open dialog, to the pane in front, or to the keys that all panes share.
 
+use crate::app::AppEffect;
 use crate::app::action::{Action, FormKind, PaneId};
-use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::kit::cursor;
 use crate::app::recording::known;
@@ -87,14 +87,14 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::OpenSettings => segments::open_settings(state),
         Action::ClusterVolumes => volumes::toggle_cluster(state),
         Action::Refresh if super::shows_cluster(state) && state.view.pane != PaneId::Overview => {
-            effects.push(Effect::AskCluster);
+            effects.push(AppEffect::AskCluster);
         }
         Action::Failover => mirror::failover(state, effects),
         Action::Refresh if state.view.pane == PaneId::Mirror => mirror::read(state, effects),
         Action::Refresh => refresh(state, effects),
         Action::Freeze => freeze(state),
         Action::SaveScreen => save_screen(state, effects),
-        Action::Record(file) => effects.push(Effect::Record { file, known: known(&state.world) }),
+        Action::Record(file) => effects.push(AppEffect::Record { file, known: known(&state.world) }),
         Action::Quit => quit(state, effects),
         Action::Do(act) => acts::on_operation(state, act, effects),
         Action::SetHandOver(hand_over) => acts::on_hand_over(state, hand_over, effects),
@@ -119,7 +119,7 @@ fn refresh(state: &mut State, effects: &mut Effects) {
     if state.world.broker.is_none() && state.world.list_error.is_none() {
         return;
     }
-    effects.push(Effect::List);
+    effects.push(AppEffect::List);
     let pane = state.view.pane;
     if matches!(pane, PaneId::Segments | PaneId::Overview) {
         segments::read(state, effects);
@@ -128,7 +128,7 @@ fn refresh(state: &mut State, effects: &mut Effects) {
         volumes::read(state, effects);
     }
     if pane == PaneId::Overview {
-        effects.push(Effect::AskCluster);
+        effects.push(AppEffect::AskCluster);
     }
 }
 
@@ -183,7 +183,7 @@ pub(super) fn open_help(state: &mut State) {
 /// Saves the screen, unless the viewer's records are on it.
 pub(super) fn save_screen(state: &mut State, effects: &mut Effects) {
     if state.view.dialogs.viewer.is_none() {
-        return effects.push(Effect::SaveScreen);
+        return effects.push(AppEffect::SaveScreen);
     }
     let text = "A saved screen never holds records. Press E in the viewer to export them.";
     state.view.tell(Level::Warn, text, state.now);
@@ -241,7 +241,7 @@ fn filter(state: &State) -> &Filter {
 /// Quits, or asks what to do with the running work.
 pub(super) fn quit(state: &mut State, effects: &mut Effects) {
     if state.world.busy().is_none() {
-        effects.push(Effect::Quit);
+        effects.push(AppEffect::Quit);
     } else if !matches!(state.view.top(), Some(Overlay::Quit)) {
         state.view.overlays.push(Overlay::Quit);
     }
@@ -315,7 +315,7 @@ pub(super) fn read_bytes(state: &mut State, effects: &mut Effects) {
     detail.asked.clone_from(&place);
     detail.bytes = None;
     if let Some((file, position)) = place {
-        effects.push(Effect::ReadBytes { log: detail.log, file, position });
+        effects.push(AppEffect::ReadBytes { log: detail.log, file, position });
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::app::action::PaneId;
-use crate::app::effect::{Effect, Target};
+use crate::app::effect::Target;
 use crate::app::event::Level;
 use crate::app::state::forms::admin::{ActiveChanges, CheckedPlan};
 use crate::app::state::forms::review::Review;
@@ -154,12 +154,12 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         Ok(lines) => (Level::Note, format!("Applied: {}", lines.join("; "))),
         Err(cause) => (Level::Error, cause.clone()),
     };
-    effects.push(Effect::Log { target: Target::Audit, level, text: text.clone() });
+    effects.push(AppEffect::Log { target: Target::Audit, level, text: text.clone() });
     match open_dialog(state, hash) {
         Some(dialog) => (dialog.outcome, dialog.scroll) = (Some(result), 0),
         None => state.view.tell(level, text, state.now),
     }
-    effects.push(Effect::AskCluster);
+    effects.push(AppEffect::AskCluster);
     if state.world.retention.is_some() {
         // This also outdates a read that is under way, which may have the old settings.
         state.view.segments.last_read.after_job = Some(state.now);
@@ -178,7 +178,7 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         || logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
     if is_about_space || may_change_leaders && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.on_check_started();
-        effects.push(Effect::List);
+        effects.push(AppEffect::List);
     }
     if state.view.pane == PaneId::Mirror && state.world.mirror.is_some() {
         mirror::read(state, effects);
@@ -207,7 +207,7 @@ pub(super) fn on_freed(state: &mut State, freeing: Freeing, brokers: Vec<BrokerR
         let freed = brokers.iter().map(admin::freed::line);
         let freed = freed.map(|line| format!("Freed on {line}"));
         let remains = stays.iter().map(|line| format!("Remains: {line}"));
-        effects.extend(freed.chain(remains).map(|text| Effect::Log {
+        effects.extend(freed.chain(remains).map(|text| AppEffect::Log {
             target: Target::Krescue,
             level: Level::Note,
             text,

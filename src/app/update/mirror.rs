@@ -1,7 +1,6 @@
 //! The keys and the facts of the Mirror pane.
 
 use crate::app::action::{Action, PaneId};
-use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::operation::Operation;
 use crate::app::state::mirror_text::{details, is_running};
@@ -15,7 +14,7 @@ use super::{acts, notify, replicas};
 /// Requests the state of MirrorMaker 2, unless it is being read.
 pub(super) fn read(state: &mut State, effects: &mut Effects) {
     if !std::mem::replace(&mut state.view.mirror.reading, true) {
-        effects.push(Effect::ReadMirror);
+        effects.push(AppEffect::ReadMirror);
     }
 }
 

@@ -20,31 +20,71 @@ mod viewer;
 mod volumes;
 mod work;
 
-use super::action::PaneId;
+use super::action::{Action, PaneId};
 use super::cluster_volumes;
-use super::effect::{Effect, Target};
-use super::event::{Event, Level};
-use super::state::{Overlay, State};
+use super::effect::Target;
+use super::event::{BytesView, Level};
+use super::state::{LogId, Overlay, State};
 use crate::app::{AppEffect, AppEvent, Effects};
-use crate::present::facts::Presence;
+use crate::present::facts::{BrokerChoice, LogDirFacts, Presence};
 use crate::terms::Timestamp;
 
 /// Applies one event to the state, and returns the effects that the event loop must run.
 ///
 /// Thousands of events may arrive between two frames, so rows are sorted by [`State::refresh`] and not here.
-pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
-    let effects = handle(state, event.into()).into_iter();
-    effects.map(AppEffect::into_released).collect()
+pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
+    let mut effects = Effects::new();
+    let was_watching = watches_cluster(state);
+    dispatch(state, event, &mut effects);
+    viewer::after_event(state, &mut effects);
+    forms::after_event(state, &mut effects);
+    let is_watching = watches_cluster(state);
+    if is_watching != was_watching {
+        effects.push(AppEffect::WatchCluster(is_watching));
+    }
+    effects
 }
 
-/// Works like [`update`], with the events and effects of krescue's own event loop.
-pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
-    let mut all = Effects::default();
-    let effects = &mut all;
-    let was_watching = watches_cluster(state);
+fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
     let dialogs = &mut state.view.dialogs;
     match event {
-        AppEvent::Released(event) => on_released(state, *event, effects),
+        AppEvent::Action { action, at } => on_action(state, action, at, effects),
+        AppEvent::Tick(now) => on_tick(state, now, effects),
+        AppEvent::Found(choices) => on_found(state, choices, effects),
+        AppEvent::Opened(broker) => check::on_opened(state, *broker, effects),
+        AppEvent::Present(at) => {
+            if let Some(broker) = &mut state.world.broker {
+                broker.at = at;
+            }
+        }
+        AppEvent::Listed(listing) => on_listed(state, &listing, effects),
+        AppEvent::ListFailed(cause) => list_failed(state, cause, effects),
+        AppEvent::Bytes { log, view } => on_bytes(state, log, view),
+        AppEvent::Retention(read) => segments::on_read(state, read, effects),
+        AppEvent::Volumes(read) => volumes::on_read(state, read, effects),
+        AppEvent::Files { dir, name, files } => volumes::on_files(state, dir, name, files),
+        AppEvent::FreeOffer(offer) => free_space::on_offer(state, offer, effects),
+        AppEvent::Kept(items) => acts::show_applied_plans(state, items, effects),
+        AppEvent::Boot(report) => boot::on_report(state, *report, effects),
+        AppEvent::PastBoots(history) => state.world.past_boots = Some(*history),
+        AppEvent::Cluster(facts) => {
+            check::on_cluster_sample(state, &facts, effects);
+            replicas::on_sample(state, *facts);
+        }
+        AppEvent::HiddenTopics(hidden) => state.world.cluster.hidden = hidden,
+        AppEvent::ClusterLost { cause, at } => {
+            check::on_cluster_lost(state, &cause, effects);
+            replicas::on_lost(state, cause, at);
+        }
+        AppEvent::StoredReplicas(stored) => replicas::on_stored(state, stored),
+        AppEvent::Mirror(read) => mirror::on_read(state, read),
+        AppEvent::Notice { level, text } => notify(state, effects, level, &text),
+        AppEvent::CheckStarted => check::on_started(state),
+        AppEvent::RulesRan(rules) => check::on_rules(state, rules, effects),
+        AppEvent::CheckScanStarted(at) => check::on_scan_started(state, at),
+        AppEvent::CheckScanned(plan) => check::on_scanned(state, &plan, effects),
+        AppEvent::CheckStopped => check::on_stopped(state, effects),
+        AppEvent::CheckFailed(cause) => check::on_failed(state, cause, effects),
         AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
         AppEvent::Diagnosed(found) => check::on_diagnosed(state, found, effects),
         AppEvent::CrashCosts(costs) => state.world.logs.on_crash_costs(costs),
@@ -77,87 +117,51 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::CleanupAlternatives(offer) => free_space::on_alternatives(state, *offer),
         AppEvent::FreeFacts(facts) => free_space::on_facts(state, *facts, effects),
         AppEvent::BackupPlace(place) => state.view.segments.backup_place = Some(place),
-    }
-    viewer::after_event(state, effects);
-    forms::after_event(state, effects);
-    let is_watching = watches_cluster(state);
-    if is_watching != was_watching {
-        effects.push(Effect::WatchCluster(is_watching));
-    }
-    all.0
-}
-
-fn on_released(state: &mut State, event: Event, effects: &mut Effects) {
-    match event {
-        Event::Action { action, at } => {
-            state.now = at;
-            state.session.on_key(at);
-            // A key refers to the rows in their current order.
-            state.refresh();
-            check::on_action(state, &action);
-            keys::on_action(state, action, effects);
-        }
-        Event::Tick(now) => on_tick(state, now, effects),
-        Event::Found(choices) => {
-            let several = choices.len() > 1;
-            state.world.choices = choices;
-            if several {
-                state.view.overlays.push(Overlay::Chooser { cursor: 0 });
-            } else {
-                effects.push(Effect::OpenBroker(0));
-            }
-        }
-        Event::Opened(broker) => check::on_opened(state, *broker, effects),
-        Event::Check(event) => check::on_event(state, event, effects),
-        Event::Present(at) => {
-            if let Some(broker) = &mut state.world.broker {
-                broker.at = at;
-            }
-        }
-        Event::Listed(listing) => {
-            state.world.logs.on_listed(&listing);
-            state.world.listed = Some(state.now);
-            state.world.list_error = None;
-            state.view.table.touch();
-            volumes::read_if_missing(state, effects);
-            segments::on_listed(state, effects);
-        }
-        Event::ListFailed(cause) => list_failed(state, cause, effects),
-        Event::Bytes { log, view } => {
-            if let Some(detail) = &mut state.view.detail
-                && detail.log == log
-                && detail.asked.as_ref().is_some_and(|(file, at)| *file == view.file && *at == view.position)
-            {
-                detail.bytes = Some(view);
-            }
-        }
-        Event::Retention(read) => segments::on_read(state, read, effects),
-        Event::Volumes(read) => volumes::on_read(state, read, effects),
-        Event::VolumeUpdate(update) => volumes::on_update(state, *update),
-        Event::Files { dir, name, files } => volumes::on_files(state, dir, name, files),
-        Event::FreeOffer(offer) => free_space::on_offer(state, offer, effects),
-        Event::Kept(items) => acts::show_applied_plans(state, items, effects),
-        Event::Boot(report) => boot::on_report(state, *report, effects),
-        Event::PastBoots(history) => state.world.past_boots = Some(*history),
-        Event::Cluster(facts) => {
-            check::on_cluster_sample(state, &facts, effects);
-            replicas::on_sample(state, *facts);
-        }
-        Event::HiddenTopics(hidden) => state.world.cluster.hidden = hidden,
-        Event::ClusterLost { cause, at } => {
-            check::on_cluster_lost(state, &cause, effects);
-            replicas::on_lost(state, cause, at);
-        }
-        Event::StoredReplicas(stored) => replicas::on_stored(state, stored),
-        Event::FormRead(reply) => forms::on_reply(state, *reply, effects),
-        Event::Mirror(read) => {
-            mirror::on_read(state, read);
-        }
-        Event::Notice { level, text } => notify(state, effects, level, &text),
+        AppEvent::FormAnswered(submission, result) => forms::on_result(state, submission, *result, effects),
+        AppEvent::StoredUsage(samples) => volumes::on_stored_usage(state, samples),
+        AppEvent::SpaceMeasured { at, dirs } => volumes::on_space(state, at, &dirs),
+        AppEvent::Reclaimable(bytes) => volumes::on_reclaimable(state, bytes),
         event => {
             work::on_event(state, event, effects);
             keys::read_bytes(state, effects);
         }
+    }
+}
+
+fn on_action(state: &mut State, action: Action, at: Timestamp, effects: &mut Effects) {
+    state.now = at;
+    state.session.on_key(at);
+    // A key refers to the rows in their current order.
+    state.refresh();
+    check::on_action(state, &action);
+    keys::on_action(state, action, effects);
+}
+
+fn on_found(state: &mut State, choices: Vec<BrokerChoice>, effects: &mut Effects) {
+    let several = choices.len() > 1;
+    state.world.choices = choices;
+    if several {
+        state.view.overlays.push(Overlay::Chooser { cursor: 0 });
+    } else {
+        effects.push(AppEffect::OpenBroker(0));
+    }
+}
+
+fn on_listed(state: &mut State, listing: &[LogDirFacts], effects: &mut Effects) {
+    state.world.logs.on_listed(listing);
+    state.world.listed = Some(state.now);
+    state.world.list_error = None;
+    state.view.table.touch();
+    volumes::read_if_missing(state, effects);
+    segments::on_listed(state, effects);
+}
+
+fn on_bytes(state: &mut State, log: LogId, view: BytesView) {
+    if let Some(detail) = &mut state.view.detail
+        && detail.log == log
+        && detail.asked.as_ref().is_some_and(|(file, at)| *file == view.file && *at == view.position)
+    {
+        detail.bytes = Some(view);
     }
 }
 
@@ -204,5 +208,5 @@ fn list_failed(state: &mut State, cause: String, effects: &mut Effects) {
 /// Shows a notice and writes it to the log.
 fn notify(state: &mut State, effects: &mut Effects, level: Level, text: &str) {
     state.view.tell(level, text, state.now);
-    effects.push(Effect::Log { target: Target::Krescue, level, text: text.to_owned() });
+    effects.push(AppEffect::Log { target: Target::Krescue, level, text: text.to_owned() });
 }

@@ -2,8 +2,8 @@
 
 use tui_input::{Input, InputRequest};
 
+use crate::app::AppEffect;
 use crate::app::action::{Action, FormKind};
-use crate::app::effect::Effect;
 use crate::app::operation::Operation;
 use crate::app::state::{CommandLine, Overlay, Pending, State, WorkKind};
 use crate::app::{Effects, command, live_actions, operation};
@@ -52,7 +52,7 @@ pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Effects
         (Overlay::Kept { .. }, Action::Enter) => choose_undo(state, effects),
         (&Overlay::Chooser { cursor }, Action::Enter) => {
             state.view.overlays.pop();
-            effects.push(Effect::OpenBroker(cursor));
+            effects.push(AppEffect::OpenBroker(cursor));
         }
         (Overlay::Filter { input, .. }, Action::Enter) => {
             let text = input.value().to_owned();
@@ -213,7 +213,7 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
         }
         // A job outlives the dashboard, so a second Ctrl-C leaves it running.
         (_, None) | (Action::Choose('y' | 'l') | Action::Quit, Some(WorkKind::Apply { .. })) => {
-            effects.push(Effect::Quit);
+            effects.push(AppEffect::Quit);
         }
         (Action::Choose('t'), Some(WorkKind::Apply { .. })) => {
             state.view.overlays.pop();
@@ -222,7 +222,7 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
         }
         (_, Some(WorkKind::Apply { .. })) => {}
         (Action::Choose('y' | 'e') | Action::Quit, Some(_)) => {
-            effects.extend([Effect::CancelPlan, Effect::Quit]);
+            effects.extend([AppEffect::CancelPlan, AppEffect::Quit]);
         }
         (_, Some(_)) => {}
     }

@@ -4,7 +4,7 @@ use super::{acts, forms, live, viewer};
 use crate::app::command::Task;
 use crate::app::event::Level;
 use crate::app::operation::Operation;
-use crate::app::state::forms::FormRequest;
+use crate::app::state::forms::Submission;
 use crate::app::state::forms::query::{Answer, Question, Report};
 use crate::app::state::{Overlay, State, Subject};
 use crate::app::{AppEffect, Effects};
@@ -29,7 +29,7 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Effects) {
             ask(Question::Report(report), effects);
         }
         Task::Save(arguments) => save(state, arguments, effects),
-        Task::Rescue(rescue) => forms::plan(state, FormRequest::Rescue(rescue), effects),
+        Task::Rescue(rescue) => forms::plan(state, Submission::Rescue(rescue), effects),
         Task::Cluster(request) => {
             if matches!(request, ClusterRequest::ResetGroups(_)) {
                 state.view.dialogs.due_reports.remove("groups");

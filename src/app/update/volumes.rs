@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::app::AppEffect;
 use crate::app::action::{Action, PaneId};
-use crate::app::effect::Effect;
 use crate::app::event::Level;
-use crate::app::state::volumes::{VolumeUpdate, VolumesView};
+use crate::app::state::volumes::VolumesView;
 use crate::app::state::{FilesOfLog, Filter, Overlay, State, Subject, UsageKey};
 use crate::app::{Effects, cluster_volumes, volume_pane};
 use crate::plan::cleanup::is_outside_dir;
@@ -46,7 +46,7 @@ pub(super) fn read(state: &mut State, effects: &mut Effects) {
     } else if state.world.broker.is_some() {
         view.is_reading = true;
         view.polling.walked_at = Some(state.now);
-        effects.push(Effect::ReadVolumes);
+        effects.push(AppEffect::ReadVolumes);
     }
 }
 
@@ -68,7 +68,7 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
     let view = &mut state.view.volumes;
     // The time is cleared until the answer arrives, so that a hanging disk does not collect threads.
     if view.polling.sampled_at.take_if(|at| is_older(*at, SAMPLE_MS)).is_some() {
-        effects.push(Effect::SampleVolumes);
+        effects.push(AppEffect::SampleVolumes);
     }
     if !view.is_reading && view.polling.walked_at.is_some_and(|at| is_older(at, walk_ms)) {
         read(state, effects);
@@ -126,20 +126,23 @@ fn select_worst(state: &mut State) {
     }
 }
 
-/// Takes facts that arrive between two walks.
-pub(super) fn on_update(state: &mut State, update: VolumeUpdate) {
-    match update {
-        VolumeUpdate::Stored(samples) => state.view.volumes.samples.extend(samples),
-        VolumeUpdate::Space { at, dirs } => on_space(state, at, &dirs),
-        VolumeUpdate::Reclaimable(bytes) => state.view.volumes.reclaimable = bytes,
-        // The others have events of their own.
-        _ => {}
-    }
+pub(super) fn on_stored_usage(state: &mut State, samples: Vec<UsedSample>) {
+    state.view.volumes.samples.extend(samples);
+    state.view.volumes.touch_space();
+}
+
+pub(super) fn on_reclaimable(state: &mut State, bytes: BTreeMap<PathBuf, u64>) {
+    state.view.volumes.reclaimable = bytes;
+    state.view.volumes.touch_space();
+}
+
+pub(super) fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
+    record_space(state, at, dirs);
     state.view.volumes.touch_space();
 }
 
 /// Records a sample, and updates the free space and the growth rates of the last walk.
-fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
+fn record_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
     let is_stopped = state.world.presence() == Some(&Presence::Down);
     let view = &mut state.view.volumes;
     view.polling.sampled_at = Some(state.now);
@@ -209,7 +212,7 @@ pub(super) fn enter(state: &mut State, effects: &mut Effects) {
             let cause = "a recording has no file lists".to_owned();
             return on_files(state, dir, name, Err(cause));
         }
-        effects.push(Effect::ListFiles { dir, name });
+        effects.push(AppEffect::ListFiles { dir, name });
     }
 }
 

@@ -7,11 +7,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use crate::app::event::CheckEvent;
 use crate::app::state::Pending;
 use crate::app::verdict::CheckStage;
 use crate::app::volume_pane::pressure;
-use crate::app::{AppEvent, Event, PlanRequest};
+use crate::app::{AppEvent, PlanRequest};
 use crate::check::report::Stage;
 use crate::dashboard::advice::Offered;
 use crate::dashboard::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
@@ -98,7 +97,7 @@ impl Dashboard {
         };
         self.discard_check_result();
         if host.presence.is_down() && !host.log_dirs.is_empty() {
-            self.update(Event::Check(CheckEvent::ScanStarted(now())));
+            self.update(AppEvent::CheckScanStarted(now()));
         }
         if self.check.is_full {
             host.ignore_saved_scans();
@@ -152,7 +151,7 @@ impl Dashboard {
             }
             CheckMessage::Failed(cause) => {
                 self.check.worker = None;
-                self.update(Event::Check(CheckEvent::Failed(cause.clone())));
+                self.update(AppEvent::CheckFailed(cause.clone()));
                 self.fail_waiting_request(cause);
             }
         }
@@ -176,7 +175,7 @@ impl Dashboard {
         if let Some(plan) = scan {
             (self.check.bans, self.check.is_full) = (reported.bans, false);
             self.check.scanned = Some(Arc::clone(&plan));
-            self.update(Event::Check(CheckEvent::Scanned(plan)));
+            self.update(AppEvent::CheckScanned(plan));
         }
         // A form that waited for the check may have opened the next step instead of its recovery.
         if self.state.view.pending != pending {
@@ -197,19 +196,19 @@ impl Dashboard {
         if std::mem::take(&mut self.check.is_requested) {
             let count = |severity| problems.iter().filter(|it| it.finding.severity == severity).count() as u64;
             let counts = [Severity::Fatal, Severity::Loss, Severity::Warning].map(count);
-            self.update(Event::Preflight(counts));
+            self.update(AppEvent::Preflight(counts));
         }
         if !self.check.listing.is_empty() && self.check.listed_problems.as_ref() != Some(&problems) {
             let mut listing = self.check.listing.clone();
             add_problems(&mut listing, &problems);
             self.check.listed_problems = Some(problems);
-            self.update(Event::Listed(listing));
+            self.update(AppEvent::Listed(listing));
         }
     }
 
     /// Stops the check and forgets its scan.
     pub(in crate::dashboard) fn stop_check(&mut self) {
-        self.update(Event::Check(CheckEvent::Stopped));
+        self.update(AppEvent::CheckStopped);
         self.discard_check_result();
         self.cancel_waiting_request();
     }
@@ -224,13 +223,13 @@ impl Dashboard {
 
     pub(in crate::dashboard) fn cancel_waiting_request(&mut self) {
         if self.check.waiting.take().is_some() {
-            self.update(Event::PlanCancelled);
+            self.update(AppEvent::PlanCancelled);
         }
     }
 
     pub(super) fn fail_waiting_request(&mut self, cause: String) {
         if self.check.waiting.take().is_some() {
-            self.update(Event::PlanFailed(cause));
+            self.update(AppEvent::PlanFailed(cause));
         }
     }
 

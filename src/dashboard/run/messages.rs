@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Dashboard;
-use crate::app::{AppEvent, Event, Level};
+use crate::app::{AppEvent, Level};
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::boot::BootObserver;
 use crate::dashboard::clock::now;
@@ -93,17 +93,13 @@ impl Dashboard {
 
     fn on_event(&mut self, event: AppEvent) {
         match &event {
-            AppEvent::PlanRefused(_) => self.planning = None,
+            AppEvent::Planned { .. } | AppEvent::PlanFailed(_) | AppEvent::PlanRefused(_) => self.planning = None,
             AppEvent::Answered(_) => self.flags.at_once = true,
-            AppEvent::Released(event) => match &**event {
-                Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
-                Event::Planned { .. } | Event::PlanFailed(_) => self.planning = None,
-                // The damage that a verify finds can change the report.
-                Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
-                    self.start_inspection(Purpose::Again);
-                }
-                _ => {}
-            },
+            AppEvent::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
+            // The damage that a verify finds can change the report.
+            AppEvent::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
+                self.start_inspection(Purpose::Again);
+            }
             _ => {}
         }
         self.update(event);
@@ -171,7 +167,7 @@ impl Dashboard {
     /// Inspects the broker again if it started or stopped.
     pub(in crate::dashboard) fn on_presence(&mut self, presence: &Presence) {
         if self.host.as_ref().is_some_and(|host| host.presence == *presence) {
-            self.update(Event::Present(now()));
+            self.update(AppEvent::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
             self.stop_reading();
             self.start_inspection(Purpose::Again);

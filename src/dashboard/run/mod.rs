@@ -23,7 +23,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use crate::app::effect::Target;
 use crate::app::state::{Overlay, Setup, Subject};
-use crate::app::{Action, AppEvent, Event, Level, PaneId, PlanRequest, State, handle};
+use crate::app::{Action, AppEvent, Level, PaneId, PlanRequest, State, handle};
 use crate::host::{Candidate, Host};
 use crate::ops::Context;
 use crate::ops::recording::{Recorder, Recording};
@@ -131,7 +131,7 @@ pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<Stri
         dashboard.state.view.dialogs.is_mouse_off = !crate::settings::wants_mouse();
         if let Some(pane) = start.pane {
             let (action, at) = (Action::ShowPane(pane), dashboard.now());
-            dashboard.update(Event::Action { action, at });
+            dashboard.update(AppEvent::Action { action, at });
         }
         let shown = dashboard.show(&mut screen, messages).await;
         drop(screen);
@@ -220,7 +220,7 @@ impl Dashboard {
         crate::disk::report_hangs_to(move |text| {
             tracing::warn!(target: "engine", "{text}");
             let level = Level::Warn;
-            let _ = sender.send(Message::of(Event::Notice { level, text }));
+            let _ = sender.send(Message::Event(AppEvent::Notice { level, text }));
         });
         let (replay, why) = match &opening.show {
             Show::Recording { recording, speed } => {
@@ -279,7 +279,7 @@ impl Dashboard {
             // A broker's own log dirs are read on request only.
             let read = is_named.then_some(Action::Refresh);
             for action in std::iter::once(Action::ShowPane(PaneId::Mirror)).chain(read) {
-                self.update(Event::Action { action, at: now() });
+                self.update(AppEvent::Action { action, at: now() });
             }
         }
         match show {
@@ -294,7 +294,7 @@ impl Dashboard {
             log_dirs: candidate.broker.log_dirs.value.clone(),
         };
         let choices = self.candidates.iter().map(choice).collect();
-        self.update(Event::Found(choices));
+        self.update(AppEvent::Found(choices));
     }
 
     /// Begins to show a recording, on the pane that it is about.
@@ -307,14 +307,13 @@ impl Dashboard {
         }
         if recording.is_of_a_cluster() {
             let (action, at) = (Action::ShowPane(PaneId::Replicas), clock.now());
-            self.update(Event::Action { action, at });
+            self.update(AppEvent::Action { action, at });
         }
         spawn_replay(recording.facts, clock, &self.messages);
     }
 
     /// Applies an event to the state and runs its effects.
-    pub(super) fn update(&mut self, event: impl Into<AppEvent>) {
-        let event = event.into();
+    pub(super) fn update(&mut self, event: AppEvent) {
         self.flags.draw = true;
         self.record_event(&event);
         for effect in handle(&mut self.state, event) {
@@ -385,7 +384,7 @@ impl Dashboard {
             Input::Key(key) => {
                 let action = self.root.on_key(&self.state, *key);
                 let at = self.now();
-                self.update(Event::Action { action, at });
+                self.update(AppEvent::Action { action, at });
             }
             Input::Mouse(mouse) => {
                 if let Some(event) = self.root.on_mouse(&self.state, *mouse, self.now()) {
@@ -422,7 +421,7 @@ impl Dashboard {
         let time = self.now();
         let was_dirty = self.flags.draw;
         let same_second = time.0 / 1000 == self.state.now.0 / 1000;
-        self.update(Event::Tick(time));
+        self.update(AppEvent::Tick(time));
         let asks = self.state.view.top().is_some_and(Overlay::has_prompt);
         self.flags.draw = was_dirty || !same_second || asks;
     }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::Dashboard;
 use crate::app::effect::Scope;
-use crate::app::state::forms::FormRequest;
-use crate::app::{Event, PlanRequest};
+use crate::app::state::forms::Submission;
+use crate::app::{AppEvent, PlanRequest};
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
 use crate::dashboard::planning::{Asked, Task, Worker};
@@ -37,17 +37,20 @@ impl Dashboard {
         self.planning = self.start_worker(Asked::Plan(request), None);
     }
 
-    /// Cancels the previous request of a form, and answers `request` with an [`Event::FormRead`].
-    pub(in crate::dashboard) fn read_form(&mut self, request: FormRequest) {
+    pub(in crate::dashboard) fn cancel_submission(&mut self) {
         self.form = None;
+    }
+
+    /// Cancels the previous submission of a form, and answers `request` with an [`AppEvent::FormAnswered`].
+    pub(in crate::dashboard) fn submit(&mut self, request: Submission) {
+        self.cancel_submission();
         let advised = self.check.advised.as_deref();
         let step = match &request {
-            FormRequest::Cancel => return,
-            FormRequest::Step(arguments) => {
+            Submission::Step(arguments) => {
                 let mut offered = self.offered.as_deref().into_iter().chain(advised);
                 offered.find(|it| it.arguments == *arguments)
             }
-            FormRequest::Repairs { .. } | FormRequest::Recovery { .. } => {
+            Submission::Repairs { .. } | Submission::Recovery { .. } => {
                 advised.filter(|it| matches!(it.step.request, Request::Recover(_)))
             }
             _ => None,
@@ -58,13 +61,13 @@ impl Dashboard {
 
     fn start_worker(&mut self, asked: Asked, step: Option<Step>) -> Option<Task> {
         let Some(opened) = self.opened(self.is_snapshot_current()) else {
-            self.update(Event::PlanFailed(NO_BROKER.to_owned()));
+            self.update(AppEvent::PlanFailed(NO_BROKER.to_owned()));
             return None;
         };
         let mut context = with_current_time(step.as_ref().map_or(&self.context, |it| &it.context));
         // A step is chosen as a command of its own, which does not inherit `--read-only`.
         context.settings.policy = self.context.settings.policy.clone();
-        if let Asked::Form(FormRequest::Rescue(rescue)) = &asked {
+        if let Asked::Form(Submission::Rescue(rescue)) = &asked {
             context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
         }
         let step = step.map(|it| match it.request {
@@ -97,7 +100,7 @@ impl Dashboard {
 
     fn inspect_for_scan(&mut self, request: PlanRequest) {
         let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
-            return self.update(Event::PlanFailed(NO_BROKER.to_owned()));
+            return self.update(AppEvent::PlanFailed(NO_BROKER.to_owned()));
         };
         if self.requested.replace(request).is_none() {
             inspect_for_scan(&self.context, candidate, &self.messages);
@@ -110,11 +113,11 @@ impl Dashboard {
         };
         let host = match host {
             Ok(host) => host,
-            Err(cause) => return self.update(Event::PlanFailed(cause)),
+            Err(cause) => return self.update(AppEvent::PlanFailed(cause)),
         };
         self.on_presence(&host.presence);
         self.on_inspected(Arc::clone(&host));
-        self.update(Event::Opened(Box::new(broker_facts(&self.context, &host, now()))));
+        self.update(AppEvent::Opened(Box::new(broker_facts(&self.context, &host, now()))));
         self.pause_check();
         match RunningScan::start(&self.context, &host, request) {
             Ok(scan) => {
@@ -122,9 +125,9 @@ impl Dashboard {
                 if let Some(earlier) = self.scan.replace(scan) {
                     earlier.cancel();
                 }
-                self.update(Event::WorkStarted { kind, at: now() });
+                self.update(AppEvent::WorkStarted { kind, at: now() });
             }
-            Err(cause) => self.update(Event::PlanFailed(cause)),
+            Err(cause) => self.update(AppEvent::PlanFailed(cause)),
         }
     }
 
@@ -146,7 +149,7 @@ impl Dashboard {
             scan.cancel();
         }
         if self.requested.take().is_some() | self.planning.take().is_some() {
-            self.update(Event::PlanCancelled);
+            self.update(AppEvent::PlanCancelled);
         }
         self.cancel_waiting_request();
         if self.is_check_scanning() && self.state.world.running().is_some_and(|work| work.stopping) {

@@ -2,7 +2,6 @@
 //! it.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::facts::{MoveOutcome, follow_move, own_value, replica_sizes, retention_check_interval};
@@ -29,8 +28,8 @@ const READ_BACK_TIMEOUT: Duration = Duration::from_secs(15);
 /// The time between two attempts to read a change back.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The value of [`LiveApply::words`] for a plan that the dashboard made.
-pub(super) const FROM_DASHBOARD: &str = "(on screen)";
+/// What stands for the arguments of a plan that the dashboard made.
+pub(crate) const FROM_DASHBOARD: &str = "(on screen)";
 
 /// Whether an apply waits for a move to another log dir.
 pub enum MoveEnd<'a> {
@@ -38,24 +37,6 @@ pub enum MoveEnd<'a> {
     Follow(&'a mut dyn FnMut(i64, Option<u64>)),
     /// The apply returns once the broker has started to copy. A balance starts its moves in turns, so it always waits.
     LeaveRunning,
-}
-
-/// A confirmed plan and everything that is needed to apply it.
-pub struct LiveApply<'a> {
-    /// The settings, with the host's policy and the state dir.
-    pub context: &'a Context,
-    /// A client of the cluster that the plan was made for.
-    pub client: &'a Client,
-    /// The full hash of `plan`.
-    pub hash: &'a str,
-    /// The plan to apply.
-    pub plan: &'a LivePlan,
-    /// How the operator confirmed the plan, for the policy and the audit log.
-    pub confirmed: Confirmed,
-    /// The arguments of the krescue command that makes the plan again.
-    pub words: &'a str,
-    /// The equivalent command for Kafka's own tools, for the audit log.
-    pub line: &'a str,
 }
 
 /// The result of an applied plan.
@@ -91,25 +72,6 @@ impl ApplyResult {
     }
 }
 
-impl LiveApply<'_> {
-    /// Applies the plan.
-    ///
-    /// # Errors
-    ///
-    /// The plan was refused before any change, or the brokers failed. The audit log records failures and refusals by
-    /// policy.
-    pub async fn run(&self, end: MoveEnd<'_>) -> Result<ApplyResult, OpError> {
-        let (hash, plan) = (self.hash.to_owned(), Arc::new(self.plan.clone()));
-        let mut plan = AdminPlan::without_account(hash, plan);
-        if let Some(dir) = &self.context.settings.state_dir {
-            plan.loss = LiveStore::new(&dir.value).loss_of(self.hash, self.plan);
-        }
-        let words = (self.words != FROM_DASHBOARD).then_some(self.words);
-        let gate = Route::new(self.context, self.client).gate(&plan, words);
-        Ok(run(gate, self.confirmed, self.line, end).await?.result)
-    }
-}
-
 /// An applied plan, and what follows from it.
 pub(crate) struct AppliedPlan {
     pub(crate) result: ApplyResult,
@@ -122,7 +84,7 @@ pub(crate) struct AppliedPlan {
 }
 
 /// Applies the plan of `gate` if it passes. `kafka_command` does the same with Kafka's own tools, for the audit log.
-pub(super) async fn run(
+pub(crate) async fn run(
     gate: Gate<'_>,
     confirmed: Confirmed,
     kafka_command: &str,

@@ -21,6 +21,7 @@ pub(crate) mod throttle;
 mod turns;
 pub(crate) mod workflow;
 
-pub use apply::{LiveApply, MoveEnd};
+pub use crate::compat::live_apply::LiveApply;
+pub use apply::MoveEnd;
 pub use plan::make_live_plan;
 pub use workflow::kafka_options;

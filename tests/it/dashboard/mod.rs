@@ -21,5 +21,7 @@ mod verdict;
 mod version_rule;
 mod volumes;
 
+use krescue::app::{Effect, Event, update};
+
 use crate::support::screen_text;
 use crate::support::sweep;

@@ -1,7 +1,9 @@
 //! A session that is driven by keys and events, and drawn into cells.
+//!
+//! The parent module chooses the events: the released ones here, and krescue's own in `tests/dashboard`.
 
 use krescue::app::state::{Setup, Subject};
-use krescue::app::{Action, Effect, Event, State, update};
+use krescue::app::{Action, State};
 use krescue::terms::Timestamp;
 use krescue::tui::theme::Theme;
 use krescue::tui::{Appearance, Charset, Root, to_text};
@@ -12,7 +14,7 @@ use ratatui::layout::Rect;
 
 use super::fixtures::NOW;
 use super::screen_text::shows_whole;
-use super::sweep;
+use super::{Effect, Event, sweep, update};
 
 /// The sizes at which each screen is kept.
 pub(super) const SIZES: [(u16, u16); 3] = [(80, 24), (120, 32), (200, 50)];

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::DialogsView;
 use crate::app::state::{LiveDialog, Overlay, State, TemporaryChange};
 use crate::plan::loss::LossAccount;
-use crate::plan::{AdminPlan, BrokerResult, ClusterRequest, LivePlan, NothingFreed};
+use crate::plan::{AdminPlan, BrokerResult, LivePlan, NothingFreed};
 use crate::present::account::brief;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::report::change_text;
@@ -28,22 +28,6 @@ pub(crate) struct ActiveChanges {
     /// Those that are meant to stay.
     pub(crate) lasting: Vec<TemporaryChange>,
 }
-
-/// A requested election.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ClusterChange(pub(crate) ClusterRequest);
-
-/// The content of a released event that no program can make.
-#[derive(Debug, Clone)]
-pub struct AdminCheck(());
-
-/// The content of a released event that no program can make.
-#[derive(Debug, Clone)]
-pub struct ClusterReview(());
-
-/// The content of a released event that no program can make.
-#[derive(Debug, Clone)]
-pub struct BrokerResults(());
 
 impl State {
     /// Returns the plan of the dialog on top, if it changes the running cluster.

@@ -17,11 +17,8 @@ use crate::plan::cleanup::RowName;
 use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
 
-use crate::terms::KafkaVersion;
-
 use self::admin::CheckedPlan;
-pub use self::admin::{AdminCheck, BrokerResults, ClusterChange, ClusterReview};
-pub use self::query::{Query, QueryAnswer, Rescue};
+pub use self::query::Rescue;
 use self::recover::RecoverForm;
 use self::review::Review;
 use self::truncate::TruncateForm;
@@ -62,11 +59,11 @@ pub struct DialogsView {
     /// The content of the open plan dialog. Only one is open at a time.
     pub(crate) review: Option<Review>,
     /// The request that the open form waits for. The reply to any other is ignored.
-    pub(crate) request: Option<FormRequest>,
+    pub(crate) request: Option<Submission>,
     /// How many bytes that request has read, and how many it will read.
     pub(crate) progress: Option<(u64, u64)>,
-    /// The hash of the plan that answers a [`FormRequest`], and that request. Cancelling discards the plan.
-    pub(crate) chosen_plan: Option<(String, FormRequest)>,
+    /// The hash of the plan that answers a [`Submission`], and that request. Cancelling discards the plan.
+    pub(crate) chosen_plan: Option<(String, Submission)>,
     /// The facts of the newest plan.
     pub(crate) facts: Option<Arc<PlanFacts>>,
     /// The titles of applied plans, by hash.
@@ -98,7 +95,7 @@ pub struct DialogsView {
 
 impl DialogsView {
     /// Returns the request of a form that the plan `hash` answers.
-    pub(crate) fn request_of(&self, hash: &str) -> Option<&FormRequest> {
+    pub(crate) fn request_of(&self, hash: &str) -> Option<&Submission> {
         let (chosen, request) = self.chosen_plan.as_ref()?;
         (chosen == hash).then_some(request)
     }
@@ -137,33 +134,15 @@ pub struct CleanupSelection {
     pub(crate) rows: Vec<RowName>,
 }
 
-/// A request for the facts that a form shows. It changes nothing in a log dir, and it cancels the previous request.
+/// What a form asks to have worked out. That changes nothing in a log dir.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
-pub enum FormRequest {
-    /// Only cancels the previous request.
-    Cancel,
+pub(crate) enum Submission {
     /// Plans each repair option of damaged partitions.
-    Repairs {
-        /// The damaged partitions.
-        partitions: Vec<PartitionDir>,
-        /// The state in which the recovery leaves the log dirs.
-        hand_over: HandOver,
-    },
+    Repairs { partitions: Vec<PartitionDir>, hand_over: HandOver },
     /// Plans the recovery of the whole host. Partitions that did not change since the newest plan are not read again.
-    Recovery {
-        /// The repair that was chosen for each damaged partition.
-        decisions: Vec<(PartitionDir, OnLoss)>,
-        /// The state in which the recovery leaves the log dirs.
-        hand_over: HandOver,
-    },
+    Recovery { decisions: Vec<(PartitionDir, OnLoss)>, hand_over: HandOver },
     /// Previews a truncation.
-    Truncation {
-        /// The partition to truncate.
-        partition: PartitionDir,
-        /// Where the partition ends after the truncation.
-        target: TruncationTarget,
-    },
+    Truncation { partition: PartitionDir, target: TruncationTarget },
     /// Plans a next step that was offered. The arguments of its command identify it.
     Step(Vec<String>),
     /// Plans the acceptance of the losses that have already happened.
@@ -172,86 +151,30 @@ pub enum FormRequest {
     Evacuate(PathBuf),
     /// Plans a cleanup with rows that are neither stale files nor old segments.
     Cleanup(CleanupSelection),
-    /// Plans the balance of a running broker with a throttle. The plan arrives like any other for the running cluster.
-    Balance {
-        /// The id of the broker.
-        broker: i32,
-        /// The throttle in bytes per second, if any.
-        throttle: Option<u64>,
-    },
-    /// Makes the checklist of a failover. The answer is a [`FormReply::Checklist`].
-    Checklist(crate::present::mirror::failover::ChecklistRequest),
-    /// Plans an election.
-    Cluster(ClusterChange),
-    /// Applies the confirmed election with this hash. The result arrives like any other for the running cluster.
-    ApplyCluster(String),
-    /// Makes all later checks and plans for this Kafka version. It has no answer.
-    UseVersion(KafkaVersion),
     /// Plans a salvage or an evacuation with options.
     Rescue(Rescue),
-    /// Reads records or a report.
-    Query(Query),
 }
 
-/// The facts that were read for the dialogs.
+/// The result of a [`Submission`].
 #[derive(Debug, Clone)]
-#[non_exhaustive]
-pub enum FormReply {
-    /// A request has a result.
-    Answer(FormRequest, FormAnswer),
-    /// The title of each applied plan, by hash.
-    AppliedTitles(HashMap<String, String>),
-    /// The facts of the plan that the next event brings.
-    PlanFacts(Arc<PlanFacts>),
-    /// The plan of an [`Effect::Plan`](crate::app::Effect::Plan) is still being made.
-    Planning {
-        /// The bytes read so far.
-        done: u64,
-        /// The bytes to read.
-        total: u64,
-    },
-    /// The requested plan could not be made, but another request leads on.
-    Refused(Refused),
-    /// A plan for the running cluster was checked. The plan itself follows.
-    Admin(AdminCheck),
-    /// The checklist that answers this request, line by line.
-    Checklist(crate::present::mirror::failover::ChecklistRequest, Vec<String>),
-    /// The plan of an election was made.
-    Cluster(Arc<ClusterReview>),
-    /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.
-    Freed(BrokerResults),
-    /// A [`FormRequest::Query`] has an answer.
-    Query(QueryAnswer),
-}
-
-/// The result of a [`FormRequest`].
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub enum FormAnswer {
-    /// The request is still reading.
+pub(crate) enum FormResult {
+    /// The bytes that were read so far, and those to read.
     Progress {
-        /// The bytes read so far.
         done: u64,
-        /// The bytes to read.
         total: u64,
     },
-    /// A plan of the damaged partitions for each option that was tried.
-    Repairs(Vec<(OnLoss, RecoveryPlan)>),
-    /// The options of the damaged partitions, compared already.
+    /// The compared options of the damaged partitions.
     Choices(RepairChoices),
-    /// The plan that was asked for.
-    Recovery {
-        /// The plan.
+    Planned {
         plan: Arc<RecoveryPlan>,
-        /// The hash of `plan`.
         hash: String,
-        /// Why it was not stored and cannot be applied.
+        /// Why the plan was not stored and cannot be applied.
         unstored: Option<String>,
     },
-    /// The plan of a truncation. It is not stored.
-    Truncation(Box<RecoveryPlan>),
     /// The plan of a truncation with its loss account. It is not stored.
     Preview(Box<RecoveryPlan>, Arc<PlanFacts>),
-    /// The request failed for this reason.
     Failed(String),
 }
+
+#[doc(hidden)]
+pub use crate::compat::app::forms::*;

@@ -12,13 +12,6 @@ use crate::terms::Offset;
 
 /// A request that belongs to no form, and does not cancel that of a form.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Query(pub(crate) Question);
-
-/// The answer to a [`Query`].
-#[derive(Debug, Clone)]
-pub struct QueryAnswer(());
-
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Question {
     /// Reads a window. It cancels the previous read.
     Records {

@@ -1,6 +1,6 @@
 //! The form that asks for the broker's Kafka version.
 
-use super::FormRequest;
+use super::Submission;
 use crate::app::effect::PlanRequest;
 use crate::app::state::Field;
 use crate::terms::KafkaVersion;
@@ -18,7 +18,7 @@ pub(crate) struct VersionForm {
 pub(crate) enum Resume {
     NextStep,
     Plan(PlanRequest),
-    Form(FormRequest),
+    Form(Submission),
 }
 
 impl VersionForm {

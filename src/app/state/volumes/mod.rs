@@ -12,13 +12,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
+use crate::plan::volumes::{FileUsage, VolumeReport, VolumeRow};
 use crate::terms::Timestamp;
 
 use super::RetentionFacts;
 use super::volume_items::{FilesOfLog, ItemData, UsageItem, UsageKey, entries_of};
 use crate::app::kit::{Filter, cursor, sort_beside};
-use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 
 pub(crate) use history::{History, Measure};
 use history::{Samples, Writes};
@@ -27,29 +26,6 @@ pub(crate) use marks::{Mark, path_of_dir};
 pub(crate) use model::{DirNotes, Volume};
 pub(crate) use outside::ROTATED_LOGS;
 pub use sort::{VolumeColumn, VolumeSort};
-
-/// Facts about volumes that arrive between two walks.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub enum VolumeUpdate {
-    /// The usage samples that earlier runs stored in the state dir.
-    Stored(Vec<UsedSample>),
-    /// The current space of the volumes.
-    Space {
-        /// The time of the measurement.
-        at: Timestamp,
-        /// The space of each log dir that could be measured.
-        dirs: BTreeMap<PathBuf, SpaceFacts>,
-    },
-    /// The bytes of stale files that are proved safe to delete, for each log dir that could be checked.
-    Reclaimable(BTreeMap<PathBuf, u64>),
-    /// Everything that the free-space form can choose from.
-    Candidates(Arc<CleanupCandidates>),
-    /// The offer again, with the other ways to free space. Searching for those can take long.
-    Alternatives(Box<FreeOffer>),
-    /// The bytes that the backup of a cleanup of all log dirs may take. It is 0 if a backup would free nothing.
-    BackupSpace(u64),
-}
 
 /// When the volumes are read and sampled next.
 #[derive(Debug, Clone, Copy, Default)]

@@ -3,7 +3,7 @@
 pub(super) mod review;
 
 use crate::app::action::{Action, FormKind, PaneId};
-use crate::app::effect::{Effect, PlanRequest, Scope};
+use crate::app::effect::{PlanRequest, Scope};
 use crate::app::event::Level;
 use crate::app::operation::{Operation, Target};
 use crate::app::state::forms::OpenForm;
@@ -36,7 +36,7 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             state.view.pane = PaneId::Recovery;
             let text = "Checking for problems that would stop startup.";
             notify(state, effects, Level::Note, text);
-            effects.push(Effect::Preflight);
+            effects.push(AppEffect::Preflight);
         }
         Operation::Mend => plan(state, request_without_hand_over(Scope::Mends), effects),
         Operation::RepairMetadata => {
@@ -69,7 +69,7 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             state.view.pending = Pending::ShowKept;
             let text = "Reading the applied plans…";
             state.view.tell(Level::Note, text, state.now);
-            effects.push(Effect::ListKept);
+            effects.push(AppEffect::ListKept);
         }
         Operation::Undo(plan) => undo(state, plan, effects),
         Operation::AskTruncate(id) => {
@@ -115,7 +115,7 @@ pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut
     state.view.pending = Pending::ShowPlan;
     state.view.tell(Level::Note, "Preparing the plan…", state.now);
     let request = request_without_hand_over(Scope::Cleanup(request));
-    effects.push(Effect::Plan(request));
+    effects.push(AppEffect::Plan(request));
 }
 
 /// Runs a command. If it lacks values, opens their form, or else the command line with the start of the command.
@@ -204,7 +204,7 @@ pub(super) fn show_applied_plans(state: &mut State, mut items: Vec<BackupFacts>,
     }
     let newest = items.iter().position(|item| item.why_not.is_none());
     state.view.overlays.push(Overlay::Kept { items, cursor: newest.unwrap_or(0), refused: None });
-    effects.push(Effect::DrainInput);
+    effects.push(AppEffect::DrainInput);
 }
 
 /// Chooses the state in which a recovery leaves the log dirs, and plans the newest recovery again.
@@ -292,7 +292,7 @@ pub(super) fn plan_for_form(state: &mut State, form: OpenForm, request: PlanRequ
 fn send(state: &mut State, request: PlanRequest, effects: &mut Effects) {
     let is_read_only = state.session.forbidden().is_some();
     state.world.logs.on_requested(&request, is_read_only);
-    effects.push(Effect::Plan(request));
+    effects.push(AppEffect::Plan(request));
 }
 
 /// Shows the plan that was requested, or passes it to the recovery form that waits for it.
@@ -309,8 +309,8 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     };
     work.stopping = true;
     effects.push(match &work.kind {
-        WorkKind::Scan | WorkKind::Verify | WorkKind::Preflight => Effect::CancelPlan,
-        WorkKind::Apply { job, .. } => Effect::StopJob { job: job.clone() },
+        WorkKind::Scan | WorkKind::Verify | WorkKind::Preflight => AppEffect::CancelPlan,
+        WorkKind::Apply { job, .. } => AppEffect::StopJob { job: job.clone() },
     });
     state.view.tell(Level::Note, "Stopping…", state.now);
 }

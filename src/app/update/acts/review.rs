@@ -3,7 +3,7 @@
 use tui_input::InputRequest;
 
 use crate::app::action::{Action, PaneId};
-use crate::app::effect::{Effect, Scope};
+use crate::app::effect::{AppEffect, Scope};
 use crate::app::event::Level;
 use crate::app::operation::{Operation, Target};
 use crate::app::state::advice::Refused;
@@ -56,7 +56,7 @@ pub(in crate::app::update) fn open(state: &mut State, dialog: Overlay, review: R
     view.overlays.push(dialog);
     view.dialogs.review = Some(review);
     view.notice.take_if(|notice| notice.level == Level::Note);
-    effects.push(Effect::DrainInput);
+    effects.push(AppEffect::DrainInput);
 }
 
 /// Drops the content of a closed plan dialog, and ends write mode if it was enabled there.
@@ -195,7 +195,7 @@ fn ask(state: &mut State, effects: &mut Effects) {
             (*controls.prompt, *controls.scroll) = (Some(prompt), 0);
         }
         *controls.refused = refusal;
-        effects.push(Effect::DrainInput);
+        effects.push(AppEffect::DrainInput);
     }
 }
 
@@ -344,5 +344,5 @@ fn apply(state: &mut State, effects: &mut Effects) {
         _ => PaneId::Recovery,
     };
     let plan = shown.hash.clone();
-    effects.push(Effect::Apply { plan });
+    effects.push(AppEffect::Apply { plan });
 }

@@ -11,10 +11,10 @@ use crate::app::operation::Operation;
 use crate::app::state::advice::Refused;
 use crate::app::state::forms::recover::Step;
 use crate::app::state::forms::version::Resume;
-use crate::app::state::forms::{CleanupSelection, Form, FormAnswer, FormReply, FormRequest, OpenForm};
+use crate::app::state::forms::{CleanupSelection, Form, FormResult, OpenForm, Submission};
 use crate::app::state::{Overlay, Pending};
 use crate::app::verdict::sentence;
-use crate::app::{Action, Effect, Effects, State};
+use crate::app::{Action, AppEffect, Effects, State};
 
 use super::acts::{self, review};
 use super::{notify, segments};
@@ -32,7 +32,7 @@ pub(super) fn open_undo(state: &mut State, effects: &mut Effects) {
 
 /// Asks for the plan of what is selected in the form that frees space.
 pub(super) fn plan_cleanup(state: &mut State, selection: CleanupSelection, effects: &mut Effects) {
-    plan(state, FormRequest::Cleanup(selection), effects);
+    plan(state, Submission::Cleanup(selection), effects);
 }
 
 /// Opens a form in place of all dialogs.
@@ -44,7 +44,7 @@ pub(super) fn open(state: &mut State, form: OpenForm) {
 fn push(state: &mut State, form: OpenForm, effects: &mut Effects) {
     close(state);
     state.view.overlays.push(Overlay::Form(Box::new(Form(form))));
-    effects.push(Effect::DrainInput);
+    effects.push(AppEffect::DrainInput);
 }
 
 /// Remembers the form that asks for a plan, so that Esc in that plan returns to it.
@@ -89,19 +89,19 @@ fn explain(state: &mut State, title: &str, lines: Vec<String>) {
     state.view.overlays.push(Overlay::Lines { title: title.to_owned(), lines, scroll: 0 });
 }
 
-fn request(state: &mut State, request: FormRequest, effects: &mut Effects) {
+fn request(state: &mut State, request: Submission, effects: &mut Effects) {
     state.view.dialogs.request = Some(request.clone());
     state.view.dialogs.progress = None;
-    effects.push(Effect::ReadForm(request));
+    effects.push(AppEffect::Submit(request));
 }
 
 fn cancel_request(state: &mut State, effects: &mut Effects) {
     if state.view.dialogs.request.take().is_some() {
-        effects.push(Effect::ReadForm(FormRequest::Cancel));
+        effects.push(AppEffect::CancelSubmission);
     }
 }
 
-/// Checks whether a form waits for the answer to an [`Effect::Plan`].
+/// Checks whether a form waits for the answer to an [`AppEffect::Plan`].
 fn waits_for_plan(form: &OpenForm) -> bool {
     match form {
         OpenForm::Planning => true,
@@ -127,7 +127,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         form if *action == Action::Back => {
             if waits_for_plan(&form) {
                 state.view.pending = Pending::Nothing;
-                effects.push(Effect::CancelPlan);
+                effects.push(AppEffect::CancelPlan);
             }
             close(state);
             if !matches!(form, OpenForm::Commands(_)) {
@@ -147,21 +147,20 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
     }
 }
 
-/// Takes the facts that a form asked for.
-pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Effects) {
+/// Takes the result of what the open form has submitted.
+pub(super) fn on_result(state: &mut State, request: Submission, answer: FormResult, effects: &mut Effects) {
     let dialogs = &mut state.view.dialogs;
-    let (request, answer) = match reply {
-        FormReply::Answer(request, answer) if dialogs.request.as_ref() == Some(&request) => (request, answer),
-        _ => return,
-    };
-    if let FormAnswer::Progress { done, total } = answer {
+    if dialogs.request.as_ref() != Some(&request) {
+        return;
+    }
+    if let FormResult::Progress { done, total } = answer {
         dialogs.progress = Some((done, total));
         return;
     }
     dialogs.request = None;
     match (current(state).cloned(), answer) {
         (Some(OpenForm::Truncate(form)), answer) => truncate::on_answer(state, form, answer),
-        (Some(OpenForm::Recover(_)), FormAnswer::Failed(cause)) => {
+        (Some(OpenForm::Recover(_)), FormResult::Failed(cause)) => {
             close(state);
             let text = sentence(&cause);
             notify(state, effects, Level::Error, &text);

@@ -3,7 +3,7 @@
 use crate::app::operation::{Operation, Target};
 use crate::app::state::forms::recover::{RecoverForm, Step};
 use crate::app::state::forms::version::{Resume, VersionForm};
-use crate::app::state::forms::{FormRequest, OpenForm};
+use crate::app::state::forms::{OpenForm, Submission};
 use crate::app::state::{Field, Overlay, Pending};
 use crate::app::update::{acts, live};
 use crate::app::{Action, AppEffect, Effects, PaneId, State, operation};
@@ -69,7 +69,7 @@ pub(in crate::app::update) fn after_refusal(
 pub(super) fn open_step(state: &mut State, step: &NextStep, then: Resume, effects: &mut Effects) {
     match &step.kind {
         StepKind::Plan { change: Some(request), .. } => live::plan_change(state, request.clone(), effects),
-        StepKind::Plan { arguments, .. } => recover::plan(state, FormRequest::Step(arguments.clone()), effects),
+        StepKind::Plan { arguments, .. } => recover::plan(state, Submission::Step(arguments.clone()), effects),
         StepKind::NameVersion => {
             let form = VersionForm { version: Field::default(), error: None, then };
             push(state, OpenForm::Version(form), effects);
@@ -81,7 +81,7 @@ pub(super) fn open_step(state: &mut State, step: &NextStep, then: Resume, effect
 pub(in crate::app::update) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
     match operation::refusal(state, &Operation::Recover(Target::All)) {
         Some(why) => explain(state, "Cannot accept a loss now", vec![why]),
-        None => recover::plan(state, FormRequest::AcceptLoss, effects),
+        None => recover::plan(state, Submission::AcceptLoss, effects),
     }
 }
 
@@ -94,7 +94,7 @@ pub(in crate::app::update) fn open_evacuation(state: &mut State, effects: &mut E
         (Some(why), _) => why,
         (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),
         (None, Some(row)) => {
-            let request = FormRequest::Evacuate(row.facts.dir.clone());
+            let request = Submission::Evacuate(row.facts.dir.clone());
             return recover::plan(state, request, effects);
         }
     };

@@ -4,16 +4,15 @@ use crate::app::effect::Scope;
 use crate::app::operation::{Operation, Target};
 use crate::app::state::advice::Advice;
 use crate::app::state::forms::recover::{RecoverForm, RepairChoice, Step};
-use crate::app::state::forms::{FormAnswer, FormRequest, OpenForm, PartitionDir};
+use crate::app::state::forms::{FormResult, OpenForm, PartitionDir, Submission};
 use crate::app::state::{BrokerActivity, ShownPlan};
 use crate::app::update::acts::{self, review};
 use crate::app::update::overlays::shift;
 use crate::app::update::viewer;
-use crate::app::{Action, Effect, Effects, State, menu, operation};
-use crate::plan::loss::Holders;
-use crate::plan::{OnLoss, RecoveryPlan, Verdict};
+use crate::app::{Action, AppEffect, Effects, State, menu, operation};
+use crate::plan::OnLoss;
 use crate::present::confirm::PlanSummary;
-use crate::present::offline::compare::{OPTIONS, compare, damaged};
+use crate::present::offline::compare::damaged;
 use crate::present::offline::options::PartitionRepairs;
 use crate::terms::Order;
 
@@ -68,7 +67,7 @@ fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<Par
     form.step = Step::Comparing;
     open(state, OpenForm::Recover(form));
     let hand_over = state.view.hand_over.unless_clean();
-    let repairs = FormRequest::Repairs { partitions, hand_over };
+    let repairs = Submission::Repairs { partitions, hand_over };
     request(state, repairs, effects);
 }
 
@@ -93,7 +92,7 @@ fn choose(state: &mut State, mut form: RecoverForm, mut repairs: Vec<PartitionRe
     form.choices = repairs.into_iter().map(choice).collect();
     form.step = Step::Choosing(0);
     open(state, OpenForm::Recover(form));
-    effects.push(Effect::DrainInput);
+    effects.push(AppEffect::DrainInput);
 }
 
 pub(super) fn on_action(state: &mut State, mut form: RecoverForm, action: &Action, effects: &mut Effects) {
@@ -128,20 +127,20 @@ pub(super) fn on_action(state: &mut State, mut form: RecoverForm, action: &Actio
 }
 
 /// Plans a form's request again, with the hand-over that is selected now.
-pub(in crate::app::update) fn plan_choices_again(state: &mut State, earlier: FormRequest, effects: &mut Effects) {
+pub(in crate::app::update) fn plan_choices_again(state: &mut State, earlier: Submission, effects: &mut Effects) {
     match earlier {
-        FormRequest::Recovery { decisions, .. } => plan_recovery(state, decisions, effects),
+        Submission::Recovery { decisions, .. } => plan_recovery(state, decisions, effects),
         step => plan(state, step, effects),
     }
 }
 
 fn plan_recovery(state: &mut State, decisions: Vec<(PartitionDir, OnLoss)>, effects: &mut Effects) {
-    let recovery = FormRequest::Recovery { decisions, hand_over: state.view.hand_over.0 };
+    let recovery = Submission::Recovery { decisions, hand_over: state.view.hand_over.0 };
     plan(state, recovery, effects);
 }
 
 /// Waits for the plan that answers `wanted`.
-pub(in crate::app::update) fn plan(state: &mut State, wanted: FormRequest, effects: &mut Effects) {
+pub(in crate::app::update) fn plan(state: &mut State, wanted: Submission, effects: &mut Effects) {
     let form = RecoverForm { step: Step::Planning, ..RecoverForm::default() };
     open(state, OpenForm::Recover(form));
     request(state, wanted, effects);
@@ -150,21 +149,13 @@ pub(in crate::app::update) fn plan(state: &mut State, wanted: FormRequest, effec
 pub(super) fn on_answer(
     state: &mut State,
     form: RecoverForm,
-    (request, answer): (FormRequest, FormAnswer),
+    (request, answer): (Submission, FormResult),
     effects: &mut Effects,
 ) {
     match answer {
-        FormAnswer::Choices(choices) => choose(state, form, choices.0, effects),
-        FormAnswer::Repairs(mut tried) => {
-            let Some(scan) = state.world.plan.as_ref().map(|it| it.plan.clone()) else {
-                return;
-            };
-            add_scan_as_trial(&mut tried, &scan);
-            let repairs = compare(&damaged(&scan), &tried, &|_| Holders::default());
-            choose(state, form, repairs, effects);
-        }
+        FormResult::Choices(choices) => choose(state, form, choices.0, effects),
         // The rows and the verdict do not change until the plan is applied.
-        FormAnswer::Recovery { plan, hash, unstored } => {
+        FormResult::Planned { plan, hash, unstored } => {
             state.view.dialogs.chosen_plan = Some((hash.clone(), request));
             state.world.plan = Some(ShownPlan {
                 sum: PlanSummary::of(&plan),
@@ -180,23 +171,4 @@ pub(super) fn on_answer(
         }
         _ => {}
     }
-}
-
-/// Adds the options that [`FormAnswer::Repairs`] may leave out, because the scan itself shows their result.
-fn add_scan_as_trial(tried: &mut Vec<(OnLoss, RecoveryPlan)>, scan: &RecoveryPlan) {
-    for option in [OnLoss::SetAside, OnLoss::LikeKafka] {
-        if tried.iter().any(|(it, _)| *it == option) {
-            continue;
-        }
-        let mut plan = scan.clone();
-        for log in plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
-            if let Verdict::Ask(ask) = &mut log.verdict
-                && (option == OnLoss::LikeKafka || ask.no_set_aside.is_none())
-            {
-                (ask.accepted, ask.decided) = (true, option);
-            }
-        }
-        tried.push((option, plan));
-    }
-    tried.order_by_key(|(option, _)| OPTIONS.iter().position(|it| it == option));
 }

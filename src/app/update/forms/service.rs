@@ -8,7 +8,7 @@ use crate::app::state::forms::query::Question;
 use crate::app::state::forms::service::{ServiceEvent, ServiceForm};
 use crate::app::state::{Prompt, Subject};
 use crate::app::update::{keys, notify, overlays};
-use crate::app::{Action, AppEffect, Effect, Effects, Level, State};
+use crate::app::{Action, AppEffect, Effects, Level, State};
 use crate::present::confirm::Phrase;
 use crate::present::service::{ServiceAction, ServiceOrder};
 
@@ -62,7 +62,7 @@ fn ask(state: &mut State, form: &mut ServiceForm, effects: &mut Effects) {
         && state.session.arm(state.now).is_ok()
     {
         form.prompt = Some(Prompt::new(phrase, state.now));
-        effects.push(Effect::DrainInput);
+        effects.push(AppEffect::DrainInput);
     }
 }
 
@@ -114,7 +114,7 @@ fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, Stri
     // The polls notice a broker that starts. A check before that would only compete with it for the disk.
     let has_started = order.action == ServiceAction::Start && result.is_ok();
     if !has_started && state.world.running().is_none() {
-        effects.push(Effect::List);
+        effects.push(AppEffect::List);
     }
     match result {
         Ok(output) => {

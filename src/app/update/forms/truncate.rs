@@ -4,9 +4,8 @@ use tui_input::InputRequest;
 
 use crate::app::operation::{Operation, Target};
 use crate::app::state::Field;
-use crate::app::state::advice::PlanFacts;
 use crate::app::state::forms::truncate::{TruncateEffect, TruncateField, TruncateForm};
-use crate::app::state::forms::{FormAnswer, FormRequest, OpenForm, PartitionDir};
+use crate::app::state::forms::{FormResult, OpenForm, PartitionDir, Submission};
 use crate::app::update::acts;
 use crate::app::update::overlays::shift;
 use crate::app::verdict::sentence;
@@ -115,7 +114,7 @@ fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
     let partition = form.log.and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
     form.effect = match (partition, form.target(state)) {
         (Some(partition), Ok(Some(target))) => {
-            request(state, FormRequest::Truncation { partition, target }, effects);
+            request(state, Submission::Truncation { partition, target }, effects);
             TruncateEffect::Reading
         }
         (_, result) => {
@@ -125,11 +124,10 @@ fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
     };
 }
 
-pub(super) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormAnswer) {
+pub(super) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormResult) {
     let preview = match answer {
-        FormAnswer::Preview(plan, facts) => truncation_preview(&plan, &facts.loss),
-        FormAnswer::Truncation(plan) => truncation_preview(&plan, &PlanFacts::of_plan("", &plan).loss),
-        FormAnswer::Failed(cause) => Err(sentence(&cause)),
+        FormResult::Preview(plan, facts) => truncation_preview(&plan, &facts.loss),
+        FormResult::Failed(cause) => Err(sentence(&cause)),
         _ => return,
     };
     form.effect = preview.map_or_else(TruncateEffect::Invalid, TruncateEffect::Ready);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::app::Effects;
 use crate::app::action::PaneId;
-use crate::app::effect::{Effect, Target};
+use crate::app::effect::{AppEffect, Target};
 use crate::app::event::Level;
 use crate::app::retention_pane::waits_for_pane;
 use crate::app::state::segments::LastRead;
@@ -45,7 +45,7 @@ pub(in crate::app::update) fn read(state: &mut State, effects: &mut Effects) {
         broker_was_stopped: is_stopped(state),
     };
     state.view.segments.is_reading = true;
-    effects.push(Effect::ReadRetention);
+    effects.push(AppEffect::ReadRetention);
 }
 
 /// Follows a new listing of the log dirs, which also comes after each applied plan.
@@ -92,7 +92,7 @@ pub(in crate::app::update) fn on_read(
             let before = state.world.retention.iter();
             let known: BTreeSet<_> = before.flat_map(|facts| &facts.notes).collect();
             let notes = facts.notes.iter().filter(|note| !known.contains(note));
-            effects.extend(notes.map(|note| Effect::Log {
+            effects.extend(notes.map(|note| AppEffect::Log {
                 target: Target::Finding,
                 level: Level::Warn,
                 text: note.clone(),
@@ -102,7 +102,7 @@ pub(in crate::app::update) fn on_read(
         }
         Err(cause) if view.error.as_ref() == Some(&cause) => {}
         Err(cause) => {
-            effects.push(Effect::Log {
+            effects.push(AppEffect::Log {
                 target: Target::Krescue,
                 level: Level::Error,
                 text: format!("Cannot read the segments: {cause}"),

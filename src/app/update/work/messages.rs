@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::app::effect::{Effect, Target};
+use crate::app::effect::{AppEffect, Target};
 use crate::app::event::Level;
 use crate::app::retention_pane::form::tries_limits;
 use crate::app::state::{Logs, ShownPlan, is_log};
@@ -102,7 +102,7 @@ fn partition_outcome(log: &PartitionPlan) -> Option<String> {
 }
 
 /// Returns the log line of an event. Routine steps and findings that the rows already have get none.
-pub(super) fn log_line(logs: &Logs, event: &JobEvent) -> Option<Effect> {
+pub(super) fn log_line(logs: &Logs, event: &JobEvent) -> Option<AppEffect> {
     let (target, level, text) = match event {
         JobEvent::Finding { log_dir, dir_name, finding } => {
             let (level, text) = finding_line(logs, log_dir, dir_name.as_deref(), finding)?;
@@ -114,7 +114,7 @@ pub(super) fn log_line(logs: &Logs, event: &JobEvent) -> Option<Effect> {
         JobEvent::Note { text } => (Target::Job, Level::Note, sentence(text)),
         _ => return None,
     };
-    Some(Effect::Log { target, level, text })
+    Some(AppEffect::Log { target, level, text })
 }
 
 fn finding_line(logs: &Logs, log_dir: &Path, dir_name: Option<&str>, finding: &Finding) -> Option<(Level, String)> {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use crate::app::Effects;
 use crate::app::action::PaneId;
-use crate::app::effect::{Effect, PlanRequest, Scope, Target};
-use crate::app::event::{Event, Level};
+use crate::app::effect::{AppEffect, PlanRequest, Scope, Target};
+use crate::app::event::{AppEvent, Level};
 use crate::app::state::{BrokerActivity, FinishedJob, Overlay, Pending, ShownPlan, State, Work, WorkKind};
 use crate::app::verdict::sentence;
 use crate::engine::{JobEvent, JobOutcome};
@@ -22,27 +22,27 @@ use crate::terms::Timestamp;
 use super::{acts, notify, segments, volumes};
 
 /// Handles an event of a scan, a plan or a job.
-pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
+pub(super) fn on_event(state: &mut State, event: AppEvent, effects: &mut Effects) {
     match event {
-        Event::WorkStarted { kind, at } => on_started(state, kind, at),
-        Event::JobFound { kind, plan, hash, at } => {
+        AppEvent::WorkStarted { kind, at } => on_started(state, kind, at),
+        AppEvent::JobFound { kind, plan, hash, at } => {
             adopt_plan(state, plan, hash, at);
             on_started(state, kind, at);
         }
-        Event::JobKilled(killed) => {
+        AppEvent::JobKilled(killed) => {
             let text = format!("Job {} was killed before it finished. Run krescue jobs for details.", killed.job);
             notify(state, effects, Level::Warn, &text);
             state.world.killed = Some(killed);
         }
-        Event::Progress { progress, at } => {
+        AppEvent::Progress { progress, at } => {
             state.world.logs.on_progress(&progress.dirs);
             if let Some(work) = state.world.work.as_mut().filter(|work| work.runs()) {
                 work.on_progress(progress, at);
                 state.world.logs.measure(work);
             }
         }
-        Event::Work(event) => on_job_event(state, &event, effects),
-        Event::Planned { plan, hash, request, unstored, at } => {
+        AppEvent::Work(event) => on_job_event(state, &event, effects),
+        AppEvent::Planned { plan, hash, request, unstored, at } => {
             let shown = ShownPlan {
                 sum: PlanSummary::of(&plan),
                 plan,
@@ -58,29 +58,29 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
             };
             on_planned(state, shown, effects);
         }
-        Event::Verified(verified) => {
+        AppEvent::Verified(verified) => {
             finish_request(state);
             let (level, text) = messages::verified(verified);
             notify(state, effects, level, &text);
         }
-        Event::Preflight(counts) => {
+        AppEvent::Preflight(counts) => {
             finish_request(state);
             let (level, text) = messages::preflight(counts);
             notify(state, effects, level, &text);
         }
-        Event::PlanFailed(cause) => {
+        AppEvent::PlanFailed(cause) => {
             finish_request(state);
             state.view.pending = Pending::Nothing;
             let text = sentence(&cause);
             notify(state, effects, Level::Error, &text);
             segments::on_plan_failed(state, &text);
         }
-        Event::PlanCancelled => {
+        AppEvent::PlanCancelled => {
             finish_request(state);
             state.view.pending = Pending::Nothing;
             notify(state, effects, Level::Note, "Stopped. Nothing was changed.");
         }
-        Event::ApplyFailed(cause) => {
+        AppEvent::ApplyFailed(cause) => {
             state.world.logs.set_at_gate(false);
             if let Some(shown) = &mut state.world.plan {
                 shown.applied = false;
@@ -100,7 +100,7 @@ fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
     } else {
         logs.on_preview(&shown.plan);
     }
-    effects.push(Effect::Log {
+    effects.push(AppEffect::Log {
         target: Target::Krescue,
         level: Level::Note,
         text: messages::planned(short_hash(&shown.hash), &shown.sum),
@@ -225,14 +225,14 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     state.view.table.touch();
     notify(state, effects, level, &text);
     if state.view.pending == Pending::Quit {
-        effects.push(Effect::Quit);
+        effects.push(AppEffect::Quit);
         return;
     }
     // The listing starts the automatic check, so the next verdict rests on the disk and not on the plan.
-    effects.push(Effect::List);
+    effects.push(AppEffect::List);
     if !was_refused {
         volumes::read(state, effects);
-        effects.push(Effect::AskCluster);
+        effects.push(AppEffect::AskCluster);
     } else if let Some(shown) = &mut state.world.plan {
         shown.applied = false;
     }

@@ -143,17 +143,17 @@ impl Pane for RecoveryPane {
 
 impl RecoveryPane {
     /// Draws the bars of the log dirs alone.
-    pub(in crate::tui) fn render_dirs(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn render_dirs(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
         bars::render(world, &Digest::of(&world.logs), theme, area, buf);
     }
 
     /// Draws the table alone.
-    pub(in crate::tui) fn render_table(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn render_table(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         listing(state, theme).render(&mut DataTable::default(), area, buf);
     }
 
     /// Draws the partitions in progress alone.
-    pub(in crate::tui) fn render_in_progress(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn render_in_progress(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let digest = &Digest::of(&world.logs);
         let entries: Vec<Entry> = digest.in_progress.iter().copied().map(Entry::Partition).collect();
         let listing = Listing { world, digest, entries: &entries, view: None, theme };

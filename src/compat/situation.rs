@@ -1,8 +1,9 @@
 //! The verdict on the host as one line, for users of the library.
 
-use super::state::State;
-use super::verdict::{HostVerdict, Label};
+use crate::app::State;
+use crate::app::verdict::{HostVerdict, Label};
 use crate::present::facts::Presence;
+use crate::present::urgency::Urgency;
 
 /// The verdict that every screen shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +35,3 @@ impl Situation {
         }
     }
 }
-
-#[doc(hidden)]
-pub use crate::compat::app::situation::*;

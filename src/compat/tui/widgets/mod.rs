@@ -15,4 +15,4 @@ pub use log_table::log_table;
 pub use sortable_table::{Align, Cell, Column, Cursor, Mark, SortableTable, TableRow};
 
 #[doc(hidden)]
-pub use crate::compat::tui::widgets::*;
+pub use list_box::{Overflow as Long, Placement as Place};
