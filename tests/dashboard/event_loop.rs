@@ -5,7 +5,7 @@ use std::path::Path;
 use tempfile::TempDir;
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::fixtures::NOW;
+use super::facts::NOW;
 use crate::app::operation::Operation;
 use crate::app::state::World;
 use crate::app::verdict::HostVerdict;

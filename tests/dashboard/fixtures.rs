@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use super::event_loop::EventLoop;
+use super::facts::NOW;
 use super::session::{SIZES, Session};
 use crate::app::state::Pending;
 use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest, Scope, State};
@@ -11,10 +12,6 @@ use crate::check::report::Stage;
 use crate::dashboard::check::CheckMessage;
 use crate::dashboard::inspect::Message;
 use crate::plan::OnLoss;
-use crate::terms::Timestamp;
-
-/// 2026-11-30 14:02:31 UTC.
-pub(super) const NOW: Timestamp = Timestamp(1_796_047_351_000);
 
 /// A session after the check, with the event loop that answers its requests.
 pub(super) struct Host {

@@ -2,7 +2,8 @@
 
 use crossterm::event::KeyCode;
 
-use super::fixtures::{NOW, Plan, crashed, hash, with_plan};
+use super::facts::NOW;
+use super::fixtures::{Plan, crashed, hash, with_plan};
 use super::session::Session;
 use crate::app::state::{Choice, Overlay, WorkKind};
 use crate::app::{AppEffect, AppEvent, Scope};

@@ -24,6 +24,18 @@ mod skip;
 #[expect(dead_code, reason = "the integration tests use the rest")]
 #[path = "../it/support/sweep.rs"]
 mod sweep;
+mod synthetic;
 
 // What the shared session is driven with.
-use crate::app::{AppEffect as Effect, AppEvent as Event, handle as update};
+use self::synthetic::facts;
+use crate::app::state::{Setup, Subject};
+use crate::app::{AppEffect as Effect, AppEvent as Event, State, handle as update};
+
+/// Returns the state as the event loop starts it: the verdict on a host waits for a report.
+fn new_state(setup: Setup) -> State {
+    let mut state = State::new(setup);
+    if state.setup.subject == Subject::Host {
+        state.world.logs.expect_reports();
+    }
+    state
+}

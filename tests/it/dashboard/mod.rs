@@ -1,27 +1,22 @@
 //! The public state and screen, fed with released events and recordings: keys in, effects and screens out.
 //!
-//! These events carry no report. The tests in `tests/dashboard` run the real check.
+//! These events carry no report. The screens of the product are tested in `tests/dashboard`.
 
-mod cluster_volumes;
+mod adapters;
+#[expect(dead_code, reason = "the unit tests use the rest")]
+#[path = "../../dashboard/synthetic/facts.rs"]
+mod facts;
+mod fallback;
 mod fixtures;
-mod flow;
-mod forms;
-mod keys;
-mod live;
-mod mirror;
-mod recovery;
 mod replaying;
-mod replicas;
-mod screens;
-mod segments;
 mod session;
-mod startup;
-mod stuck_follower;
-mod verdict;
 mod version_rule;
-mod volumes;
 
-use krescue::app::{Effect, Event, update};
+use krescue::app::state::Setup;
+use krescue::app::{Effect, Event, State, update};
 
-use crate::support::screen_text;
-use crate::support::sweep;
+use crate::support::{screen_text, sweep};
+
+fn new_state(setup: Setup) -> State {
+    State::new(setup)
+}

@@ -12,9 +12,9 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::fixtures::NOW;
+use super::facts::NOW;
 use super::screen_text::shows_whole;
-use super::{Effect, Event, sweep, update};
+use super::{Effect, Event, new_state, sweep, update};
 
 /// The sizes at which each screen is kept.
 pub(super) const SIZES: [(u16, u16); 3] = [(80, 24), (120, 32), (200, 50)];
@@ -32,7 +32,7 @@ impl Session {
     }
 
     pub(super) fn with(setup: Setup, look: Appearance) -> Self {
-        Self { state: State::new(setup), root: Root::new(look), effects: Vec::new() }
+        Self { state: new_state(setup), root: Root::new(look), effects: Vec::new() }
     }
 
     pub(super) fn event(&mut self, event: Event) {

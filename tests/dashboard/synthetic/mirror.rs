@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use crate::app::state::{MirrorPage, MirrorRow};
+use crate::app::{AppEffect, AppEvent};
+use crate::disk::RealStorage;
+use crate::engine::{FactsRequest, read_cluster_facts};
+use crate::mirror::{Facts, FailoverPosition, FlowName, MirrorProperties, Thinning, known_flows};
+use crate::present::mirror::MirrorState;
+use crate::present::mirror::failover::{FailoverAction, FailoverRequest};
+use crate::terms::{Offset, Timestamp};
 use crossterm::event::KeyCode;
-use krescue::app::state::{MirrorPage, MirrorRow};
-use krescue::app::{Effect, Event};
-use krescue::disk::RealStorage;
-use krescue::engine::{FactsRequest, read_cluster_facts};
-use krescue::mirror::{Facts, FailoverPosition, FlowName, MirrorProperties, Thinning, known_flows};
-use krescue::present::mirror::MirrorState;
-use krescue::present::mirror::failover::{FailoverAction, FailoverRequest};
-use krescue::terms::{Offset, Timestamp};
 
 use super::fixtures::listed;
+use super::screen_text::shows_whole;
 use super::screens::keep;
 use super::session::Session;
-use crate::support::sweep;
-use crate::support::terminal::shows_whole;
+use super::sweep;
 
 /// 94 s after the golden clusters were stopped.
 const READ_AT: Timestamp = Timestamp(1_796_047_300_000);
@@ -28,10 +28,10 @@ fn world() -> MirrorState {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/mirror");
     let packed = fs::read(golden.join("active-active-4.3.1.tar.zst")).unwrap();
     let folder = tempfile::tempdir().unwrap();
-    krescue::disk::unpack(&packed, folder.path()).unwrap();
+    crate::disk::unpack(&packed, folder.path()).unwrap();
     let mut facts = Facts::default();
     let text = fs::read(folder.path().join("mm2.properties")).unwrap();
-    let properties = krescue::format::properties::Properties::parse(&text).unwrap();
+    let properties = crate::format::properties::Properties::parse(&text).unwrap();
     facts.properties = Some(MirrorProperties::new("/etc/kafka/mm2.properties", &properties, &text));
     for alias in ["primary", "secondary"] {
         let dirs: Vec<PathBuf> = vec![folder.path().join(alias)];
@@ -55,9 +55,9 @@ fn world() -> MirrorState {
 /// A session that has read both clusters, two seconds ago.
 fn read() -> Session {
     let mut session = listed();
-    session.event(Event::Tick(Timestamp(READ_AT.0 + 2_000)));
+    session.event(AppEvent::Tick(Timestamp(READ_AT.0 + 2_000)));
     session.type_keys("6");
-    session.event(Event::Mirror(Ok(Arc::new(world()))));
+    session.event(AppEvent::Mirror(Ok(Arc::new(world()))));
     session
 }
 
@@ -79,9 +79,9 @@ fn enter_leads_from_a_flow_to_its_partitions_and_groups() {
     session.assert_readable("Press r to read its offset syncs");
     session.type_keys("r");
     assert!(session.state.view.mirror.reading);
-    assert!(session.take_acts().contains(&Effect::ReadMirror));
+    assert!(session.take_acts().contains(&AppEffect::ReadMirror));
     session.type_keys("r");
-    assert!(!session.take_acts().contains(&Effect::ReadMirror));
+    assert!(!session.take_acts().contains(&AppEffect::ReadMirror));
 
     let mut session = read();
     keep("mirror-flows", &mut session);
@@ -103,7 +103,7 @@ fn enter_leads_from_a_flow_to_its_partitions_and_groups() {
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.mirror.page, MirrorPage::Flows);
     session.press(KeyCode::Esc);
-    assert_eq!(session.state.view.pane, krescue::app::PaneId::Overview);
+    assert_eq!(session.state.view.pane, crate::app::PaneId::Overview);
 }
 
 #[test]
@@ -153,9 +153,9 @@ fn failover_by_name_goes_to_the_groups_of_the_flow() {
     assert!(screen.contains(line), "{screen}");
 
     let mut session = listed();
-    session.event(Event::Mirror(Err("cannot read cluster \"primary\"".to_owned())));
+    session.event(AppEvent::Mirror(Err("cannot read cluster \"primary\"".to_owned())));
     session.type_keys(":failover\n");
-    assert!(session.take_acts().contains(&Effect::ReadMirror));
+    assert!(session.take_acts().contains(&AppEffect::ReadMirror));
 }
 
 #[test]
@@ -165,8 +165,8 @@ fn offsets_are_planned_for_the_target_while_the_local_cluster_is_down() {
     session.type_keys(":failover set\n");
     assert_eq!(session.take_acts(), []);
     assert!(session.screen(120, 32).contains("--cluster secondary=HOST:PORT"));
-    session.event(Event::Mirror(Ok(Arc::new(MirrorState { living: vec!["secondary".to_owned()], ..world() }))));
-    session.event(Event::ClusterLost { cause: "refused".to_owned(), at: READ_AT });
+    session.event(AppEvent::Mirror(Ok(Arc::new(MirrorState { living: vec!["secondary".to_owned()], ..world() }))));
+    session.event(AppEvent::ClusterLost { cause: "refused".to_owned(), at: READ_AT });
     session.type_keys(":failover\n");
     let (group, _) = selected(&mut session);
     for (keys, groups) in
@@ -174,8 +174,8 @@ fn offsets_are_planned_for_the_target_while_the_local_cluster_is_down() {
     {
         session.type_keys(keys);
         let wish = FailoverRequest { flow: FlowName::new("primary", "secondary"), act: FailoverAction::Set(groups) };
-        assert_eq!(session.take_acts(), [Effect::PlanFailover(wish)]);
-        session.event(Event::LivePlanFailed("no answer".to_owned()));
+        assert_eq!(session.take_acts(), [AppEffect::PlanFailover(wish)]);
+        session.event(AppEvent::ChangeNotPlanned("no answer".to_owned()));
     }
     session.type_keys(":failover restore\n");
     assert_eq!(session.take_acts(), []);
@@ -212,7 +212,7 @@ fn small_world(behind: Option<u64>) -> MirrorState {
 
 fn showing(world: MirrorState) -> Session {
     let mut session = read();
-    session.event(Event::Mirror(Ok(Arc::new(world))));
+    session.event(AppEvent::Mirror(Ok(Arc::new(world))));
     session
 }
 

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use crossterm::event::KeyCode;
-use krescue::app::state::forms::FormRequest;
-use krescue::app::state::{Overlay, PROMPT_GUARD_MS, TemporaryChange};
-use krescue::app::{Effect, Event};
-use krescue::plan::{
-    AdminRequest, BrokerFreed, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan,
-    MirrorBelow,
+use crate::app::state::forms::admin::{ActiveChanges, CheckedPlan};
+use crate::app::state::{Overlay, PROMPT_GUARD_MS, TemporaryChange};
+use crate::app::{AppEffect, AppEvent};
+use crate::plan::{
+    AdminPlan, AdminRequest, BrokerFreed, BrokerResult, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss,
+    LiveMirrors, LivePlan, MirrorBelow, PlanFormat,
 };
-use krescue::present::admin::freeing::Freeing;
-use krescue::terms::{Offset, Timestamp, TopicPartition};
+use crate::present::admin::freeing::Freeing;
+use crate::terms::{Offset, Timestamp, TopicPartition};
+use crossterm::event::KeyCode;
 
 use super::fixtures::{NOW, listed};
 use super::replicas::told;
@@ -71,13 +71,19 @@ fn deleted() -> LivePlan {
 
 fn planned(session: &mut Session, plan: LivePlan) -> String {
     let hash = plan.hash();
-    session.event(Event::LivePlanned {
-        line: plan.kafka_command("--bootstrap-server kafka-07:9092"),
-        plan: Arc::new(plan),
-        hash: hash.clone(),
-    });
+    let command = plan.kafka_command("--bootstrap-server kafka-07:9092");
+    let plan = AdminPlan::without_account(hash.clone(), Arc::new(plan));
+    session.event(AppEvent::ChangePlanned(Arc::new(CheckedPlan { plan, command, refusal: None })));
     session.take();
     hash
+}
+
+fn apply(hash: String) -> AppEffect {
+    AppEffect::ApplyChange { hash, format: PlanFormat::Live, is_lasting: false }
+}
+
+fn in_force(all: Vec<TemporaryChange>) -> AppEvent {
+    AppEvent::ChangesListed(ActiveChanges { all, lasting: Vec::new() })
 }
 
 /// Answers the question of the plan on screen.
@@ -122,15 +128,15 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
         set: vec![("retention.ms".to_owned(), "3600000".to_owned())],
         reset: Vec::new(),
     };
-    assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
     // One at a time.
     session.type_keys(":quota 1MiB\n");
     assert_eq!(session.take_acts(), []);
-    session.event(Event::LivePlanFailed("topic orders: refused".to_owned()));
+    session.event(AppEvent::ChangeNotPlanned("topic orders: refused".to_owned()));
     session.type_keys(":move to /d2\n");
     let wish =
         AdminRequest::Move { partition: TopicPartition::new("orders", 7), broker: 3, to: Some("/d2".to_owned()) };
-    assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
 }
 
 #[test]
@@ -144,27 +150,27 @@ fn a_plan_is_applied_after_write_mode_and_the_confirmation() {
     assert_eq!(session.take_acts(), [], "not the phrase");
     session.press(KeyCode::Esc);
     confirm(&mut session, "orders");
-    assert_eq!(session.take_acts(), [Effect::ApplyLive { hash: hash.clone() }]);
+    assert_eq!(session.take_acts(), [apply(hash.clone())]);
     assert!(!session.state.session.is_armed());
-    session.event(Event::LiveEnded {
+    session.event(AppEvent::ChangeEnded {
         hash,
         result: Ok(vec![
             "in effect, read back from brokers 1, 2, 3".to_owned(),
             "each broker's next retention check runs within 5 min".to_owned(),
         ]),
     });
-    assert_eq!(session.take_acts(), [Effect::AskCluster]);
+    assert_eq!(session.take_acts(), [AppEffect::AskCluster]);
     keep("live-done", &mut session);
     // Once is enough.
     assert!(refusal(&mut session).contains("already applied"));
 }
 
 /// What brokers 1 to 3 have freed `seconds` after the change: 1 has made its pass, 2 has not, 3 does not answer.
-fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
+fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> AppEvent {
     let broker =
         |broker, now| BrokerFreed { broker, before: 47 << 30, now, records: if broker == 1 { 10_843_107 } else { 0 } };
     let plan = shortened();
-    Event::Freed(Box::new(Freeing {
+    let freeing = Freeing {
         hash: plan.hash(),
         so_far: FreeingProgress {
             since: NOW,
@@ -180,7 +186,9 @@ fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
             "each broker's next retention check runs within 5 min".to_owned(),
         ],
         stays,
-    }))
+    };
+    let brokers = BrokerResult::all(&freeing.so_far);
+    AppEvent::ChangeFreed(Box::new(freeing), brokers)
 }
 
 #[test]
@@ -189,8 +197,8 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     let hash = planned(&mut session, shortened());
     session.type_keys(":arm\n");
     confirm(&mut session, "orders");
-    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: NOW }]));
-    session.event(Event::LiveEnded {
+    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: NOW }]));
+    session.event(AppEvent::ChangeEnded {
         hash,
         result: Ok(vec![
             "in effect, read back from brokers 1, 2, 3".to_owned(),
@@ -207,13 +215,13 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     let stays = "orders-7: 9 segments, 9.00 GiB, from 47,104,000 on: KEEP time: 12 min under";
     session.event(freed_after(370, Some(vec![stays.to_owned()])));
     let logged = session.take();
-    let is_told = |effect: &Effect| matches!(effect, Effect::Log { text, .. } if text.ends_with(stays));
+    let is_told = |effect: &AppEffect| matches!(effect, AppEffect::Log { text, .. } if text.ends_with(stays));
     assert!(logged.iter().any(is_told), "{logged:?}");
     session.type_keys(":freed\n");
     keep("live-freed", &mut session);
     // A restored value frees nothing more.
     session.press(KeyCode::Esc);
-    session.event(Event::InForce(Vec::new()));
+    session.event(in_force(Vec::new()));
     session.event(freed_after(380, None));
     assert_eq!(session.state.world.freeing, []);
 }
@@ -221,13 +229,13 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
 #[test]
 fn the_segments_are_read_again_as_soon_as_kafka_has_deleted_some() {
     let mut session = at_orders();
-    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: NOW }]));
+    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: NOW }]));
     let facts = Arc::new(super::segments::host::facts());
     let reads = [47, 49].map(|seconds| {
-        session.event(Event::Retention(Ok(Arc::clone(&facts))));
+        session.event(AppEvent::Retention(Ok(Arc::clone(&facts))));
         session.take();
         session.event(freed_after(seconds, None));
-        session.take().contains(&Effect::ReadRetention)
+        session.take().contains(&AppEffect::ReadRetention)
     });
     assert_eq!(reads, [true, false]);
 }
@@ -242,7 +250,7 @@ fn a_loss_of_valid_data_accepts_the_phrase_of_the_command_line() {
     keep("live-loss", &mut session);
     session.press(KeyCode::Esc);
     confirm(&mut session, "kafka-07 38.0 GiB");
-    assert_eq!(session.take_acts(), [Effect::ApplyLive { hash }]);
+    assert_eq!(session.take_acts(), [apply(hash)]);
 }
 
 #[test]
@@ -269,7 +277,7 @@ fn a_deletion_names_its_risks_and_is_confirmed_by_partition_and_records() {
     session.assert_readable("To confirm, type: orders-7 11448000 records");
     session.later(PROMPT_GUARD_MS);
     session.type_keys("orders-7 11,448,000 records\n");
-    assert_eq!(session.take_acts(), [Effect::ApplyLive { hash }]);
+    assert_eq!(session.take_acts(), [apply(hash)]);
     assert!(!session.state.session.is_armed());
 }
 
@@ -285,26 +293,26 @@ fn a_locked_session_applies_nothing() {
 #[test]
 fn a_temporary_change_is_shown_until_it_is_restored() {
     let mut session = at_orders();
-    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
+    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
     keep("live-in-force", &mut session);
     session.type_keys("xO");
     let wish = AdminRequest::Restore { topic: "orders".to_owned() };
-    assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
 }
 
 #[test]
 fn the_undo_key_restores_a_setting_and_says_that_records_stay_deleted() {
     let mut session = at_orders();
     session.type_keys("U");
-    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
-    session.event(Event::Kept(Vec::new()));
+    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
+    session.event(AppEvent::Kept(Vec::new()));
     let warning = "Records that Kafka has deleted do not come back.";
     session.assert_readable(warning);
     keep("live-undo", &mut session);
     session.take();
     session.type_keys("\n");
     let restore = AdminRequest::Restore { topic: "orders".to_owned() };
-    assert_eq!(session.take_acts(), [Effect::PlanLive(restore)]);
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(restore.into())]);
     let plan = LivePlan {
         act: shortened().inverse().unwrap(),
         restores: Some(shortened().hash()),
@@ -324,8 +332,8 @@ fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
         planned(&mut session, LivePlan { act, ..shortened() });
         session.assert_readable("t Throttle");
         session.type_keys("t");
-        let request = FormRequest::Balance { broker: 3, throttle: next };
-        assert!(session.take().contains(&Effect::ReadForm(request)), "{shown:?}");
+        let request = AppEffect::PlanBalance { broker: 3, throttle: next };
+        assert!(session.take().contains(&request), "{shown:?}");
     }
 }
 
@@ -333,7 +341,7 @@ fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
 fn a_temporary_change_is_shown_while_the_broker_is_stopped() {
     let mut session = listed();
     assert!(!session.screen(80, 24).contains("EMERGENCY"));
-    session.event(Event::InForce(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
+    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
     for pane in ["1", "3", "5", "7"] {
         session.type_keys(pane);
         let screen = session.screen(80, 24);
@@ -354,7 +362,7 @@ fn neither_a_longer_retention_nor_a_change_to_another_cluster_is_an_emergency() 
     for plan in [longer, elsewhere] {
         let mut session = listed();
         let since = Timestamp(NOW.0 - 7_200_000);
-        session.event(Event::InForce(vec![TemporaryChange { plan, since }]));
+        session.event(in_force(vec![TemporaryChange { plan, since }]));
         assert!(!session.screen(80, 24).contains("EMERGENCY"));
     }
 }
@@ -370,7 +378,7 @@ fn a_lower_retention_announces_its_verdict_and_one_key_plans_to_keep_it() {
     session.type_keys(":arm\n");
     confirm(&mut session, "orders");
     let result = Ok(Vec::new());
-    session.event(Event::LiveEnded { hash, result });
+    session.event(AppEvent::ChangeEnded { hash, result });
     session.assert_readable("K Keep the change");
     session.take();
     session.type_keys("K");

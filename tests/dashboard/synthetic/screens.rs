@@ -1,12 +1,12 @@
 //! Whole screens, kept under `tests/snapshots`; read them as the operator does.
 
+use crate::app::AppEvent;
+use crate::app::state::WorkKind;
+use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
+use crate::plan::{StopState, Verdict};
+use crate::present::facts::BrokerFacts;
+use crate::terms::Timestamp;
 use crossterm::event::KeyCode;
-use krescue::app::Event;
-use krescue::app::state::WorkKind;
-use krescue::engine::{JobEvent, JobOutcome, LogState, Phase};
-use krescue::plan::{StopState, Verdict};
-use krescue::present::facts::BrokerFacts;
-use krescue::terms::Timestamp;
 
 use super::fixtures::*;
 use super::session::{SIZES, Session};
@@ -45,8 +45,9 @@ fn the_facts_of_the_broker_include_the_quorum() {
         "quorum: leader 2 in epoch 14 · voters 1, 2, 3 (controller.quorum.voters)",
         "formatted with metadata.version 26, group.version 1 (bootstrap.checkpoint)",
     ];
-    session.event(Event::Opened(Box::new(BrokerFacts { metadata: metadata.map(str::to_owned).to_vec(), ..broker() })));
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session
+        .event(AppEvent::Opened(Box::new(BrokerFacts { metadata: metadata.map(str::to_owned).to_vec(), ..broker() })));
+    session.event(AppEvent::Listed(listing(StopState::Unclean)));
     session.type_keys("2b");
     keep("recovery-quorum", &mut session);
     assert!(session.screen(200, 50).contains("leader 2 in epoch 14"));
@@ -55,8 +56,8 @@ fn the_facts_of_the_broker_include_the_quorum() {
 #[test]
 fn overview_of_a_clean_broker() {
     let mut session = listed();
-    session.event(Event::Listed(listing(StopState::Clean)));
-    session.event(planned(plan_of_nothing()));
+    session.event(AppEvent::Listed(listing(StopState::Clean)));
+    check(&mut session, plan_of_nothing());
     keep("overview-clean", &mut session);
 }
 
@@ -70,30 +71,30 @@ fn recovery_of_listed_dirs() {
 #[test]
 fn recovery_while_a_scan_runs() {
     let mut session = listed();
-    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
+    session.event(AppEvent::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.type_keys("2");
     for (second, done) in [[0, 0], [60_000, 40_000], [122_880, 81_920]].into_iter().enumerate() {
         let at = Timestamp(NOW.0 + i64::try_from(second).unwrap() * 1000);
         let progress = progress(Phase::Scanning, done, (0, 0));
-        session.event(Event::Progress { progress, at });
-        session.event(Event::Tick(at));
+        session.event(AppEvent::Progress { progress, at });
+        session.event(AppEvent::Tick(at));
     }
     let [first, second] = dirs();
     let log = |log_dir: &std::path::PathBuf, name: &str, state, verdict| {
-        Event::Work(JobEvent::Log { log_dir: log_dir.clone(), dir_name: name.to_owned(), state, verdict })
+        AppEvent::Work(JobEvent::Log { log_dir: log_dir.clone(), dir_name: name.to_owned(), state, verdict })
     };
     session.event(log(&first, "payments-1", LogState::Scanning, None));
     session.event(log(&second, "clicks-0", LogState::Scanning, None));
     session.event(log(&first, "audit-0", LogState::Planned, Some(Verdict::Recover)));
     for base in [100, 1_100] {
-        session.event(Event::Work(JobEvent::Segment {
+        session.event(AppEvent::Work(JobEvent::Segment {
             log_dir: first.clone(),
             dir_name: "payments-1".to_owned(),
-            base_offset: krescue::terms::Offset(base),
+            base_offset: crate::terms::Offset(base),
             bytes: 64_000,
         }));
     }
-    session.event(Event::Work(JobEvent::Finding {
+    session.event(AppEvent::Work(JobEvent::Finding {
         log_dir: first.clone(),
         dir_name: Some("payments-1".to_owned()),
         finding: crc(),
@@ -104,7 +105,7 @@ fn recovery_while_a_scan_runs() {
 #[test]
 fn recovery_while_a_job_runs() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted { kind: job(), at: NOW });
+    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
     session.type_keys("2");
     let [first, second] = dirs();
     for (log_dir, name, state) in [
@@ -112,30 +113,25 @@ fn recovery_while_a_job_runs() {
         (&first, "audit-0", LogState::Done),
         (&second, "clicks-0", LogState::Applying),
     ] {
-        session.event(Event::Work(JobEvent::Log {
+        session.event(AppEvent::Work(JobEvent::Log {
             log_dir: log_dir.clone(),
             dir_name: name.to_owned(),
             state,
             verdict: None,
         }));
     }
-    session.event(Event::Progress { progress: progress(Phase::Applying, [503 * 1024, 206 * 1024], (6, 11)), at: NOW });
+    session
+        .event(AppEvent::Progress { progress: progress(Phase::Applying, [503 * 1024, 206 * 1024], (6, 11)), at: NOW });
     keep("recovery-job", &mut session);
 }
 
 #[test]
 fn recovery_that_is_done() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted { kind: job(), at: NOW });
-    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
-    session.event(Event::Listed(listing(StopState::Clean)));
-    session.event(Event::Planned {
-        plan: std::sync::Arc::new(plan_of_nothing()),
-        hash: "0c11aa".repeat(10),
-        request: krescue::app::PlanRequest::default(),
-        unstored: None,
-        at: Timestamp(NOW.0 + 1),
-    });
+    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
+    session.event(AppEvent::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
+    session.event(AppEvent::Listed(listing(StopState::Clean)));
+    check(&mut session, plan_of_nothing());
     keep("overview-done", &mut session);
     session.type_keys("2");
     keep("recovery-done", &mut session);
@@ -144,8 +140,8 @@ fn recovery_that_is_done() {
 #[test]
 fn a_job_that_failed_is_told_of() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted { kind: job(), at: NOW });
-    session.event(Event::Work(JobEvent::Ended {
+    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
+    session.event(AppEvent::Work(JobEvent::Ended {
         outcome: JobOutcome::Failed {
             cause: "cannot write /var/lib/kafka/data1/audit-0/00000000000000003100.index: no space left on device"
                 .to_owned(),
@@ -154,7 +150,7 @@ fn a_job_that_failed_is_told_of() {
     keep_at("overview-failed", &mut session, (120, 32));
 }
 
-fn asked(plan: krescue::plan::RecoveryPlan) -> Session {
+fn asked(plan: crate::plan::RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
     session.type_keys(":arm\n:plan\na");
     session.later(10_000);
@@ -165,7 +161,7 @@ fn asked(plan: krescue::plan::RecoveryPlan) -> Session {
 fn the_plans_that_can_be_taken_back() {
     let mut session = with_plan(plan());
     session.type_keys("2:undo\n");
-    session.event(Event::Kept(kept()));
+    session.event(AppEvent::Kept(kept()));
     session.press(KeyCode::Down);
     session.press(KeyCode::Enter);
     keep("kept", &mut session);
@@ -181,11 +177,11 @@ fn the_plan_that_takes_one_back() {
 #[test]
 fn the_question_before_the_end() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(Event::WorkStarted { kind: job(), at: NOW });
+    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
     session.type_keys("q");
     keep_at("quit-job", &mut session, (80, 24));
     let mut session = listed();
-    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
+    session.event(AppEvent::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.type_keys("q");
     keep_at("quit-scan", &mut session, (80, 24));
 }
@@ -193,7 +189,7 @@ fn the_question_before_the_end() {
 #[test]
 fn the_chooser() {
     let mut session = Session::new();
-    session.event(Event::Found(choices()));
+    session.event(AppEvent::Found(choices()));
     keep("chooser", &mut session);
 }
 
@@ -201,10 +197,10 @@ fn the_chooser() {
 fn a_live_broker() {
     let mut session = Session::new();
     let mut broker = broker();
-    broker.presence = krescue::present::facts::Presence::Running { pid: Some(812) };
+    broker.presence = crate::present::facts::Presence::Running { pid: Some(812) };
     broker.supervisor = None;
-    session.event(Event::Opened(Box::new(broker)));
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(AppEvent::Opened(Box::new(broker)));
+    session.event(AppEvent::Listed(listing(StopState::Unclean)));
     keep_at("overview-live", &mut session, (80, 24));
     session.type_keys("x");
     keep_at("acts-live", &mut session, (80, 24));

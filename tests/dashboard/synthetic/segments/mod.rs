@@ -8,37 +8,37 @@ mod rows;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crossterm::event::KeyCode;
-use krescue::app::state::{FinishedJob, RetentionFacts, Setup, Subject};
-use krescue::app::{Effect, Event, PaneId};
-use krescue::cluster::LogConfig;
-use krescue::engine::JobOutcome;
-use krescue::plan::StopState;
-use krescue::plan::retention::{
+use crate::app::state::{FinishedJob, RetentionFacts, Setup, Subject};
+use crate::app::{AppEffect, AppEvent, PaneId};
+use crate::cluster::LogConfig;
+use crate::engine::JobOutcome;
+use crate::plan::StopState;
+use crate::plan::retention::{
     BrokerRules, CleanerGaveUp, FactSources, HighWatermark, RetentionLimits, StaleSegment, StaleSegmentKind,
 };
-use krescue::present::facts::Presence;
-use krescue::terms::{Offset, Timestamp};
-use krescue::tui::Charset;
+use crate::present::facts::Presence;
+use crate::terms::{Offset, Timestamp};
+use crate::tui::Charset;
+use crossterm::event::KeyCode;
 
 use super::fixtures::{NOW, broker, listed, listing};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
-use crate::support::sweep;
+use super::sweep;
 use host::{MIB, assert_shows, facts, line_with, log, map_of, on_pane, set_presence, with_facts};
 
 /// Returns how many reads were asked for since the last call.
 fn reads(session: &mut Session) -> usize {
     let effects = session.take().into_iter();
-    effects.filter(|it| *it == Effect::ReadRetention).count()
+    effects.filter(|it| *it == AppEffect::ReadRetention).count()
 }
 
 fn answer(session: &mut Session, facts: RetentionFacts) {
-    session.event(Event::Retention(Ok(Arc::new(facts))));
+    session.event(AppEvent::Retention(Ok(Arc::new(facts))));
 }
 
 fn list(session: &mut Session) {
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(AppEvent::Listed(listing(StopState::Unclean)));
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn the_facts_are_read_once_at_launch_without_a_key() {
     session.type_keys("313");
     assert_eq!(reads(&mut session), 1);
     session.assert_readable("Reading the sizes and timestamps of all segments");
-    session.event(Event::Retention(Err("no such dir".to_owned())));
+    session.event(AppEvent::Retention(Err("no such dir".to_owned())));
     session.assert_readable("Cannot read the segments: no such dir. Press r to try again.");
     session.type_keys("r");
     assert_eq!(reads(&mut session), 1);
@@ -102,7 +102,7 @@ fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated()
     let mut session = with_facts(noted.clone());
     answer(&mut session, noted);
     assert_eq!(session.take(), []);
-    session.event(Event::Retention(Err("no such dir".to_owned())));
+    session.event(AppEvent::Retention(Err("no such dir".to_owned())));
     assert_shows(&mut session, "outdated");
     session.type_keys("3");
     session.assert_readable("The last refresh failed: no such dir");
@@ -112,7 +112,7 @@ fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated()
 fn a_recording_says_why_it_has_no_map() {
     let setup = Setup { subject: Subject::Recording, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(AppEvent::Opened(Box::new(broker())));
     list(&mut session);
     session.type_keys("3W");
     assert_eq!(reads(&mut session), 0);
@@ -167,14 +167,14 @@ fn the_size_of_a_partition_includes_its_torn_tail_and_says_so() {
     orders.recovered_from = Some(Offset(7_000));
     let mut dirs = listing(StopState::Unclean);
     let dir = dirs.iter_mut().find(|dir| dir.path == orders.log_dir);
-    dir.unwrap().partitions = vec![krescue::present::facts::PartitionFacts {
+    dir.unwrap().partitions = vec![crate::present::facts::PartitionFacts {
         dir_name: "orders-2".to_owned(),
         segments: 8,
         bytes: 765 * MIB,
         ..Default::default()
     }];
     let mut session = with_facts(facts);
-    session.event(Event::Listed(dirs));
+    session.event(AppEvent::Listed(dirs));
     session.type_keys("3");
     let row = line_with(&session.screen(120, 32), "› orders ");
     assert!(row.contains("orders 765 MiB"), "{row}");
@@ -393,7 +393,7 @@ fn every_setting_of_a_topic_is_shown_with_the_level_that_set_it() {
         "file.delete.delay.ms 60000 default",
     ] {
         let screen = session.screen(200, 60);
-        assert!(crate::support::terminal::shows_whole(&screen, text), "{text}\n{screen}");
+        assert!(super::screen_text::shows_whole(&screen, text), "{text}\n{screen}");
     }
     session.press(KeyCode::Esc);
     assert!(!session.screen(200, 50).contains("Settings of orders"));
@@ -401,8 +401,8 @@ fn every_setting_of_a_topic_is_shown_with_the_level_that_set_it() {
 
 #[test]
 fn the_map_fills_any_width_and_ends_with_the_active_segment() {
-    use krescue::app::state::{MapCell, MapScale};
-    use krescue::plan::retention::RetentionVerdict::{Delete, Keep};
+    use crate::app::state::{MapCell, MapScale};
+    use crate::plan::retention::RetentionVerdict::{Delete, Keep};
     for count in [2, 3, 40, 1_000] {
         let mut segments = vec![(5, 200); count];
         segments[count - 1] = (0, 0);

@@ -1,17 +1,20 @@
-//! The forms and dialogs of the actions. Their requests get the released answers, as from another program's event loop.
+//! The forms and dialogs of the actions. The in-sync replicas are made up, and the plans are real.
 
 use std::path::Path;
 use std::sync::Arc;
 
+use crate::app::state::advice::PlanFacts;
+use crate::app::state::forms::{FormResult, Submission};
+use crate::app::state::{Overlay, PROMPT_GUARD_MS, WorkKind};
+use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest};
+use crate::disk::RealStorage;
+use crate::engine::{Phase, PlanSpec, TruncationSpec, plan_here};
+use crate::format::file_name::DirName;
+use crate::plan::loss::Holders;
+use crate::plan::{PlanKind, RecoveryPlan, Repair, ReplicaEvidence, StopState};
+use crate::present::facts::Presence;
+use crate::present::offline::compare::{OPTIONS, compare, damaged};
 use crossterm::event::KeyCode;
-use krescue::app::state::forms::{FormAnswer, FormReply, FormRequest};
-use krescue::app::state::{Overlay, PROMPT_GUARD_MS, WorkKind};
-use krescue::app::{Effect, Event, PaneId, PlanRequest};
-use krescue::disk::RealStorage;
-use krescue::engine::{Phase, PlanSpec, TruncationSpec, plan_here};
-use krescue::format::file_name::DirName;
-use krescue::plan::{OnLoss, PlanKind, RecoveryPlan, Repair, ReplicaEvidence, StopState};
-use krescue::present::facts::Presence;
 
 use super::fixtures::*;
 use super::screens::keep;
@@ -31,7 +34,7 @@ impl Host {
 
     fn new(isr: &[i32], damage: impl Fn(&Path)) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let demo = krescue::demo::write_crashed(folder.path()).unwrap();
+        let demo = crate::demo::write_crashed(folder.path()).unwrap();
         demo.log_dirs.iter().for_each(|dir| damage(dir));
         let mut spec = PlanSpec::new(demo.log_dirs.clone(), demo.kafka_version, demo.now);
         spec.quarantine = Some("/var/lib/krescue/quarantine".into());
@@ -43,9 +46,17 @@ impl Host {
             dir.partitions.clear();
         }
         let mut session = Session::new();
-        session.event(Event::Opened(Box::new(broker())));
-        session.event(Event::Listed(dirs));
-        session.event(planned(make(&spec)));
+        session.event(AppEvent::Opened(Box::new(broker())));
+        session.event(AppEvent::Listed(dirs));
+        let scan = make(&spec);
+        let tried = OPTIONS.map(|option| {
+            let mut spec = spec.clone();
+            spec.decisions.others = option;
+            (option, make(&spec))
+        });
+        let repairs = compare(&damaged(&scan), &tried, &|_| Holders::default());
+        begin_check(&mut session, Vec::new());
+        end_check_with_repairs(&mut session, scan, repairs);
         session.take();
         Self { session, spec, _folder: folder }
     }
@@ -54,40 +65,34 @@ impl Host {
     fn press(&mut self, keys: &str) {
         self.session.type_keys(keys);
         let request = |effect| match effect {
-            Effect::ReadForm(request) => Some(request),
+            AppEffect::Submit(request) => Some(request),
             _ => None,
         };
         let last = self.session.take().into_iter().filter_map(request).next_back();
-        if let Some(request) = last.filter(|it| *it != FormRequest::Cancel) {
+        if let Some(request) = last {
             let answer = self.answer(&request);
-            let reply = FormReply::Answer(request, answer);
-            self.session.event(Event::FormRead(Box::new(reply)));
+            self.session.event(AppEvent::FormAnswered(request, Box::new(answer)));
         }
     }
 
-    fn answer(&self, request: &FormRequest) -> FormAnswer {
+    fn answer(&self, request: &Submission) -> FormResult {
         let mut spec = self.spec.clone();
         match request {
-            FormRequest::Repairs { .. } => {
-                let trial = |option| {
-                    spec.decisions.others = option;
-                    (option, make(&spec))
-                };
-                FormAnswer::Repairs([OnLoss::CutHere, OnLoss::Leave, OnLoss::Salvage].map(trial).into())
-            }
-            FormRequest::Recovery { decisions, hand_over } => {
+            Submission::Recovery { decisions, hand_over } => {
                 spec.hand_over = *hand_over;
                 for (it, decision) in decisions {
                     let key = (it.log_dir.clone(), it.name.clone());
                     spec.decisions.by_dir.insert(key, *decision);
                 }
-                FormAnswer::Recovery { plan: Arc::new(make(&spec)), hash: "c0".repeat(32), unstored: None }
+                FormResult::Planned { plan: Arc::new(make(&spec)), hash: "c0".repeat(32), unstored: None }
             }
-            FormRequest::Truncation { partition, target } => {
+            Submission::Truncation { partition, target } => {
                 let name = DirName::parse(&partition.name);
                 let targets = [(name.partition().unwrap().clone(), *target)].into();
                 spec.truncation = Some(TruncationSpec { targets });
-                FormAnswer::Truncation(Box::new(make(&spec)))
+                let plan = make(&spec);
+                let facts = Arc::new(PlanFacts::of_plan("", &plan));
+                FormResult::Preview(Box::new(plan), facts)
             }
             other => panic!("{other:?}"),
         }
@@ -171,16 +176,16 @@ fn a_recovery_waits_visibly_for_the_scan_and_can_be_cancelled() {
     let mut session = listed();
     session.take();
     session.type_keys("R");
-    assert_eq!(session.take_acts(), [Effect::Plan(PlanRequest::default())]);
+    assert_eq!(session.take_acts(), [AppEffect::Plan(PlanRequest::default())]);
     let kind = WorkKind::Scan;
-    session.event(Event::WorkStarted { kind, at: NOW });
+    session.event(AppEvent::WorkStarted { kind, at: NOW });
     let progress = progress(Phase::Scanning, [503 * 1024, 0], (0, 0));
-    session.event(Event::Progress { progress, at: NOW });
+    session.event(AppEvent::Progress { progress, at: NOW });
     session.assert_readable("Waiting for the check to finish.");
     session.assert_readable("70% 503/709 KiB");
     assert_eq!(session.state.view.pane, PaneId::Overview);
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [Effect::CancelPlan]);
+    assert_eq!(session.take_acts(), [AppEffect::CancelPlan]);
     session.event(planned(plan_of_cuts()));
     assert!(session.state.view.top().is_none());
 }
@@ -189,7 +194,7 @@ fn a_recovery_waits_visibly_for_the_scan_and_can_be_cancelled() {
 fn a_failed_plan_closes_the_dialog_that_waits_for_it() {
     let mut session = listed();
     session.type_keys("R");
-    session.event(Event::PlanFailed("The disk is gone.".to_owned()));
+    session.event(AppEvent::PlanFailed("The disk is gone.".to_owned()));
     assert!(session.state.view.top().is_none());
     session.assert_readable("The disk is gone.");
 }
@@ -198,13 +203,12 @@ fn a_failed_plan_closes_the_dialog_that_waits_for_it() {
 fn the_preview_of_an_earlier_offset_is_ignored() {
     let mut host = Host::with_isr(&[1]);
     host.session.type_keys("Torders-1\n10");
-    let Some(Effect::ReadForm(earlier)) = host.session.take().pop() else {
+    let Some(AppEffect::Submit(earlier)) = host.session.take().pop() else {
         panic!("no preview was requested");
     };
     host.press("0");
     let answer = host.answer(&earlier);
-    let reply = FormReply::Answer(earlier, answer);
-    host.session.event(Event::FormRead(Box::new(reply)));
+    host.session.event(AppEvent::FormAnswered(earlier, Box::new(answer)));
     host.line("165 records of orders-1");
 }
 
@@ -213,7 +217,7 @@ fn a_running_broker_is_explained_with_the_alternatives() {
     let mut session = listed();
     let mut broker = broker();
     broker.presence = Presence::Running { pid: Some(812) };
-    session.event(Event::Opened(Box::new(broker)));
+    session.event(AppEvent::Opened(Box::new(broker)));
     let cause = "The broker is running (pid 812). krescue changes its files only while it is stopped.";
     session.type_keys("R");
     session.assert_readable(cause);
@@ -232,7 +236,7 @@ fn a_broker_that_starts_during_the_confirmation_stops_the_apply() {
     session.type_keys(":plan\nw");
     let mut broker = broker();
     broker.presence = Presence::Running { pid: None };
-    session.event(Event::Opened(Box::new(broker)));
+    session.event(AppEvent::Opened(Box::new(broker)));
     session.later(PROMPT_GUARD_MS);
     session.take();
     session.type_keys("y");
@@ -280,9 +284,8 @@ fn the_undo_list_explains_why_a_plan_cannot_be_undone() {
     let mut session = with_plan(plan());
     session.type_keys("U");
     let titles = [(kept()[0].plan.clone(), "Recover the broker".to_owned())];
-    let reply = FormReply::AppliedTitles(titles.into());
-    session.event(Event::FormRead(Box::new(reply)));
-    session.event(Event::Kept(kept()));
+    session.event(AppEvent::AppliedTitles(titles.into()));
+    session.event(AppEvent::Kept(kept()));
     session.assert_readable("› Recover the broker");
     session.assert_readable("It changed payments-1 and notifications-0.");
     session.assert_readable(kept()[1].why_not.as_ref().unwrap());

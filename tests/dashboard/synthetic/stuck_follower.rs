@@ -1,9 +1,9 @@
 //! The verdict on a follower whose lag does not shrink.
 
-use krescue::app::Event;
-use krescue::app::situation::Situation;
-use krescue::observe::cluster::{Cause, InSyncIn};
-use krescue::terms::Timestamp;
+use crate::app::AppEvent;
+use crate::app::situation::Situation;
+use crate::observe::cluster::{Cause, InSyncIn};
+use crate::terms::Timestamp;
 
 use super::fixtures::NOW;
 use super::replicas::facts;
@@ -25,7 +25,7 @@ fn verdict_after(seconds: u32, causes: &[Cause]) -> String {
         row.lag_records = Some(90_000 + u64::from(second) * 1000);
         row.in_sync_in = InSyncIn::Never;
         row.causes = causes.to_vec();
-        session.event(Event::Cluster(Box::new(facts)));
+        session.event(AppEvent::Cluster(Box::new(facts)));
     }
     Situation::of(&session.state).text
 }

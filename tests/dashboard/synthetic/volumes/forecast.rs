@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use krescue::app::{Effect, Event};
-use krescue::plan::volumes::VolumeReport;
-use krescue::present::volumes::VolumesFacts;
+use crate::app::{AppEffect, AppEvent};
+use crate::plan::volumes::VolumeReport;
+use crate::present::volumes::VolumesFacts;
 
+use super::super::fixtures::{NOW, broker};
+use super::super::session::Session;
 use super::{assert_shows, count, facts, measure, orders, start_broker, volume, with_volumes};
-use crate::dashboard::fixtures::{NOW, broker};
-use crate::dashboard::session::Session;
 
 /// Writes `rate` MiB a second for 30 seconds, and returns the free MiB.
 fn write(session: &mut Session, mut free: u64, rate: u64) -> u64 {
@@ -46,7 +46,7 @@ fn a_stopped_broker_has_no_forecast_although_the_volume_grows() {
     start_broker(&mut session);
     let free = write(&mut session, 3_000, 20);
     assert!(has_forecast(&mut session));
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(AppEvent::Opened(Box::new(broker())));
     assert!(!has_forecast(&mut session));
     write(&mut session, free, 20);
     assert!(!has_forecast(&mut session));
@@ -68,15 +68,15 @@ fn growth_is_uncounted_until_a_prompt_walk_shows_whose_it_is() {
     assert_eq!(topic_cells(&mut session), before);
     assert_shows(&mut session, (200, 50), &["uncounted 1.42 TiB"]);
     session.later(4_000);
-    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
-    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
+    session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(vec![volume(0, 100_000, orders(200_000))], &[], NOW, 100),
         ..facts(false)
     }))));
     assert_shows(&mut session, (200, 50), &["other files 1.47 TiB"]);
     measure(&mut session, 100_000);
     session.later(10_000);
-    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
 }
 
 #[test]

@@ -2,24 +2,24 @@
 
 use std::sync::Arc;
 
+use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest, Scope};
+use crate::cluster::LogConfig;
+use crate::plan::AdminRequest;
+use crate::plan::cleanup::BackupPlace;
+use crate::plan::retention::WhatIf;
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
+use crate::present::facts::Presence;
 use crossterm::event::KeyCode;
-use krescue::app::state::VolumeUpdate;
-use krescue::app::{Effect, Event, PaneId, PlanRequest, Scope};
-use krescue::cluster::LogConfig;
-use krescue::plan::AdminRequest;
-use krescue::plan::retention::WhatIf;
-use krescue::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
-use krescue::present::facts::Presence;
 
+use super::super::fixtures::listed;
+use super::super::screens::keep;
+use super::super::session::Session;
 use super::host::{assert_shows, facts, line_with, log, map_of, on_pane, set_presence, with_facts};
-use crate::dashboard::fixtures::listed;
-use crate::dashboard::screens::keep;
-use crate::dashboard::session::Session;
 
 /// Returns the cleanups that were asked for since the last call.
 fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
     let cleanup = |effect| match effect {
-        Effect::Plan(PlanRequest { scope: Scope::Cleanup(request), .. }) => Some(request),
+        AppEffect::Plan(PlanRequest { scope: Scope::Cleanup(request), .. }) => Some(request),
         _ => None,
     };
     session.take().into_iter().filter_map(cleanup).collect()
@@ -133,7 +133,7 @@ fn esc_leaves_no_trace() {
         session.type_keys("W1d");
         session.press(KeyCode::Up);
         assert_ne!(session.screen(120, 32), before);
-        session.event(Event::Retention(Ok(Arc::new(facts()))));
+        session.event(AppEvent::Retention(Ok(Arc::new(facts()))));
         session.press(KeyCode::Esc);
         assert_eq!(session.screen(120, 32), before);
         session.type_keys("3:shorten\n");
@@ -209,8 +209,7 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
     // One day deletes 700 MiB of the partition.
     for (mib, copies) in [(0, Copies::None), (600, Copies::None), (800, Copies::Kept)] {
         let mut session = on_pane();
-        let space = VolumeUpdate::BackupSpace(mib << 20);
-        session.event(Event::VolumeUpdate(Box::new(space)));
+        session.event(AppEvent::BackupPlace(BackupPlace { free: mib << 20, log_dirs: Vec::new() }));
         session.type_keys("W1d");
         session.assert_readable(if copies == Copies::None { "cannot be undone" } else { "Copying takes about 8 s." });
         session.type_keys("\n");
@@ -221,13 +220,13 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
 #[test]
 fn the_segments_are_read_when_the_form_opens_and_while_it_is_open() {
     let mut session = on_pane();
-    let is_read = |session: &mut Session| session.take().contains(&Effect::ReadRetention);
+    let is_read = |session: &mut Session| session.take().contains(&AppEffect::ReadRetention);
     session.take();
     session.type_keys("W1d");
     assert!(is_read(&mut session));
     let mut fewer = facts();
     fewer.host.logs.retain(|log| log.facts.dir_name != "orders-2");
-    session.event(Event::Retention(Ok(Arc::new(fewer))));
+    session.event(AppEvent::Retention(Ok(Arc::new(fewer))));
     session.assert_readable("This broker holds no segments of orders-2.");
     session.later(5_000);
     assert!(is_read(&mut session));
@@ -239,7 +238,7 @@ fn a_failed_plan_returns_to_the_form_with_the_reason() {
     session.type_keys("W1d\n");
     session.take();
     let cause = "A backup on the same volume frees nothing, and the quarantine is /var/lib/krescue/quarantine.";
-    session.event(Event::PlanFailed(cause.to_owned()));
+    session.event(AppEvent::PlanFailed(cause.to_owned()));
     session.assert_readable(cause);
     session.type_keys(" \n");
     assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::None)]);
@@ -270,7 +269,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
         set: vec![("retention.ms".to_owned(), "86400000".to_owned())],
         reset: Vec::new(),
     };
-    assert_eq!(session.take_acts(), [Effect::PlanLive(change)]);
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(change.into())]);
 }
 
 #[test]
@@ -307,7 +306,7 @@ fn a_form_that_opens_before_the_facts_arrive_keeps_what_was_typed() {
     let mut session = listed();
     session.type_keys("W1d");
     assert_eq!(session.state.view.pane, PaneId::Segments);
-    session.event(Event::Retention(Ok(Arc::new(facts()))));
+    session.event(AppEvent::Retention(Ok(Arc::new(facts()))));
     widen(&mut session);
     assert_shows(&mut session, "1000 MiB in 10 segments");
 }
@@ -331,8 +330,8 @@ fn a_change_to_the_running_cluster_reads_the_settings_again() {
     let mut session = with_facts(facts());
     session.take();
     let (hash, result) = (String::new(), Ok(Vec::new()));
-    session.event(Event::LiveEnded { hash, result });
-    assert!(session.take().contains(&Effect::ReadRetention));
+    session.event(AppEvent::ChangeEnded { hash, result });
+    assert!(session.take().contains(&AppEffect::ReadRetention));
 }
 
 #[test]
@@ -351,7 +350,7 @@ fn the_right_arrow_completes_a_part_of_a_name_and_does_not_widen_it() {
 fn a_recording_previews_a_limit_and_waits_for_no_broker() {
     let mut session = on_pane();
     set_presence(&mut session, Presence::Running { pid: Some(7) });
-    session.state.setup.subject = krescue::app::state::Subject::Recording;
+    session.state.setup.subject = crate::app::state::Subject::Recording;
     session.type_keys("W1d");
     session.take();
     session.type_keys("\n");

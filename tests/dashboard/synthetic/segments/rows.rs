@@ -1,13 +1,13 @@
 //! The levels of the Segments pane, the actions on their rows, and long names.
 
-use krescue::app::Event;
-use krescue::cluster::LogConfig;
-use krescue::plan::StopState;
-use krescue::present::facts::PartitionFacts;
+use crate::app::AppEvent;
+use crate::cluster::LogConfig;
+use crate::plan::StopState;
+use crate::present::facts::PartitionFacts;
 
+use super::super::fixtures::listing;
+use super::super::session::Session;
 use super::host::{assert_shows, facts, line_with, log, with_facts};
-use crate::dashboard::fixtures::listing;
-use crate::dashboard::session::Session;
 
 /// Returns the Segments pane of a stopped broker with these partitions.
 fn with_partitions(names: &[impl AsRef<str>]) -> Session {
@@ -22,7 +22,7 @@ fn with_partitions(names: &[impl AsRef<str>]) -> Session {
         dirs[0].partitions.push(PartitionFacts { dir_name: name.to_owned(), ..Default::default() });
     }
     let mut session = with_facts(facts);
-    session.event(Event::Listed(dirs));
+    session.event(AppEvent::Listed(dirs));
     session.type_keys("3");
     session
 }

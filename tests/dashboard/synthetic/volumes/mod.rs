@@ -7,19 +7,20 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crossterm::event::KeyCode;
-use krescue::app::state::{Overlay, VolumeUpdate};
-use krescue::app::{Effect, Event, volume_pane};
-use krescue::log::{Usage, UsageByKind, UsageKind};
-use krescue::plan::volumes::{
+use crate::app::state::Overlay;
+use crate::app::{AppEffect, AppEvent, volume_pane};
+use crate::log::{FindingCode, Usage, UsageByKind, UsageKind};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::volumes::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts,
     VolumeReport, Written,
 };
-use krescue::present::facts::{BrokerFacts, Presence};
-use krescue::present::volumes::VolumesFacts;
-use krescue::terms::Timestamp;
+use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::volumes::VolumesFacts;
+use crate::terms::Timestamp;
+use crossterm::event::KeyCode;
 
-use super::fixtures::{NOW, broker, dirs, listed};
+use super::fixtures::{NOW, begin_check, broker, dirs, end_check, listed, plan_of_indexes};
 use super::screens::keep;
 use super::session::{SIZES, Session};
 
@@ -45,7 +46,7 @@ fn used(kind: UsageKind, name: &str, mib: u64) -> LogUsage {
         written: Written { minutes: mib * 1024, day: mib * MIB / 20 },
         elsewhere: false,
         error: None,
-        gaps: krescue::log::GapSearch::default(),
+        gaps: crate::log::GapSearch::default(),
     }
 }
 
@@ -124,28 +125,35 @@ pub(super) fn facts(offline: bool) -> VolumesFacts {
 
 fn on_pane(offline: bool) -> Session {
     let mut session = listed();
-    session.event(Event::Volumes(Ok(Arc::new(facts(offline)))));
+    session.event(AppEvent::Volumes(Ok(Arc::new(facts(offline)))));
     session.type_keys("4");
+    session
+}
+
+/// The pane after a check that has found the first volume full.
+fn checked(offline: bool) -> Session {
+    let text = "Startup writes 12.0 MiB, but its volume has only 0 B free.";
+    let full = Problem::new(FindingCode::NoSpace, StartupEffect::Exits, text).dir(&dirs()[0]);
+    let remedy = "Free space on /var/lib/kafka/data1 before you start the broker.";
+    let mut session = on_pane(offline);
+    begin_check(&mut session, vec![Problem { rule: ProblemKind::Blocks.name(), ..full.next(remedy) }]);
+    end_check(&mut session, plan_of_indexes());
     session
 }
 
 fn with_volumes(volumes: Vec<VolumeFacts>) -> Session {
     let mut session = listed();
-    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
+    session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
     session
 }
 
-fn update(session: &mut Session, update: VolumeUpdate) {
-    session.event(Event::VolumeUpdate(Box::new(update)));
-}
-
 /// Lets the first volume fill at 1 MiB/s, with `seconds` left at the end.
 pub(super) fn fill_in(session: &mut Session, seconds: u64) {
     let volumes = vec![volume(0, seconds + 16, orders(1_000))];
-    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
+    session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
@@ -157,17 +165,18 @@ pub(super) fn fill_in(session: &mut Session, seconds: u64) {
 }
 
 fn start_broker(session: &mut Session) {
-    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session
+        .event(AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
 }
 
 /// Measures the first volume with this much free space.
 fn measure(session: &mut Session, free_mib: u64) {
     let space = volume(0, free_mib, vec![]).space.unwrap();
     let (at, dirs) = (session.state.now, BTreeMap::from([(dirs()[0].clone(), space)]));
-    update(session, VolumeUpdate::Space { at, dirs });
+    session.event(AppEvent::SpaceMeasured { at, dirs });
 }
 
-fn count(session: &Session, effect: &Effect) -> usize {
+fn count(session: &Session, effect: &AppEffect) -> usize {
     session.effects.iter().filter(|it| *it == effect).count()
 }
 
@@ -202,7 +211,7 @@ fn the_next_replica_goes_to_the_first_dir_where_all_are_cordoned() {
 
 #[test]
 fn the_pane_shows_a_bar_for_each_volume_and_the_sizes_of_the_selected_one() {
-    let mut session = on_pane(true);
+    let mut session = checked(true);
     keep("volumes", &mut session);
     for size in SIZES {
         let texts = ["data1 is offline", "█ topics 1.52 TiB", "▓ stale", "90.8 GiB", "0 B  100%", "56%"];
@@ -212,7 +221,7 @@ fn the_pane_shows_a_bar_for_each_volume_and_the_sizes_of_the_selected_one() {
 
 #[test]
 fn the_overview_shows_the_usage_of_each_volume_at_every_size() {
-    let mut session = on_pane(false);
+    let mut session = checked(false);
     session.type_keys("1");
     for size in SIZES {
         assert_shows(&mut session, size, &["data1 is full", "100%       0 B free", "56%   800 GiB free"]);
@@ -222,7 +231,7 @@ fn the_overview_shows_the_usage_of_each_volume_at_every_size() {
 
 #[test]
 fn enter_drills_down_to_the_segments_of_a_partition() {
-    let mut session = on_pane(false);
+    let mut session = checked(false);
     session.type_keys("\n");
     keep("volumes-kinds", &mut session);
     session.type_keys("\n");
@@ -230,7 +239,7 @@ fn enter_drills_down_to_the_segments_of_a_partition() {
     assert!(screen.contains("data1 › topics"), "{screen}");
     session.take();
     session.type_keys("\nj\n");
-    let wanted = Effect::ListFiles { dir: dirs()[0].clone(), name: "orders-2".to_owned() };
+    let wanted = AppEffect::ListFiles { dir: dirs()[0].clone(), name: "orders-2".to_owned() };
     assert_eq!(session.take_acts(), [wanted]);
     assert!(session.screen(80, 24).contains("Listing the files"));
     let file = |base: i64, suffix: &str, mib: u64| FileUsage {
@@ -241,7 +250,7 @@ fn enter_drills_down_to_the_segments_of_a_partition() {
         usage: Usage { files: 1, len: mib * MIB, allocated: mib * MIB },
         written_at: Timestamp(NOW.0 - 3_600_000),
     };
-    session.event(Event::Files {
+    session.event(AppEvent::Files {
         dir: dirs()[0].clone(),
         name: "orders-2".to_owned(),
         files: Ok(vec![file(0, "log", 1024), file(0, "index", 1), file(48_211_904, "log", 600)]),
@@ -279,24 +288,24 @@ fn a_selected_partition_shows_its_allocated_bytes_and_its_log_bytes() {
 fn a_walk_shows_its_progress_and_a_later_one_is_shown_only_when_complete() {
     let mut session = listed();
     session.type_keys("4");
-    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
     assert_shows(&mut session, (80, 24), &["Measuring the volumes"]);
     let mut half = facts(false);
     half.dirs_done = 4;
     for row in &mut half.report.rows {
         row.facts.usage.is_whole = false;
     }
-    session.event(Event::Volumes(Ok(Arc::new(half.clone()))));
+    session.event(AppEvent::Volumes(Ok(Arc::new(half.clone()))));
     assert_shows(&mut session, (80, 24), &["4 of 9 dirs"]);
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
     assert_shows(&mut session, (80, 24), &["xfs, 1.75 TiB ┤"]);
     session.later(59_000);
-    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
     session.later(1_000);
-    assert_eq!(count(&session, &Effect::ReadVolumes), 2);
-    session.event(Event::Volumes(Ok(Arc::new(half))));
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 2);
+    session.event(AppEvent::Volumes(Ok(Arc::new(half))));
     assert_shows(&mut session, (80, 24), &["counting again"]);
-    session.event(Event::Volumes(Err("no such dir".to_owned())));
+    session.event(AppEvent::Volumes(Err("no such dir".to_owned())));
     assert_shows(&mut session, (120, 32), &["no such dir"]);
 }
 
@@ -304,9 +313,9 @@ fn a_walk_shows_its_progress_and_a_later_one_is_shown_only_when_complete() {
 fn a_refresh_during_a_walk_starts_another_walk_after_it() {
     let mut session = listed();
     session.type_keys("4r");
-    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
-    assert_eq!(count(&session, &Effect::ReadVolumes), 2);
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
+    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 2);
 }
 
 #[test]
@@ -318,13 +327,13 @@ fn the_overview_samples_often_and_walks_rarely() {
         session.later(5_000);
         measure(&mut session, 9000);
     }
-    assert_eq!(count(&session, &Effect::SampleVolumes), 59);
-    assert_eq!(count(&session, &Effect::ReadVolumes), 0);
+    assert_eq!(count(&session, &AppEffect::SampleVolumes), 59);
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 0);
     // A sample that does not return is not followed by another one.
     session.later(5_000);
     session.later(5_000);
-    assert_eq!(count(&session, &Effect::SampleVolumes), 60);
-    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
+    assert_eq!(count(&session, &AppEffect::SampleVolumes), 60);
+    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
 }
 
 #[test]
@@ -382,7 +391,7 @@ fn only_proved_bytes_are_promised() {
         second.volume = Some("disk 0".to_owned());
         let mut session = with_volumes(vec![volume(0, 9000, orders(100_000)), second]);
         let proved = proved.iter().map(|&(dir, gib)| (dirs()[dir].clone(), gib * GIB));
-        update(&mut session, VolumeUpdate::Reclaimable(proved.collect()));
+        session.event(AppEvent::Reclaimable(proved.collect()));
         session.type_keys("4F");
         match session.state.view.overlays.last() {
             Some(Overlay::FreeSpace(form)) => form.input.value().to_owned(),
@@ -493,6 +502,6 @@ fn the_bar_names_no_files_between_a_cleanup_and_the_next_count() {
     measure(&mut session, 93_000);
     let screen = session.screen(120, 32);
     assert!(!screen.contains('▓') && screen.contains("▒ uncounted"), "{screen}");
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
     assert_shows(&mut session, (120, 32), &["▓"]);
 }

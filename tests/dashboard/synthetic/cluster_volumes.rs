@@ -1,12 +1,12 @@
 //! The log dirs of the whole cluster in the volumes pane.
 
+use crate::app::{AppEffect, AppEvent};
+use crate::client::{DirReplica, KafkaError, LogDirReport};
+use crate::observe::cluster::BrokerVolume;
+use crate::plan::AdminRequest;
+use crate::present::replicas::facts::ClusterFacts;
+use crate::terms::TopicPartition;
 use crossterm::event::KeyCode;
-use krescue::app::{Effect, Event};
-use krescue::client::{DirReplica, KafkaError, LogDirReport};
-use krescue::observe::cluster::BrokerVolume;
-use krescue::plan::AdminRequest;
-use krescue::present::replicas::facts::ClusterFacts;
-use krescue::terms::TopicPartition;
 
 use super::fixtures::listed;
 use super::replicas::facts;
@@ -31,11 +31,11 @@ fn dir(path: &str, free: Option<u64>) -> LogDirReport {
 }
 
 /// Returns the log dirs of brokers 1 and 2. Broker 3 is down.
-fn sample(free_on_the_first: u64) -> Event {
+fn sample(free_on_the_first: u64) -> AppEvent {
     let first = [dir("/var/lib/k1", Some(free_on_the_first)), dir("/var/lib/k2", None)];
     let second = [dir("/var/lib/k1", Some(40)), dir("/var/lib/k2", Some(700))];
     let volumes = BrokerVolume::worst_first([(1, &first[..]), (2, &second[..])].into_iter());
-    Event::Cluster(Box::new(ClusterFacts { volumes, ..facts() }))
+    AppEvent::Cluster(Box::new(ClusterFacts { volumes, ..facts() }))
 }
 
 fn on_cluster() -> Session {
@@ -56,10 +56,10 @@ fn the_worst_dir_comes_first_and_a_missing_broker_is_named() {
 #[test]
 fn brokers_are_asked_only_while_their_dirs_are_shown() {
     let mut session = on_cluster();
-    assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
+    assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
     session.type_keys("r");
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [Effect::AskCluster, Effect::WatchCluster(false)]);
+    assert_eq!(session.take_acts(), [AppEffect::AskCluster, AppEffect::WatchCluster(false)]);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn an_action_uses_the_selected_dir_after_the_order_changes() {
     session.take();
     session.type_keys("xC");
     let wish = AdminRequest::Cordon { broker: 2, dir: "/var/lib/k1".to_owned(), on: true };
-    assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
 }
 
 #[test]

@@ -1,12 +1,12 @@
 //! One key has one meaning, and paging skips no text.
 
+use crate::app::command::{COMMANDS, complete, parse};
+use crate::app::state::{Overlay, PROMPT_GUARD_MS};
+use crate::app::{Action, AppEffect, AppEvent, PaneId};
+use crate::plan::StopState;
+use crate::present::facts::Presence;
+use crate::tui::theme::Theme;
 use crossterm::event::KeyCode;
-use krescue::app::command::{COMMANDS, complete, parse};
-use krescue::app::state::{Overlay, PROMPT_GUARD_MS};
-use krescue::app::{Action, Effect, Event, PaneId};
-use krescue::plan::StopState;
-use krescue::present::facts::Presence;
-use krescue::tui::theme::Theme;
 use ratatui::style::Color;
 
 use super::fixtures::{broker, kept, listed, listing, plan, plan_like_kafka, plan_of_indexes, with_plan};
@@ -88,7 +88,7 @@ fn the_common_keys_are_the_same_in_every_dialog() {
         // The name of the host confirms some plans, so its first letter is text.
         "node-07".clone_into(&mut session.state.setup.host);
         session.type_keys(opens);
-        session.event(Event::Kept(kept()));
+        session.event(AppEvent::Kept(kept()));
         assert!(session.state.view.top().is_some(), "{opens:?}");
         let action = |code: KeyCode| session.root.on_key(&session.state, code.into());
         for (code, step) in [(Down, 1), (Char('j'), 1), (Up, -1), (Char('k'), -1)] {
@@ -127,7 +127,7 @@ fn actions_that_cannot_apply_are_hidden() {
         let is_stopped = presence == Presence::Down;
         let (mut session, mut broker) = (listed(), broker());
         broker.presence = presence;
-        session.event(Event::Opened(Box::new(broker)));
+        session.event(AppEvent::Opened(Box::new(broker)));
         let mut screens = session.screen(200, 50);
         session.type_keys("x");
         screens += &session.screen(200, 50);
@@ -149,7 +149,7 @@ fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
     for (partition, next) in [("connect-offsets-0", PaneId::Log), ("a.checkpoints.internal-0", PaneId::Mirror)] {
         let (mut session, mut dirs) = (listed(), listing(StopState::Unclean));
         partition.clone_into(&mut dirs[0].partitions[0].dir_name);
-        session.event(Event::Listed(dirs));
+        session.event(AppEvent::Listed(dirs));
         assert_eq!(session.screen(80, 24).contains("6 Mirror"), next == PaneId::Mirror);
         session.type_keys("5");
         session.press(KeyCode::Tab);
@@ -165,7 +165,7 @@ fn q_quits_once_the_work_has_finished() {
     session.state.view.overlays.push(Overlay::Quit);
     session.assert_readable("The work has finished.");
     session.type_keys("q");
-    assert!(session.take().contains(&Effect::Quit));
+    assert!(session.take().contains(&AppEffect::Quit));
 }
 
 #[test]

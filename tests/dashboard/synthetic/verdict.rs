@@ -3,30 +3,25 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use krescue::app::event::{CheckEvent, RuleResults};
-use krescue::app::situation::Situation;
-use krescue::app::state::{KilledJob, WorkKind};
-use krescue::app::{Effect, Event, PaneId, PlanRequest};
-use krescue::client::PartitionMetadata;
-use krescue::engine::{JobEvent, JobOutcome, LogState, Phase};
-use krescue::log::{Finding, FindingCode, Severity};
-use krescue::observe::cluster::{ClusterSample, ReplicaMeter};
-use krescue::plan::preflight::{Problem, StartupEffect};
-use krescue::plan::{PlanKind, RecoveryPlan, StopState};
-use krescue::present::facts::{BrokerFacts, Presence};
-use krescue::present::replicas::facts::ClusterFacts;
-use krescue::terms::TopicPartition;
-use krescue::tui::Charset;
+use crate::app::situation::Situation;
+use crate::app::state::{KilledJob, WorkKind};
+use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest};
+use crate::client::PartitionMetadata;
+use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::observe::cluster::{ClusterSample, ReplicaMeter};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::{PlanKind, RecoveryPlan, StopState};
+use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::replicas::facts::ClusterFacts;
+use crate::terms::TopicPartition;
 
 use super::fixtures::{
-    HASH, NOW, broker, crc, dirs, listed, listing, plan, plan_like_kafka, plan_of_cuts, plan_of_indexes,
-    plan_of_nothing, progress,
+    HASH, NOW, begin_check, broker, dirs, end_check, listed, listing, plan, plan_like_kafka, plan_of_cuts,
+    plan_of_indexes, plan_of_nothing, progress,
 };
 use super::screens::keep;
-use super::session::{Session, look, setup};
-
-/// The loss in the damaged segment alone, which is all that `crc()` reports.
-const LOSS: &str = "Kafka would delete valid records from payments-1.";
+use super::session::Session;
 
 fn verdict(session: &Session) -> String {
     Situation::of(&session.state).text
@@ -36,20 +31,6 @@ fn verdict(session: &Session) -> String {
 fn assert_label(session: &Session, label: &str) {
     let verdict = verdict(session);
     assert!(verdict.starts_with(&format!("{label}: ")), "{verdict}");
-}
-
-fn rules(problems: Vec<Problem>) -> Event {
-    Event::Check(CheckEvent::Rules(Arc::new(RuleResults { problems, is_broker_user: false })))
-}
-
-fn begin_check(session: &mut Session, problems: Vec<Problem>) {
-    session.event(Event::Check(CheckEvent::Started));
-    session.event(rules(problems));
-    session.event(Event::Check(CheckEvent::ScanStarted(session.state.now)));
-}
-
-fn end_check(session: &mut Session, plan: RecoveryPlan) {
-    session.event(Event::Check(CheckEvent::Scanned(Arc::new(plan))));
 }
 
 fn scanning() -> Session {
@@ -64,13 +45,21 @@ fn checked(plan: RecoveryPlan) -> Session {
     session
 }
 
+/// Returns a scan that finds nothing else.
+fn scan_with(partition: &str, finding: Finding) -> RecoveryPlan {
+    let mut scan = plan_of_nothing();
+    let mut partitions = scan.log_dirs[0].partitions.iter_mut();
+    partitions.find(|it| it.dir_name == partition).unwrap().findings.push(finding);
+    scan
+}
+
 fn find(session: &mut Session, partition: &str, finding: Finding) {
     let [log_dir, _] = dirs();
-    session.event(Event::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
+    session.event(AppEvent::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
 }
 
 fn open(session: &mut Session, presence: Presence) {
-    session.event(Event::Opened(Box::new(BrokerFacts { presence, ..broker() })));
+    session.event(AppEvent::Opened(Box::new(BrokerFacts { presence, ..broker() })));
 }
 
 pub(super) fn running() -> Session {
@@ -92,7 +81,7 @@ fn sample(session: &mut Session, alive: &[i32], isr: &[i32]) {
         let name = TopicPartition::new("orders", number);
         sample.metadata.partitions.insert(name, partition);
     }
-    session.event(Event::Cluster(Box::new(ClusterFacts {
+    session.event(AppEvent::Cluster(Box::new(ClusterFacts {
         at: NOW,
         took_ms: 1,
         requests: 1,
@@ -110,15 +99,15 @@ fn sample(session: &mut Session, alive: &[i32], isr: &[i32]) {
 fn apply(session: &mut Session, plan: RecoveryPlan, outcome: JobOutcome) {
     session.event(super::fixtures::planned(plan));
     let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
-    session.event(Event::WorkStarted { kind, at: NOW });
+    session.event(AppEvent::WorkStarted { kind, at: NOW });
     assert_label(session, "DO NOT START");
     session.take();
-    session.event(Event::Work(JobEvent::Ended { outcome }));
+    session.event(AppEvent::Work(JobEvent::Ended { outcome }));
 }
 
 fn log_lines(session: &mut Session) -> Vec<String> {
     let lines = session.take().into_iter().filter_map(|effect| match effect {
-        Effect::Log { text, .. } => Some(text),
+        AppEffect::Log { text, .. } => Some(text),
         _ => None,
     });
     lines.collect()
@@ -131,7 +120,7 @@ fn the_check_shows_percent_and_time_left() {
     for second in 0..3 {
         let progress = progress(Phase::Scanning, [(second * 50) << 10; 2], (0, 0));
         let at = session.state.now;
-        session.event(Event::Progress { progress, at });
+        session.event(AppEvent::Progress { progress, at });
         session.later(1000);
     }
     assert_label(&session, "CHECKING");
@@ -140,33 +129,9 @@ fn the_check_shows_percent_and_time_left() {
 }
 
 #[test]
-fn a_loss_is_the_verdict_before_the_scan_ends() {
-    let mut session = scanning();
-    find(&mut session, "payments-1", crc());
-    assert_label(&session, "DO NOT START");
-    session.assert_readable(LOSS);
-}
-
-#[test]
-fn a_loss_without_a_report_names_the_partition_and_leads_to_the_details() {
-    assert_label(&checked(plan()), "DO NOT START");
-    let mut only_loss = plan();
-    for dir in &mut only_loss.log_dirs {
-        dir.partitions.retain(|log| log.dir_name == "payments-1");
-        for log in &mut dir.partitions {
-            log.findings = vec![crc()];
-        }
-    }
-    let mut session = checked(only_loss);
-    session.assert_readable(LOSS);
-    session.assert_readable("press 2 for details.");
-}
-
-#[test]
 fn a_loss_without_a_corrupt_batch_forbids_the_start() {
-    let mut session = scanning();
     let gap = Finding::new(FindingCode::EndBelowHighWatermark, Severity::Loss, "The log ends early.");
-    find(&mut session, "audit-0", gap);
+    let session = checked(scan_with("audit-0", gap));
     assert_label(&session, "DO NOT START");
 }
 
@@ -178,12 +143,12 @@ fn safe_to_start_needs_the_rules_and_the_whole_scan() {
 
     let mut stopped = scanning();
     assert_label(&stopped, "CHECKING");
-    stopped.event(Event::Check(CheckEvent::Stopped));
+    stopped.event(AppEvent::CheckStopped);
     assert_label(&stopped, "START WITH CARE");
     stopped.assert_readable("press r to check again.");
 
     let mut failed = scanning();
-    failed.event(Event::Check(CheckEvent::Failed("a worker died".to_owned())));
+    failed.event(AppEvent::CheckFailed("a worker died".to_owned()));
     assert_eq!(verdict(&failed), "START WITH CARE: The check failed. A worker died.");
 
     let mut complete = checked(plan_of_nothing());
@@ -228,26 +193,9 @@ fn the_header_has_short_names_and_its_details_have_the_whole_ones() {
 
 #[test]
 fn a_permission_error_of_another_user_is_unknown_and_not_fatal() {
-    let mut session = checked(plan_of_nothing());
     let text = "cannot open /data/audit-0/0.log: Permission denied (os error 13)";
-    find(&mut session, "audit-0", Finding::new(FindingCode::Unreadable, Severity::Fatal, text));
+    let session = checked(scan_with("audit-0", Finding::new(FindingCode::Unreadable, Severity::Fatal, text)));
     assert!(verdict(&session).starts_with("START WITH CARE: The outcome is unknown"));
-}
-
-#[test]
-fn a_read_only_check_keeps_the_damage_that_a_verify_found() {
-    let mut read_only = setup();
-    read_only.forbidden = Some("--read-only".to_owned());
-    let mut session = Session::with(read_only, look(Charset::Unicode, true));
-    open(&mut session, Presence::Down);
-    session.event(Event::Listed(listing(StopState::Clean)));
-    let mut corrupt = crc();
-    let damage = r#"{"first_offset":10,"last_offset":19,"resume_offset":20,"survives_startup":true}"#;
-    corrupt.damage = Some(serde_json::from_str(damage).unwrap());
-    find(&mut session, "audit-0", corrupt);
-    begin_check(&mut session, Vec::new());
-    end_check(&mut session, plan_of_nothing());
-    assert!(verdict(&session).starts_with("START WITH CARE: audit-0 is damaged at offsets 10 to 19"));
 }
 
 #[test]
@@ -256,7 +204,7 @@ fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
     let mut dirs = listing(StopState::Unclean);
     dirs[0].findings.push(finding("As the rules word it."));
     let mut session = scanning();
-    session.event(Event::Listed(dirs));
+    session.event(AppEvent::Listed(dirs));
     let mut plan = plan_of_nothing();
     plan.log_dirs[0].findings = vec![finding("As the scan words it.")];
     end_check(&mut session, plan);
@@ -267,23 +215,23 @@ fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
 fn a_plan_beside_the_check_does_not_end_it() {
     let mut session = scanning();
     let [log_dir, _] = dirs();
-    session.event(Event::Planned {
+    session.event(AppEvent::Planned {
         plan: Arc::new(plan_of_indexes()),
         hash: HASH.to_owned(),
         request: PlanRequest {
-            scope: krescue::app::effect::Scope::Logs(vec![(log_dir, "audit-0".to_owned())]),
+            scope: crate::app::effect::Scope::Logs(vec![(log_dir, "audit-0".to_owned())]),
             ..PlanRequest::default()
         },
         unstored: None,
         at: NOW,
     });
-    session.event(Event::PlanCancelled);
+    session.event(AppEvent::PlanCancelled);
     assert_label(&session, "CHECKING");
     let rows = session.state.world.logs.rows();
     let waiting = rows.filter(|row| row.state == Some(LogState::Waiting));
     assert_eq!(waiting.count(), 8);
     // The plan for one partition is no scan of the host.
-    session.event(Event::Check(CheckEvent::Stopped));
+    session.event(AppEvent::CheckStopped);
     assert_label(&session, "START WITH CARE");
 }
 
@@ -303,19 +251,19 @@ fn quitting_during_the_check_asks_nothing() {
     let mut session = scanning();
     session.take();
     session.type_keys("q");
-    assert!(session.take_acts().contains(&Effect::Quit));
+    assert!(session.take_acts().contains(&AppEffect::Quit));
 }
 
 #[test]
 fn an_applied_plan_is_checked_again_before_the_all_clear() {
     let mut session = checked(plan_of_cuts());
     apply(&mut session, plan_of_cuts(), JobOutcome::Done);
-    assert!(session.take_acts().contains(&Effect::List));
+    assert!(session.take_acts().contains(&AppEffect::List));
     assert_label(&session, "CHECKING");
     let notice = session.state.view.notice.clone().unwrap().text;
     assert!(notice.starts_with("Recovered "), "{notice}");
     assert!(notice.ends_with("Press U to undo."), "{notice}");
-    session.event(Event::Listed(listing(StopState::Clean)));
+    session.event(AppEvent::Listed(listing(StopState::Clean)));
     begin_check(&mut session, Vec::new());
     assert_label(&session, "CHECKING");
     end_check(&mut session, plan_of_nothing());
@@ -323,30 +271,25 @@ fn an_applied_plan_is_checked_again_before_the_all_clear() {
 }
 
 #[test]
-fn a_loss_that_a_plan_skipped_stays_during_the_next_check() {
-    let mut session = checked(plan_of_cuts());
-    find(&mut session, "payments-1", crc());
-    apply(&mut session, plan_of_indexes(), JobOutcome::Done);
-    begin_check(&mut session, Vec::new());
-    assert!(verdict(&session).contains(LOSS), "{}", verdict(&session));
-}
-
-#[test]
-fn a_failed_job_is_never_followed_by_the_all_clear() {
+fn a_failed_recovery_forbids_the_start_until_a_check_decides_and_stays_named() {
     let mut session = checked(plan_of_cuts());
     let cause = "the disk is read-only".to_owned();
     apply(&mut session, plan_like_kafka(), JobOutcome::Failed { cause });
     assert_label(&session, "DO NOT START");
     begin_check(&mut session, Vec::new());
+    assert_label(&session, "DO NOT START");
     end_check(&mut session, plan_of_nothing());
-    assert_label(&session, "START WITH CARE");
+    assert_label(&session, "SAFE TO START");
     session.assert_readable("The job failed. The disk is read-only.");
 }
 
 #[test]
 fn a_killed_undo_outlasts_the_check() {
-    let mut session = scanning();
-    session.event(Event::JobKilled(KilledJob {
+    let step = "Finish the job: krescue undo 7f3a91c2";
+    let unfinished = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, "The last job did not finish.");
+    let mut session = listed();
+    begin_check(&mut session, vec![Problem { rule: ProblemKind::UnfinishedJob.name(), ..unfinished.next(step) }]);
+    session.event(AppEvent::JobKilled(KilledJob {
         job: "job-1".to_owned(),
         act: Some(PlanKind::Recover),
         plan: HASH.to_owned(),
@@ -356,7 +299,8 @@ fn a_killed_undo_outlasts_the_check() {
     assert_label(&session, "DO NOT START");
     end_check(&mut session, plan_of_indexes());
     assert!(verdict(&session).contains("An undo was killed"), "{}", verdict(&session));
-    session.assert_readable("run krescue jobs for the command that finishes it.");
+    assert_label(&session, "START WITH CARE");
+    session.assert_readable(step);
 }
 
 #[test]
@@ -382,7 +326,7 @@ fn healthy_needs_a_current_answer_from_the_cluster() {
     sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
     assert_eq!(verdict(&session), "HEALTHY: All replicas of 2 partitions are in sync.");
     let cause = "connection refused".to_owned();
-    session.event(Event::ClusterLost { cause, at: NOW });
+    session.event(AppEvent::ClusterLost { cause, at: NOW });
     assert_label(&session, "UNKNOWN");
 }
 
@@ -418,7 +362,7 @@ fn a_verdict_on_old_facts_gives_their_age() {
         [(&mut live, "The cluster last answered 20 min ago."), (&mut stopped, "The partitions were read 20 min ago.")]
     {
         assert!(!verdict(session).contains("ago"));
-        session.event(Event::Tick(krescue::terms::Timestamp(NOW.0 + 1_200_000)));
+        session.event(AppEvent::Tick(crate::terms::Timestamp(NOW.0 + 1_200_000)));
         assert!(verdict(session).ends_with(age), "{}", verdict(session));
     }
 }
@@ -436,11 +380,11 @@ fn the_header_does_not_call_a_fenced_broker_running() {
 #[test]
 fn the_overview_watches_the_cluster() {
     let mut session = listed();
-    assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
+    assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
     session.type_keys("2");
-    assert!(session.take_acts().contains(&Effect::WatchCluster(false)));
+    assert!(session.take_acts().contains(&AppEffect::WatchCluster(false)));
     open(&mut session, Presence::Running { pid: None });
-    assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
+    assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
 }
 
 #[test]

@@ -1,18 +1,21 @@
 //! The Recovery pane over a stopped broker: results, the fold, findings, pages and the open partition.
 
+use crate::app::AppEvent;
+use crate::app::state::WorkKind;
+use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::StopState;
+use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
+use crate::terms::Timestamp;
 use crossterm::event::KeyCode;
-use krescue::app::Event;
-use krescue::app::state::WorkKind;
-use krescue::engine::{JobEvent, JobOutcome, LogState, Phase};
-use krescue::log::{Finding, FindingCode, Severity};
-use krescue::plan::StopState;
-use krescue::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
-use krescue::terms::Timestamp;
 
-use super::fixtures::{HASH, NOW, broker, bytes, dirs, listed, listing, plan, plan_like_kafka, progress, with_plan};
+use super::fixtures::{
+    HASH, NOW, begin_check, broker, bytes, dirs, listed, listing, plan, plan_like_kafka, progress, with_plan,
+};
 use super::screens::keep;
 use super::session::Session;
-use crate::support::sweep;
+use super::sweep;
 
 /// Returns the first line of the pane that contains `text`. The header above the pane is skipped.
 pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
@@ -71,7 +74,7 @@ fn a_new_order_keeps_the_selection() {
 #[test]
 fn the_metadata_log_has_no_made_up_size_and_is_not_selected_first() {
     let mut session = listed();
-    session.event(Event::Listed(with_metadata_log()));
+    session.event(AppEvent::Listed(with_metadata_log()));
     for keys in ["2", ":sort partition\n"] {
         session.type_keys(keys);
         assert_eq!(selected(&mut session), "__consumer_offsets-0");
@@ -89,10 +92,11 @@ fn a_preflight_finding_is_a_row_with_its_whole_text_and_remedy() {
                 and stops before it opens any log dir.";
     let remedy = "Correct the value in /etc/kafka/server.properties, then run krescue preflight again.";
     let mut dirs = listing(StopState::Unclean);
-    let finding = Finding::new(FindingCode::ConfigInvalid, Severity::Fatal, text);
-    dirs[0].findings.push(finding.next(remedy));
+    let problem = Problem::new(FindingCode::ConfigInvalid, StartupEffect::Exits, text).next(remedy);
+    dirs[0].findings.push(problem.finding.clone());
     let mut session = listed();
-    session.event(Event::Listed(dirs));
+    begin_check(&mut session, vec![problem]);
+    session.event(AppEvent::Listed(dirs));
     session.type_keys("2");
     assert!(line_with(&session.screen(80, 24), "› Config").contains("Blocks startup"));
     session.assert_readable(remedy);
@@ -116,7 +120,7 @@ fn an_open_partition_labels_its_numbers_and_scrolls_to_its_bytes() {
     let mut session = scanned();
     session.type_keys("i");
     let log = session.state.selected_log().unwrap().id;
-    session.event(Event::Bytes { log, view: bytes() });
+    session.event(AppEvent::Bytes { log, view: bytes() });
     session.assert_readable("checkpointed high watermark 4,000");
     let mut seen = String::new();
     for _ in 0..80 {
@@ -150,8 +154,9 @@ fn the_broker_page_has_the_facts_of_the_host() {
 #[test]
 fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session
+        .event(AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session.event(AppEvent::Listed(listing(StopState::Unclean)));
     session.assert_readable("Press S to scan for damage.");
     session.type_keys("2");
     line_with(&session.screen(120, 32), "After a crash, Kafka would recover 709 KiB");
@@ -161,9 +166,9 @@ fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
 fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     let mut session = listed();
     let kind = WorkKind::Scan;
-    session.event(Event::WorkStarted { kind, at: NOW });
+    session.event(AppEvent::WorkStarted { kind, at: NOW });
     let (log_dir, dir_name) = (dirs()[0].clone(), "payments-1".to_owned());
-    session.event(Event::Work(JobEvent::Log {
+    session.event(AppEvent::Work(JobEvent::Log {
         log_dir: log_dir.clone(),
         dir_name: dir_name.clone(),
         state: LogState::Scanning,
@@ -171,15 +176,15 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     }));
     for second in 0..=3_u8 {
         let done = u64::from(second) * 50 * 1024;
-        session.event(Event::Progress {
+        session.event(AppEvent::Progress {
             progress: progress(Phase::Scanning, [done, done / 5], (0, 0)),
             at: Timestamp(NOW.0 + i64::from(second) * 1000),
         });
     }
-    session.event(Event::Work(JobEvent::Segment {
+    session.event(AppEvent::Work(JobEvent::Segment {
         log_dir,
         dir_name,
-        base_offset: krescue::terms::Offset(100),
+        base_offset: crate::terms::Offset(100),
         bytes: 126 * 1024,
     }));
     session.type_keys("2");
@@ -194,13 +199,14 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
 }
 
 /// Applies `plan` in 2.5 seconds and opens the Broker page.
-fn applied(plan: krescue::plan::RecoveryPlan) -> Session {
+fn applied(plan: crate::plan::RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
     let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
-    session.event(Event::WorkStarted { kind, at: NOW });
-    session.event(Event::Progress { progress: progress(Phase::Applying, [0, 0], (2, 2)), at: Timestamp(NOW.0 + 2500) });
+    session.event(AppEvent::WorkStarted { kind, at: NOW });
+    session
+        .event(AppEvent::Progress { progress: progress(Phase::Applying, [0, 0], (2, 2)), at: Timestamp(NOW.0 + 2500) });
     let outcome = JobOutcome::Done;
-    session.event(Event::Work(JobEvent::Ended { outcome }));
+    session.event(AppEvent::Work(JobEvent::Ended { outcome }));
     session.state.view.overlays.clear();
     session.type_keys("2b");
     session
@@ -222,7 +228,7 @@ fn every_view_fits_every_size_with_long_names() {
     }
     for keys in ["", "2", "2i", "2b", "2zG", "2/none\n"] {
         let mut session = with_plan(plan());
-        session.event(Event::Listed(dirs.clone()));
+        session.event(AppEvent::Listed(dirs.clone()));
         session.type_keys(keys);
         for (width, height) in sweep::sizes(&[0, 1, 40, 41, 59, 80, 116, 156, 500], [0, 1, 10, 11, 13, 18, 24, 40, 120])
         {
@@ -239,10 +245,10 @@ fn many_findings_do_not_hide_the_partitions_in_progress() {
         Finding::new(FindingCode::StrayPartition, Severity::Loss, "It is stray.").file(format!("old-{number}"))
     }));
     let mut session = listed();
-    session.event(Event::Listed(listing));
+    session.event(AppEvent::Listed(listing));
     let kind = WorkKind::Scan;
-    session.event(Event::WorkStarted { kind, at: NOW });
-    session.event(Event::Work(JobEvent::Log {
+    session.event(AppEvent::WorkStarted { kind, at: NOW });
+    session.event(AppEvent::Work(JobEvent::Log {
         log_dir: dirs()[0].clone(),
         dir_name: "audit-0".to_owned(),
         state: LogState::Scanning,
@@ -271,8 +277,8 @@ fn a_trimmed_corrupt_batch_shows_its_records() {
 fn a_refetched_partition_is_not_reported_as_lost() {
     let mut plan = plan();
     for partition in &mut plan.log_dirs[0].partitions {
-        if let krescue::plan::Verdict::Ask(ask) = &mut partition.verdict {
-            (ask.accepted, ask.decided) = (true, krescue::plan::OnLoss::SetAside);
+        if let crate::plan::Verdict::Ask(ask) = &mut partition.verdict {
+            (ask.accepted, ask.decided) = (true, crate::plan::OnLoss::SetAside);
             // The steps of the fixture remove this many bytes.
             (ask.lost_bytes, ask.lost_records) = (65_536 + 32_256, None);
         }

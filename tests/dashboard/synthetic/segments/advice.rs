@@ -1,9 +1,9 @@
 //! The Segments pane explains an unexpected verdict, and offers its steps.
 
-use krescue::app::Effect;
-use krescue::cluster::{CleanupPolicy, LogConfig};
-use krescue::plan::{AdminRequest, RecordsTo};
-use krescue::terms::{Offset, TopicPartition};
+use crate::app::AppEffect;
+use crate::cluster::{CleanupPolicy, LogConfig};
+use crate::plan::{AdminRequest, RecordsTo};
+use crate::terms::{Offset, TopicPartition};
 
 use super::host::{facts, log, on_pane, with_facts};
 
@@ -19,7 +19,7 @@ fn f_plans_the_deletion_that_unblocks_retention() {
         partition: TopicPartition::new("clicks", 0),
         to: RecordsTo::Offset(Offset(2000)),
     };
-    assert_eq!(session.take_acts(), [Effect::PlanLive(request)]);
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(request.into())]);
 }
 
 #[test]

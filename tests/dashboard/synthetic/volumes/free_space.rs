@@ -3,25 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crossterm::event::KeyCode;
-use krescue::app::state::{Overlay, VolumeUpdate, WorkKind};
-use krescue::app::{Effect, Event, PaneId, Scope};
-use krescue::log::{Finding, FindingCode, Severity, Usage, UsageKind};
-use krescue::plan::cleanup::{
+use crate::app::state::{Overlay, WorkKind};
+use crate::app::{AppEffect, AppEvent, PaneId, Scope};
+use crate::log::{Finding, FindingCode, Severity, Usage, UsageKind};
+use crate::plan::cleanup::{
     Alternative, AlternativeAction, CleanupGoal, Deletion, DeletionCost, FreeableLog, FreeableSegment, GroupCommits,
     StaleFiles, StaleProof, plan_cleanup,
 };
-use krescue::plan::retention::WhatIf;
-use krescue::plan::volumes::FileUsage;
-use krescue::plan::{Class, PlanKind, Verdict};
-use krescue::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines};
-use krescue::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
-use krescue::terms::{Offset, Timestamp, TopicPartition};
+use crate::plan::retention::WhatIf;
+use crate::plan::volumes::FileUsage;
+use crate::plan::{Class, PlanKind, Verdict};
+use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines};
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
+use crate::terms::{Offset, Timestamp, TopicPartition};
+use crossterm::event::KeyCode;
 
 use super::super::fixtures::{NOW, dirs, listed, plan_of_indexes, with_plan};
-use super::{
-    GIB, ID, MIB, Session, assert_shows, facts, keep, on_pane, orders, start_broker, update, volume, with_volumes,
-};
+use super::{GIB, ID, MIB, Session, assert_shows, facts, keep, on_pane, orders, start_broker, volume, with_volumes};
 
 fn segment(number: i64, past_retention: bool) -> FreeableSegment {
     FreeableSegment {
@@ -127,8 +125,8 @@ fn offer(target: u64) -> FreeOffer {
 
 /// Answers the request of the form, as the dashboard does.
 fn answer(session: &mut Session, offer: FreeOffer) {
-    update(session, VolumeUpdate::Candidates(Arc::new(candidates())));
-    session.event(Event::FreeOffer(Ok(Arc::new(offer))));
+    session.event(AppEvent::CleanupCandidates(Arc::new(candidates())));
+    session.event(AppEvent::FreeOffer(Ok(Arc::new(offer))));
     session.take();
 }
 
@@ -144,7 +142,7 @@ fn form() -> Session {
 fn requested(session: &mut Session) -> CleanupRequest {
     let effects = session.take_acts();
     let mut plans = effects.iter().filter_map(|effect| match effect {
-        Effect::Plan(request) => Some(request.scope.clone()),
+        AppEffect::Plan(request) => Some(request.scope.clone()),
         _ => None,
     });
     match (plans.next(), plans.next()) {
@@ -153,9 +151,9 @@ fn requested(session: &mut Session) -> CleanupRequest {
     }
 }
 
-fn offer_free(dir: usize, target: u64) -> Effect {
+fn offer_free(dir: usize, target: u64) -> AppEffect {
     let dir = dirs()[dir].clone();
-    Effect::OfferFree { dir, target }
+    AppEffect::OfferFree { dir, target }
 }
 
 #[test]
@@ -226,14 +224,14 @@ fn an_amount_that_cannot_be_reached_says_what_is_missing() {
 fn the_form_works_before_the_volumes_are_known_and_during_a_scan() {
     let mut session = listed();
     let (kind, at) = (WorkKind::Scan, NOW);
-    session.event(Event::WorkStarted { kind, at });
+    session.event(AppEvent::WorkStarted { kind, at });
     session.take();
     session.type_keys("F500k\n");
     assert_eq!(session.take_acts(), []);
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
     assert_eq!(session.take_acts(), [offer_free(0, 512_000)]);
-    update(&mut session, VolumeUpdate::Candidates(Arc::new(candidates())));
-    session.event(Event::FreeOffer(Ok(Arc::new(offer(512_000)))));
+    session.event(AppEvent::CleanupCandidates(Arc::new(candidates())));
+    session.event(AppEvent::FreeOffer(Ok(Arc::new(offer(512_000)))));
     assert_eq!(requested(&mut session).ask, CleanupAsk::Free(512_000));
 }
 
@@ -267,7 +265,7 @@ fn esc_leaves_no_trace() {
     session.take();
     session.press(KeyCode::Esc);
     assert!(session.state.view.overlays.is_empty());
-    assert_eq!(session.state.view.pending, krescue::app::state::Pending::Nothing);
+    assert_eq!(session.state.view.pending, crate::app::state::Pending::Nothing);
     session.type_keys("1F");
     answer(&mut session, offer(180 * GIB));
     session.type_keys("90g");
@@ -308,7 +306,7 @@ fn the_form_is_usable_before_the_other_ways_are_found() {
     answer(&mut session, first);
     session.type_keys("73g");
     assert!(!session.screen(200, 50).contains("krescue move"));
-    update(&mut session, VolumeUpdate::Alternatives(Box::new(offer(180 * GIB))));
+    session.event(AppEvent::CleanupAlternatives(Box::new(offer(180 * GIB))));
     assert_shows(&mut session, (200, 50), &["krescue move", "Frees 73.0 GiB."]);
 }
 
@@ -326,7 +324,7 @@ fn the_form_says_how_much_space_startup_still_lacks() {
 
 #[test]
 fn lines_are_ranked_and_can_be_marked_by_hand() {
-    let mut session = on_pane(false);
+    let mut session = super::checked(false);
     session.take();
     session.type_keys(":free 76GiB data1\n");
     assert_eq!(session.take_acts(), [offer_free(0, 76 * GIB)]);
@@ -404,7 +402,7 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
         usage: Usage { files: 1, len: GIB, allocated: GIB },
         written_at: NOW,
     };
-    session.event(Event::Files {
+    session.event(AppEvent::Files {
         dir: dirs()[0].clone(),
         name: "audit-0".to_owned(),
         files: Ok([0, 1000, 2000, 3000].map(file).into()),
@@ -424,7 +422,7 @@ fn the_form_opens_on_the_volume_of_the_selected_partition() {
         let mut session = with_volumes(volumes.into());
         session.type_keys(&format!("2:{name}\nF"));
         let asked = session.take().into_iter().filter_map(|it| match it {
-            Effect::OfferFree { dir, .. } => Some(dir),
+            AppEffect::OfferFree { dir, .. } => Some(dir),
             _ => None,
         });
         assert_eq!(asked.collect::<Vec<_>>(), [dirs()[at].clone()], "{name}");
@@ -448,7 +446,7 @@ fn the_menu_of_the_pane_offers_cleanups() {
     session.take();
     session.type_keys("xs");
     let effects = session.take_acts();
-    let [Effect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
+    let [AppEffect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
     let want = Scope::Cleanup(CleanupRequest {
         ask: CleanupAsk::Leftovers,
         on: Some(dirs()[0].clone()),
@@ -457,7 +455,7 @@ fn the_menu_of_the_pane_offers_cleanups() {
     assert_eq!(request.scope, want);
     session.type_keys(":cleanup past-retention orders\n");
     let effects = session.take_acts();
-    assert!(matches!(effects.as_slice(), [Effect::Plan(_)]), "{effects:?}");
+    assert!(matches!(effects.as_slice(), [AppEffect::Plan(_)]), "{effects:?}");
 }
 
 #[test]
@@ -494,8 +492,8 @@ fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
     offer.notes = vec![all.groups.gaps().unwrap(), "Topic old was deleted.".to_owned()];
     let mut session = on_pane(false);
     session.type_keys("F");
-    update(&mut session, VolumeUpdate::Candidates(Arc::new(all)));
-    session.event(Event::FreeOffer(Ok(Arc::new(offer))));
+    session.event(AppEvent::CleanupCandidates(Arc::new(all)));
+    session.event(AppEvent::FreeOffer(Ok(Arc::new(offer))));
     let folded = ["of __consumer_offsets", "krescue move", "at an assumed"];
     let screen = session.screen(200, 50);
     assert!(!folded.iter().any(|it| screen.contains(it)), "{screen}");

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use krescue::app::Event;
-use krescue::app::state::RetentionFacts;
-use krescue::cluster::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
-use krescue::plan::retention::{
+use crate::app::AppEvent;
+use crate::app::state::RetentionFacts;
+use crate::cluster::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
+use crate::plan::retention::{
     BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, Placement, RetainedLog,
     RetentionLimits, SegmentFacts, TimeSource,
 };
-use krescue::present::facts::Presence;
-use krescue::terms::{Offset, Timestamp, TopicPartition};
+use crate::present::facts::Presence;
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
-use crate::dashboard::fixtures::{NOW, broker, dirs, listed};
-use crate::dashboard::session::Session;
+use super::super::fixtures::{NOW, broker, dirs, listed};
+use super::super::session::Session;
 
 pub(super) const HOUR: i64 = 3_600_000;
 pub(super) const MIB: u64 = 1 << 20;
@@ -80,7 +80,7 @@ fn settings() -> SettingsTable {
 }
 
 /// Returns five partitions. Under a limit of 168 hours, two segments of orders-2 and one of clicks-0 can be deleted.
-pub(in crate::dashboard) fn facts() -> RetentionFacts {
+pub(crate) fn facts() -> RetentionFacts {
     let mut seven_days = LogConfig::default();
     seven_days.retention_bytes.value = 700 << 20;
     seven_days.retention_bytes.source = ConfigSource::Topic;
@@ -125,7 +125,7 @@ fn times() -> CheckpointTimes {
 /// Returns the overview of a stopped broker whose segments were read.
 pub(super) fn with_facts(facts: RetentionFacts) -> Session {
     let mut session = listed();
-    session.event(Event::Retention(Ok(Arc::new(facts))));
+    session.event(AppEvent::Retention(Ok(Arc::new(facts))));
     session.take();
     session
 }
@@ -140,7 +140,7 @@ pub(super) fn on_pane() -> Session {
 pub(super) fn set_presence(session: &mut Session, presence: Presence) {
     let mut broker = broker();
     broker.presence = presence;
-    session.event(Event::Opened(Box::new(broker)));
+    session.event(AppEvent::Opened(Box::new(broker)));
 }
 
 /// Returns the first line of `screen` that contains `text`, with single spaces between its words.

@@ -1,24 +1,26 @@
 //! A starting broker on the dashboard: its log dirs, its recovery threads, its losses and how the startup ends.
 
-use krescue::app::situation::Situation;
-use krescue::app::{Effect, Event};
-use krescue::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
-use krescue::observe::{
+use crate::app::situation::Situation;
+use crate::app::{AppEffect, AppEvent};
+use crate::log::FindingCode;
+use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
+use crate::observe::{
     Attempt, BootProgress, BootReport, BootSource, CatchUp, DirReport, History, SourceReport, Supervision,
     TimeEstimate, UnitLimits, WorkReport,
 };
-use krescue::plan::StopState;
-use krescue::present::facts::{BrokerFacts, Presence};
-use krescue::present::recording::{Fact, Recorded};
-use krescue::present::startup::crash_loop::forecast_report;
-use krescue::present::urgency::Urgency;
-use krescue::terms::{Offset, Timestamp};
+use crate::plan::StopState;
+use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::recording::{Fact, Recorded};
+use crate::present::startup::crash_loop::forecast_report;
+use crate::present::urgency::Urgency;
+use crate::terms::{Offset, Timestamp};
 
-use super::fixtures::{NOW, broker, dirs, listing};
+use super::fixtures::{NOW, begin_check, broker, dirs, listing};
 use super::recovery::{line_with, with_metadata_log};
 use super::screens::{keep, keep_at};
 use super::session::Session;
-use crate::support::sweep;
+use super::sweep;
 
 const KIB: u64 = 1024;
 
@@ -119,16 +121,16 @@ fn emptied() -> BootProblem {
 
 fn booting() -> Session {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(running())));
-    session.event(Event::Listed(listing(StopState::Unclean)));
-    session.event(Event::Boot(Box::new(middle())));
+    session.event(AppEvent::Opened(Box::new(running())));
+    session.event(AppEvent::Listed(listing(StopState::Unclean)));
+    session.event(AppEvent::Boot(Box::new(middle())));
     session.take();
     session
 }
 
 fn with(report: BootReport) -> Session {
     let mut session = booting();
-    session.event(Event::Boot(Box::new(BootReport { finished: Vec::new(), ..report })));
+    session.event(AppEvent::Boot(Box::new(BootReport { finished: Vec::new(), ..report })));
     session.later(9_000);
     session
 }
@@ -164,11 +166,16 @@ fn recovery_of_a_startup_that_died() {
     let end =
         BootEnd::Died { cause: "Shutdown broker because all log dirs in /var/lib/kafka/data1 have failed".to_owned() };
     let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(end), ..middle() });
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(AppEvent::Opened(Box::new(broker())));
     session.type_keys("2");
-    keep("recovery-boot-died", &mut session);
     let situation = Situation::of(&session.state);
     assert!(situation.text.contains("all log dirs"), "{situation:?}");
+
+    let cause = Problem::new(FindingCode::LogDir, StartupEffect::Exits, "The volume is mounted read-only.");
+    begin_check(&mut session, vec![cause.dir(&dirs()[0])]);
+    keep("recovery-boot-died", &mut session);
+    let situation = Situation::of(&session.state);
+    assert!(situation.text.starts_with("DO NOT START: The last startup failed."), "{situation:?}");
     assert_eq!(situation.urgency, Urgency::Danger);
 }
 
@@ -226,15 +233,15 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
     watched.take();
     watched.type_keys(":record /r/x.jsonl\n");
     let effects = watched.take_acts();
-    let [Effect::Record { file: Some(_), known }] = effects.as_slice() else { panic!("{effects:?}") };
+    let [AppEffect::Record { file: Some(_), known }] = effects.as_slice() else { panic!("{effects:?}") };
     let mut again = Session::new();
     for fact in known.clone() {
         let line = serde_json::to_string(&fact).unwrap();
         let fact: Fact = serde_json::from_str(&line).unwrap();
         let at = watched.state.now;
-        again.event(Recorded { at, fact }.into_event());
+        again.event(Recorded { at, fact }.replayed());
     }
-    again.event(Event::Tick(watched.state.now));
+    again.event(AppEvent::Tick(watched.state.now));
     again.later(9_000);
     watched.later(9_000);
     watched.type_keys("2");
@@ -245,7 +252,7 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
 #[test]
 fn the_end_of_a_startup_lists_the_log_dirs_again() {
     let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(BootEnd::Up), ..middle() });
-    assert!(session.take_acts().contains(&Effect::List));
+    assert!(session.take_acts().contains(&AppEffect::List));
     assert_eq!(Situation::of(&session.state).urgency, Urgency::Fine);
 }
 
@@ -259,7 +266,7 @@ fn a_report_moves_no_row_under_the_cursor() {
     let mut next = middle();
     next.finished = vec![(0, "payments-1".to_owned()), (1, "clicks-0".to_owned())];
     next.works.clear();
-    session.event(Event::Boot(Box::new(next)));
+    session.event(AppEvent::Boot(Box::new(next)));
     session.screen(120, 32);
     assert_eq!(name(&session), before);
 }
@@ -320,7 +327,7 @@ fn a_broker_that_is_up_is_catching_up_until_it_is_in_sync() {
     assert!(session.screen(80, 24).contains("CATCHING UP"));
     session.type_keys("2");
     session.assert_readable("4 of 9 partitions not in sync yet");
-    session.event(Event::Boot(Box::new(up(0))));
+    session.event(AppEvent::Boot(Box::new(up(0))));
     assert_eq!(Situation::of(&session.state).urgency, Urgency::Fine);
 }
 
@@ -348,7 +355,7 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
         for (work, kib) in report.works.iter_mut().zip([10, 5, 1]) {
             work.bytes_done += u64::from(second) * kib * KIB;
         }
-        session.event(Event::Boot(Box::new(report)));
+        session.event(AppEvent::Boot(Box::new(report)));
     }
     session.type_keys("2");
     for (width, height) in [(80, 24), (120, 32), (200, 50)] {
@@ -364,7 +371,7 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
 
     let mut report = session.state.world.boot.as_ref().unwrap().report.clone();
     report.progress = None;
-    session.event(Event::Boot(Box::new(report)));
+    session.event(AppEvent::Boot(Box::new(report)));
     // payments-1 has the most bytes left, but orders-2 reads its last 31 KiB at 1 KiB/s.
     let screen = session.screen(120, 32);
     assert!(screen.contains("Slowest: orders-2, 31 s left"), "{screen}");
@@ -373,10 +380,10 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
 #[test]
 fn a_finished_startup_keeps_its_summary_and_nothing_waits() {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(running())));
-    session.event(Event::Listed(with_metadata_log()));
-    session.event(Event::Boot(Box::new(middle())));
-    session.event(Event::Boot(Box::new(BootReport {
+    session.event(AppEvent::Opened(Box::new(running())));
+    session.event(AppEvent::Listed(with_metadata_log()));
+    session.event(AppEvent::Boot(Box::new(middle())));
+    session.event(AppEvent::Boot(Box::new(BootReport {
         at: Timestamp(NOW.0 + 50_000),
         phase: BootPhase::Ended,
         end: Some(BootEnd::Up),

@@ -3,23 +3,23 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::app::state::{ReplicaScope, Setup, StoredReplicas, Subject};
+use crate::app::{AppEffect, AppEvent};
+use crate::cli::Recording;
+use crate::disk::RealStorage;
+use crate::observe::cluster::{Cause, InSyncIn, Quorum, QuorumReplica, ReplicaRow};
+use crate::plan::{TruncationCause, TruncationForecast};
+use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::recording::{Fact, Recorded};
+use crate::present::replicas::facts::{ClusterFacts, ReplicaForecast};
+use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
+use crate::tui::Charset;
 use crossterm::event::KeyCode;
-use krescue::app::state::{ReplicaScope, Setup, StoredReplicas, Subject};
-use krescue::app::{Effect, Event};
-use krescue::cli::Recording;
-use krescue::disk::RealStorage;
-use krescue::observe::cluster::{Cause, InSyncIn, Quorum, QuorumReplica, ReplicaRow};
-use krescue::plan::{TruncationCause, TruncationForecast};
-use krescue::present::facts::{BrokerFacts, Presence};
-use krescue::present::recording::{Fact, Recorded};
-use krescue::present::replicas::facts::{ClusterFacts, ReplicaForecast};
-use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
-use krescue::tui::Charset;
 
 use super::fixtures::{NOW, broker, listed};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
-use crate::support::sweep;
+use super::sweep;
 
 /// A replica in sync on `broker`, of a partition that broker 1 leads.
 fn replica(topic: &str, partition: i32, broker: i32) -> ReplicaRow {
@@ -161,7 +161,7 @@ pub(super) fn told() -> Session {
 fn sampled(facts: ClusterFacts) -> Session {
     let mut session = listed();
     session.type_keys("5");
-    session.event(Event::Cluster(Box::new(facts)));
+    session.event(AppEvent::Cluster(Box::new(facts)));
     session
 }
 
@@ -266,7 +266,7 @@ fn enter_lists_the_partitions_of_a_broker_and_esc_goes_back() {
     session.press(KeyCode::Esc);
     assert_shows(&mut session, (80, 24), &["› 2 "]);
     session.press(KeyCode::Esc);
-    assert_eq!(session.state.view.pane, krescue::app::PaneId::Overview);
+    assert_eq!(session.state.view.pane, crate::app::PaneId::Overview);
 }
 
 #[test]
@@ -286,7 +286,7 @@ fn the_overview_says_who_is_behind_in_two_lines() {
     let lines = ["broker 3  catching up  lag  1.00 MiB", "2 under-replicated  "];
     assert_shows(&mut session, (80, 24), &lines);
     assert_shows(&mut session, (200, 50), &["3 this", "2/4", "in records"]);
-    session.event(Event::Cluster(Box::new(facts())));
+    session.event(AppEvent::Cluster(Box::new(facts())));
     keep("replicas-overview", &mut session);
     assert_shows(&mut session, (80, 24), &["broker 3  down", "broker 2  lagging"]);
 }
@@ -301,7 +301,7 @@ fn the_lag_of_a_broker_that_is_down_comes_from_evidence_or_is_unknown() {
 
     // The last answer was offset 1,000 in each of two partitions.
     let mut session = sampled(healthy(2));
-    session.event(Event::Cluster(Box::new(down())));
+    session.event(AppEvent::Cluster(Box::new(down())));
     assert!(words_of_line(&session.screen(120, 32), "3 this").contains("~1000 KiB ~1,000"));
     session.assert_readable("Broker 3's lag is estimated from its last answer.");
 
@@ -323,7 +323,7 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
     let mut session = sampled(healthy(1));
     session.type_keys("\n");
     assert_shows(&mut session, (200, 50), &["+4.29 MiB/s"]);
-    session.event(Event::Cluster(Box::new(without_broker(healthy(1), 3))));
+    session.event(AppEvent::Cluster(Box::new(without_broker(healthy(1), 3))));
     let row = words_of_line(&session.screen(200, 50), "› orders-0");
     assert!(row.contains("down") && !row.contains("/s"), "{row}");
 }
@@ -331,7 +331,8 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
 #[test]
 fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
     let mut session = sampled(without_broker(healthy(2), 3));
-    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session
+        .event(AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
     let screen = session.screen(120, 32);
     assert!(words_of_line(&screen, "3 this").contains("fenced"));
     assert!(words_of_line(&screen, "orders-0").contains("fenced"));
@@ -341,9 +342,9 @@ fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
 fn the_reason_why_no_broker_answers_is_shown_in_full() {
     let refused = |host| format!("cannot connect to kafka-0{host}:9092: Connection refused (os error 111)");
     let cause = [1, 2, 3].map(refused).join("; ");
-    let lost = Event::ClusterLost { cause: cause.clone(), at: NOW };
+    let lost = || AppEvent::ClusterLost { cause: cause.clone(), at: NOW };
     let mut session = sampled(healthy(2));
-    session.event(lost.clone());
+    session.event(lost());
     keep("replicas-lost", &mut session);
     session.assert_readable(&cause);
     let screen = session.screen(200, 50);
@@ -352,7 +353,7 @@ fn the_reason_why_no_broker_answers_is_shown_in_full() {
 
     let mut session = listed();
     session.type_keys("5");
-    session.event(lost);
+    session.event(lost());
     keep("replicas-never-reached", &mut session);
     session.assert_readable(&cause);
 }
@@ -362,7 +363,7 @@ fn a_text_longer_than_the_pane_is_read_in_the_details() {
     let hosts: Vec<_> = (0..60).map(|it| format!("kafka-{it}:9092 refused the connection")).collect();
     let mut session = told();
     let cause = hosts.join("; ");
-    session.event(Event::ClusterLost { cause, at: NOW });
+    session.event(AppEvent::ClusterLost { cause, at: NOW });
     assert_shows(&mut session, (80, 24), &["Press d to read the rest."]);
     session.type_keys("d");
     assert_shows(&mut session, (80, 24), &[&hosts[0]]);
@@ -373,14 +374,14 @@ fn a_text_longer_than_the_pane_is_read_in_the_details() {
 #[test]
 fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
     let folder = tempfile::tempdir().unwrap();
-    let tree = krescue::demo::write_crashed(folder.path()).unwrap();
+    let tree = crate::demo::write_crashed(folder.path()).unwrap();
     let mut dirs = tree.log_dirs.iter().map(|dir| dir.join("__cluster_metadata-0"));
     let dir = dirs.find(|dir| dir.exists()).unwrap();
-    let image = krescue::engine::read_metadata_dir(&RealStorage, &dir, None).unwrap().unwrap().image;
+    let image = crate::engine::read_metadata_dir(&RealStorage, &dir, None).unwrap().unwrap().image;
     let mut session = listed();
-    session.event(Event::Tick(Timestamp(image.timestamp.0 + 3 * 3_600_000)));
+    session.event(AppEvent::Tick(Timestamp(image.timestamp.0 + 3 * 3_600_000)));
     session.type_keys("5");
-    session.event(Event::StoredReplicas(Arc::new(StoredReplicas::new(&image, Some(1)))));
+    session.event(AppEvent::StoredReplicas(Arc::new(StoredReplicas::new(&image, Some(1)))));
     keep("replicas-stored", &mut session);
     assert_shows(&mut session, (80, 24), &["from disk, 3 h", "Connecting to the brokers."]);
     let screen = session.screen(120, 32);
@@ -391,7 +392,7 @@ fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
 
     session.press(KeyCode::Esc);
     let at = session.state.now;
-    session.event(Event::Cluster(Box::new(ClusterFacts { at, ..healthy(2) })));
+    session.event(AppEvent::Cluster(Box::new(ClusterFacts { at, ..healthy(2) })));
     assert_shows(&mut session, (80, 24), &["live, just now", "2 partitions, all in sync."]);
 }
 
@@ -401,11 +402,11 @@ fn the_cluster_of_a_stopped_broker_is_sampled_only_while_it_is_shown() {
     session.type_keys("2");
     session.take();
     session.type_keys("5");
-    assert_eq!(session.take_acts(), [Effect::WatchCluster(true)]);
+    assert_eq!(session.take_acts(), [AppEffect::WatchCluster(true)]);
     session.type_keys("r");
-    assert_eq!(session.take_acts(), [Effect::AskCluster]);
+    assert_eq!(session.take_acts(), [AppEffect::AskCluster]);
     session.type_keys("2");
-    assert_eq!(session.take_acts(), [Effect::WatchCluster(false)]);
+    assert_eq!(session.take_acts(), [AppEffect::WatchCluster(false)]);
 }
 
 #[test]
@@ -417,7 +418,7 @@ fn the_cursor_follows_a_replica_that_the_user_selected() {
     assert_eq!(selected(&mut session), (1, "clicks-3 on 2".to_owned()));
     let mut facts = facts();
     facts.rows.retain(|row| !(row.partition.topic == "clicks" && row.broker == 3));
-    session.event(Event::Cluster(Box::new(facts)));
+    session.event(AppEvent::Cluster(Box::new(facts)));
     assert_eq!(selected(&mut session), (0, "clicks-3 on 2".to_owned()));
     session.type_keys("/orders\n");
     assert_eq!(selected(&mut session), (0, "orders-7 on 3".to_owned()));
@@ -445,7 +446,7 @@ fn a_sample_does_not_drag_an_untouched_cursor_down_the_list() {
     session.type_keys("\n");
     assert_eq!(selected(&mut session), (0, "orders-150 on 3".to_owned()));
     let next = lagging(healthy(200), |it| (it == 7).then_some(9));
-    session.event(Event::Cluster(Box::new(next)));
+    session.event(AppEvent::Cluster(Box::new(next)));
     assert_eq!(selected(&mut session), (0, "orders-7 on 3".to_owned()));
 }
 
@@ -454,7 +455,7 @@ fn a_sample_does_not_change_the_subject_of_a_command_being_typed() {
     let mut session = sampled(lagging(healthy(9), |it| (it == 5).then_some(9)));
     session.type_keys("\n:");
     let next = lagging(healthy(9), |it| (it == 7).then_some(9));
-    session.event(Event::Cluster(Box::new(next)));
+    session.event(AppEvent::Cluster(Box::new(next)));
     assert_eq!(selected(&mut session).1, "orders-5 on 3");
 }
 
@@ -480,7 +481,7 @@ fn estimate_in(row: &str) -> Option<i64> {
 /// In this recording the unsmoothed estimate of one partition reads never, 92 s, 200 s, never, 191 s, never, 342 s.
 #[test]
 fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
-    let recording = Recording::read(krescue::demo::cluster_recording(), "the demo").unwrap();
+    let recording = Recording::read(crate::demo::cluster_recording(), "the demo").unwrap();
     let samples = recording.facts.iter().filter_map(|it| match &it.fact {
         Fact::Cluster(facts) => Some((it.at, facts.rows.iter().any(ReplicaRow::catches_up))),
         _ => None,
@@ -492,8 +493,8 @@ fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
     session.type_keys("5");
     let mut estimates = Vec::new();
     for Recorded { at, fact } in recording.facts {
-        session.event(Event::Tick(at));
-        session.event(Recorded { at, fact }.into_event());
+        session.event(AppEvent::Tick(at));
+        session.event(Recorded { at, fact }.replayed());
         if !catching_up.contains(&at) {
             continue;
         }

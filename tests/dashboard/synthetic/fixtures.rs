@@ -1,0 +1,95 @@
+//! Sessions over the made-up facts, with the reports that a check of those facts gives.
+
+use std::sync::Arc;
+
+pub(super) use super::facts::*;
+use super::session::Session;
+use crate::app::state::advice::Advice;
+use crate::app::{AppEvent, PlanRequest};
+use crate::check::report::{BrokerState, Stage};
+use crate::check::step::{NextStep, StepKind};
+use crate::check::{CheckFacts, judge};
+use crate::plan::loss::{Holders, LossAccount, Outlook};
+use crate::plan::preflight::Problem;
+use crate::plan::{PlanKind, RecoveryPlan, StopState};
+use crate::present::offline::compare::damaged;
+use crate::present::offline::options::PartitionRepairs;
+
+pub(super) fn planned(plan: RecoveryPlan) -> AppEvent {
+    AppEvent::Planned {
+        plan: Arc::new(plan),
+        hash: HASH.to_owned(),
+        request: PlanRequest::default(),
+        unstored: None,
+        at: NOW,
+    }
+}
+
+/// A session whose broker is open and whose dirs are listed.
+pub(super) fn listed() -> Session {
+    let mut session = Session::new();
+    session.event(AppEvent::Opened(Box::new(broker())));
+    session.event(AppEvent::Listed(listing(StopState::Unclean)));
+    session
+}
+
+/// Begins a check whose preflight rules find `problems`.
+pub(super) fn begin_check(session: &mut Session, problems: Vec<Problem>) {
+    session.event(AppEvent::CheckStarted);
+    session.event(AppEvent::CheckScanStarted(session.state.now));
+    let facts = CheckFacts { broker: BrokerState::Stopped, by_rules: problems, ..CheckFacts::default() };
+    session.event(AppEvent::Report(Arc::new(judge(&facts, None)), None));
+}
+
+/// Ends the check with this scan, in the order of the event loop.
+pub(super) fn end_check(session: &mut Session, scan: RecoveryPlan) {
+    end_check_with_repairs(session, scan, Vec::new());
+}
+
+/// The trials that choose a step need files, so the step is given here: the remedy of a rule, a recovery if a partition
+/// is damaged, or else the start.
+pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, repairs: Vec<PartitionRepairs>) {
+    let scan = Arc::new(scan);
+    let mut facts = CheckFacts {
+        stage: Stage::Scanned,
+        broker: BrokerState::Stopped,
+        by_rules: session.state.world.logs.report().unwrap().problems.clone(),
+        scan: Some(Arc::clone(&scan)),
+        loss: LossAccount::of_plan(&scan, Outlook::StartNow, &|_| Holders::default()),
+        ..CheckFacts::default()
+    };
+    session.event(AppEvent::Report(Arc::new(judge(&facts, None)), None));
+    session.event(AppEvent::CheckScanned(Arc::clone(&scan)));
+
+    let remedy = facts.by_rules.iter().map(|it| &it.finding.next).find(|it| !it.is_empty());
+    let is_recovery = remedy.is_none() && !damaged(&scan).is_empty();
+    let step = NextStep::from(match remedy {
+        Some(remedy) => StepKind::Outside(remedy.clone()),
+        None if is_recovery => StepKind::Plan {
+            action: "recover the broker".to_owned(),
+            arguments: vec!["recover".to_owned()],
+            change: None,
+        },
+        None => StepKind::Start(None),
+    });
+    facts.stage = Stage::Complete;
+    let report = judge(&facts, None).with_next(Some(step.clone()));
+    let advice = Advice { step, repairs, is_recovery, at: session.state.now };
+    session.event(AppEvent::Report(Arc::new(report), Some(Arc::new(advice))));
+}
+
+/// Runs a check whose preflight rules find nothing.
+pub(super) fn check(session: &mut Session, scan: RecoveryPlan) {
+    begin_check(session, Vec::new());
+    end_check(session, scan);
+}
+
+/// A session with a plan. The check before it has found the same, unless the plan is no recovery.
+pub(super) fn with_plan(plan: RecoveryPlan) -> Session {
+    let mut session = listed();
+    let is_recovery = plan.act == PlanKind::Recover && plan.undoes.is_none();
+    check(&mut session, if is_recovery { plan.clone() } else { plan_of_nothing() });
+    session.event(planned(plan));
+    session.take();
+    session
+}

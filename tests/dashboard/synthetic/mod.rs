@@ -1,0 +1,22 @@
+//! The panes and dialogs over made-up facts, for the states that the demo broker's files do not give.
+//!
+//! No event loop runs. The verdict on a stopped broker is that of `check::judge`: see [`fixtures::end_check`].
+
+mod cluster_volumes;
+pub(super) mod facts;
+mod fixtures;
+mod flow;
+mod forms;
+mod keys;
+mod live;
+mod mirror;
+mod recovery;
+mod replicas;
+mod screens;
+mod segments;
+mod startup;
+mod stuck_follower;
+mod verdict;
+mod volumes;
+
+use super::{screen_text, session, sweep};
