@@ -145,7 +145,7 @@ impl WatchedJob {
         let facts = AppEvent::PlanFacts(Arc::new(facts));
         let event =
             AppEvent::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
-        Ok((Self::new(handle), [facts, event.into()]))
+        Ok((Self::new(handle), [facts, event]))
     }
 
     /// Returns the job's id.

@@ -140,7 +140,7 @@ fn finding_line(logs: &Logs, log_dir: &Path, dir_name: Option<&str>, finding: &F
         return None;
     }
     let subject = dir_name.unwrap_or(&dir.label);
-    Some((level, format!("{subject}: {}", gist(&finding))))
+    Some((level, format!("{subject}: {}", gist(finding))))
 }
 
 pub(super) fn verified(verified: Verified) -> (Level, String) {
