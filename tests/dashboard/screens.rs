@@ -5,7 +5,7 @@ use ratatui::style::{Color, Style};
 
 use super::fixtures::{Host, Plan, crashed, keep, keep_at, with_plan};
 use super::session::{Session, look};
-use super::sweep;
+use super::synthetic::sizes;
 use crate::tui::{Charset, Root};
 
 fn asked(plan: Plan) -> Session {
@@ -173,7 +173,7 @@ fn every_screen_fits_every_size() {
         let mut session = crashed();
         session.later(10_000);
         session.type_keys(keys);
-        for (width, height) in sweep::sizes(
+        for (width, height) in sizes(
             &[0, 1, 2, 3, 10, 39, 40, 41, 59, 79, 80, 103, 118, 120, 200, 500],
             [0, 1, 2, 3, 9, 10, 11, 23, 24, 26, 31, 50, 120],
         ) {

@@ -19,7 +19,7 @@ use super::fixtures::listed;
 use super::screen_text::shows_whole;
 use super::screens::keep;
 use super::session::Session;
-use super::sweep;
+use super::sizes;
 
 /// 94 s after the golden clusters were stopped.
 const READ_AT: Timestamp = Timestamp(1_796_047_300_000);
@@ -301,7 +301,7 @@ fn no_page_panics_at_any_size() {
     let mut session = read();
     for keys in ["", "n", "n\n", "\n", "f"] {
         session.type_keys(keys);
-        for (width, height) in sweep::sizes(&[0, 40, 41, 149, 150, 300], 0..32) {
+        for (width, height) in sizes(&[0, 40, 41, 149, 150, 300], 0..32) {
             assert_eq!(session.buffer(width, height).area.height, height);
         }
     }

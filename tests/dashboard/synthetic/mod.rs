@@ -20,3 +20,9 @@ mod verdict;
 mod volumes;
 
 use super::{screen_text, session, sweep};
+
+/// Returns a [`slice`] of all terminal sizes with these widths and heights.
+pub(super) fn sizes(widths: &[u16], heights: impl IntoIterator<Item = u16>) -> Vec<(u16, u16)> {
+    let with_each_width = |height| widths.iter().map(move |&width| (width, height));
+    sweep::slice(heights.into_iter().flat_map(with_each_width), 10).collect()
+}

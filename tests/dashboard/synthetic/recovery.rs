@@ -15,7 +15,7 @@ use super::fixtures::{
 };
 use super::screens::keep;
 use super::session::Session;
-use super::sweep;
+use super::sizes;
 
 /// Returns the first line of the pane that contains `text`. The header above the pane is skipped.
 pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
@@ -230,8 +230,7 @@ fn every_view_fits_every_size_with_long_names() {
         let mut session = with_plan(plan());
         session.event(AppEvent::Listed(dirs.clone()));
         session.type_keys(keys);
-        for (width, height) in sweep::sizes(&[0, 1, 40, 41, 59, 80, 116, 156, 500], [0, 1, 10, 11, 13, 18, 24, 40, 120])
-        {
+        for (width, height) in sizes(&[0, 1, 40, 41, 59, 80, 116, 156, 500], [0, 1, 10, 11, 13, 18, 24, 40, 120]) {
             let lines = session.screen(width, height).lines().count();
             assert!(width == 0 || lines == usize::from(height));
         }

@@ -19,7 +19,7 @@ use crossterm::event::KeyCode;
 use super::fixtures::{NOW, broker, listed};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
-use super::sweep;
+use super::sizes;
 
 /// A replica in sync on `broker`, of a partition that broker 1 leads.
 fn replica(topic: &str, partition: i32, broker: i32) -> ReplicaRow {
@@ -523,7 +523,7 @@ fn no_page_panics_at_any_size() {
     for keys in ["", "\n", "vvv", "d", "1"] {
         let mut session = sampled(facts.clone());
         session.type_keys(keys);
-        for (width, height) in sweep::sizes(&[0, 40, 41, 57, 107, 108, 109, 300], 0..30) {
+        for (width, height) in sizes(&[0, 40, 41, 57, 107, 108, 109, 300], 0..30) {
             assert_eq!(session.buffer(width, height).area.height, height);
         }
     }

@@ -20,7 +20,7 @@ use super::fixtures::{NOW, begin_check, broker, dirs, listing};
 use super::recovery::{line_with, with_metadata_log};
 use super::screens::{keep, keep_at};
 use super::session::Session;
-use super::sweep;
+use super::sizes;
 
 const KIB: u64 = 1024;
 
@@ -276,8 +276,7 @@ fn a_startup_fits_every_size() {
     for keys in ["", "2", "2:payments-1\n"] {
         let mut session = with(BootReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
         session.type_keys(keys);
-        for (width, height) in
-            sweep::sizes(&[0, 1, 2, 39, 40, 59, 80, 104, 120, 200, 500], [0, 1, 9, 10, 16, 24, 32, 50, 120])
+        for (width, height) in sizes(&[0, 1, 2, 39, 40, 59, 80, 104, 120, 200, 500], [0, 1, 9, 10, 16, 24, 32, 50, 120])
         {
             session.screen(width, height);
         }

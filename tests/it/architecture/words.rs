@@ -27,8 +27,8 @@ const TYPED_TEXT: &[&str] = &["app/state/replicas/table.rs", "app/state/segments
 /// The one reader of each sentence or keyword that a stored file or public type holds in place of a value.
 const STORED_SENTENCES: &[&str] = &[
     "app/state/logs/mod.rs",
+    "compat/live_apply.rs",
     "log/finding.rs",
-    "ops/admin/apply.rs",
     "plan/salvage/refusal.rs",
     "plan/version_source.rs",
     "present/admin/next_check.rs",

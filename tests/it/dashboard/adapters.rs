@@ -7,10 +7,10 @@ use krescue::app::state::{PROMPT_GUARD_MS, TemporaryChange};
 use krescue::app::{Effect, Event};
 use krescue::disk::RealStorage;
 use krescue::engine::{PlanSpec, TruncationSpec, plan_here};
-use krescue::plan::{LiveAction, LiveLoss, LiveMirrors, LivePlan, OnLoss, RecoveryPlan, StopState};
+use krescue::plan::{LiveAction, LiveLoss, LiveMirrors, LivePlan, OnLoss, RecoveryPlan, ReplicaEvidence, StopState};
 use krescue::terms::{Offset, TopicPartition};
 
-use super::facts::{NOW, broker, listing};
+use super::facts::{NOW, broker, evidence, listing};
 use super::fixtures::{listed, planned};
 use super::session::Session;
 
@@ -26,7 +26,9 @@ fn scanned(folder: &tempfile::TempDir) -> (Session, PlanSpec) {
         dir.path.clone_from(path);
         dir.partitions.clear();
     }
-    let spec = PlanSpec::new(demo.log_dirs, demo.kafka_version, demo.now);
+    let mut spec = PlanSpec::new(demo.log_dirs, demo.kafka_version, demo.now);
+    let replicas = ReplicaEvidence { isr: vec![1], as_of: demo.now, ..evidence() };
+    spec.replicas = Arc::new(move |_| Some(replicas.clone()));
     let mut session = Session::new();
     session.event(Event::Opened(Box::new(broker())));
     session.event(Event::Listed(dirs));

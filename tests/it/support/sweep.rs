@@ -47,12 +47,6 @@ pub(crate) fn cases(all: u32) -> u32 {
     if is_exhaustive() { all } else { all / 5 }
 }
 
-/// Returns a [`slice`] of all terminal sizes with these widths and heights.
-pub(crate) fn sizes(widths: &[u16], heights: impl IntoIterator<Item = u16>) -> Vec<(u16, u16)> {
-    let with_each_width = |height| widths.iter().map(move |&width| (width, height));
-    slice(heights.into_iter().flat_map(with_each_width), 10).collect()
-}
-
 /// Returns the number in an environment variable.
 pub(crate) fn setting(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().unwrap())

@@ -24,7 +24,7 @@ use crossterm::event::KeyCode;
 use super::fixtures::{NOW, broker, listed, listing};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
-use super::sweep;
+use super::sizes;
 use host::{MIB, assert_shows, facts, line_with, log, map_of, on_pane, set_presence, with_facts};
 
 /// Returns how many reads were asked for since the last call.
@@ -431,7 +431,7 @@ fn any_size_and_any_name_can_be_drawn() {
     for keys in ["", "3", "3\n", "3G\n", "3W1d", "3\nW1d"] {
         let mut session = with_facts(facts.clone());
         session.type_keys(keys);
-        for (width, height) in sweep::sizes(&[0, 1, 39, 40, 41, 57, 80], 0..20) {
+        for (width, height) in sizes(&[0, 1, 39, 40, 41, 57, 80], 0..20) {
             let lines = session.screen(width, height).lines().count();
             assert_eq!(lines, usize::from(height));
         }
