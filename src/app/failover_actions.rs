@@ -3,7 +3,8 @@
 use super::state::{MirrorRow, State, TemporaryChange};
 use crate::plan::LiveAction;
 use crate::present::mirror::failover::{FailoverAction, FailoverRequest};
-use crate::terms::shell;
+use crate::terms::command_line::Word;
+use crate::terms::{CommandLine, Placeholder, shell};
 
 fn request(state: &State, act: FailoverAction) -> Result<FailoverRequest, String> {
     let Some(Ok(world)) = &state.shown().mirror else {
@@ -41,7 +42,8 @@ pub(super) fn refusal(state: &State, request: &FailoverRequest) -> Option<String
     }
     if !matches!(&world.mirror, Some(Ok(mirror)) if mirror.living.contains(target)) {
         return Some(format!(
-            "the address of {target} is unknown: run krescue mirror --cluster {target}=HOST:PORT",
+            "the address of {target} is unknown: run {}",
+            CommandLine::mirror().cluster(Word::pair(target, Placeholder::Address)),
             target = shell::quote_display(&target)
         ));
     }

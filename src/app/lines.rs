@@ -6,9 +6,9 @@ use super::action::PaneId;
 use super::operation::repair_choices;
 use super::state::{DetailItem, MirrorPage, MirrorRow, ShownPlan, State};
 use crate::present::cleanup::request::Copies;
-use crate::present::command_line::subcommand_of;
+use crate::present::command_line::command_of;
 use crate::present::offline::decision::option_name;
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 #[doc(hidden)]
 pub use crate::compat::app::lines::*;
@@ -16,16 +16,14 @@ pub use crate::compat::app::lines::*;
 /// Returns a `krescue` command for the open broker.
 fn command(state: &State, arguments: &[&str]) -> String {
     let flags = state.shown().broker.iter().flat_map(|broker| &broker.flags);
-    let words = ["krescue"].into_iter().chain(flags.map(String::as_str));
-    let words: Vec<_> = words.chain(arguments.iter().copied()).map(shell::quote).collect();
-    words.join(" ")
+    CommandLine::text_of(flags.map(String::as_str).chain(arguments.iter().copied()))
 }
 
 /// Returns the command that applies a plan.
 pub(crate) fn plan_command(state: &State, shown: &ShownPlan) -> String {
     let start = match &state.view.dialogs.facts_of(shown).arguments {
-        Some(arguments) => format!("krescue {}", shell::join(arguments)),
-        None => format!("{} {}", command(state, &[]), subcommand_of(&shown.plan)),
+        Some(arguments) => CommandLine::text_of(arguments),
+        None => format!("{} {}", command(state, &[]), command_of(&shown.plan).arguments_text()),
     };
     format!("{start} --apply --yes {}", short_hash(&shown.hash))
 }
@@ -36,10 +34,10 @@ pub fn lines(state: &State) -> Vec<String> {
     let world = state.shown();
     let mut lines = Vec::new();
     if let Some(viewer) = &state.view.dialogs.viewer {
-        let dir = shell::quote_path(viewer.partition.log_dir.join(&viewer.partition.name));
+        let dir = &viewer.partition.log_dir.join(&viewer.partition.name);
         let from = viewer.selected().map_or(0, |it| it.first.0);
         lines.push("# Print these records".to_owned());
-        lines.push(format!("krescue export {dir} --from-offset {from}"));
+        lines.push(CommandLine::export().target(dir).from_offset(from).to_string());
     }
     if state.view.pane == PaneId::Segments {
         lines.extend(segment_lines(state, &line));
@@ -63,7 +61,7 @@ pub fn lines(state: &State) -> Vec<String> {
         {
             lines.push("# Dump the selected file".to_owned());
             let path = path.display().to_string();
-            lines.push(format!("krescue dump {}", shell::quote_path(&path)));
+            lines.push(CommandLine::dump().file(std::path::Path::new(&path)).to_string());
             let kind = crate::app::state::Detail::items(world, row);
             if matches!(kind.get(detail.cursor), Some(DetailItem::Segment(_))) {
                 let path = shell::quote(&path);
@@ -87,8 +85,8 @@ pub fn lines(state: &State) -> Vec<String> {
     }
     if let Some(super::state::WorkKind::Apply { job, .. }) = world.work.as_ref().map(|w| &w.kind) {
         lines.push("# Follow or stop the job".to_owned());
-        lines.push("krescue jobs".to_owned());
-        lines.push(format!("krescue stop {}", shell::quote(job)));
+        lines.push(CommandLine::jobs().to_string());
+        lines.push(CommandLine::stop().job(job).to_string());
     }
     lines
 }
@@ -139,10 +137,9 @@ fn mirror_lines(state: &State) -> Vec<String> {
         return vec![];
     };
     let line = |words: &[&str]| {
-        let words = ["krescue", "mirror"].iter().chain(words).copied();
+        let words = ["mirror"].iter().chain(words).copied();
         let sources = world.words.iter().map(String::as_str);
-        let words: Vec<String> = words.chain(sources).map(shell::quote).collect();
-        words.join(" ")
+        CommandLine::text_of(words.chain(sources))
     };
     let mut lines = vec!["# Inspect MirrorMaker 2".to_owned(), line(&["flows", "--partitions"]), line(&["lint"])];
     let flow = match &state.view.mirror.page {

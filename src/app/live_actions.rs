@@ -11,7 +11,7 @@ use super::cluster_volumes;
 use super::operation::{MenuItem, Operation, RISK_IN_PLAN};
 use super::state::replicas::ReplicaPage;
 use super::state::{State, Subject, TemporaryChange};
-use crate::present::admin::restore_arguments;
+use crate::present::admin::restoring;
 use crate::present::confirm::class_word;
 use crate::present::facts::BackupFacts;
 use crate::present::text::with_period;
@@ -281,8 +281,7 @@ pub(super) fn restorable(state: &State) -> Vec<BackupFacts> {
         let request = change.plan.restore_request();
         let mut newer = changes.iter().skip(index + 1);
         let why_not = if request.is_none() {
-            let arguments = restore_arguments(&change.plan);
-            Some(format!("it belongs to a failover. Run krescue {arguments}"))
+            restoring(&change.plan).map(|command| format!("it belongs to a failover. Run {command}"))
         } else if state.world.is_of_another_cluster(change) {
             Some("it was made to another cluster".to_owned())
         } else {

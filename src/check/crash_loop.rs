@@ -3,7 +3,7 @@
 use crate::observe::server_log::{BootEnd, BootPhase};
 use crate::observe::{Attempt, BootReport, History, TimeEstimate};
 use crate::plan::preflight::ASSUMED_RATES;
-use crate::terms::{Timestamp, shell};
+use crate::terms::{CommandLine, Timestamp, shell};
 
 use crate::present::text;
 
@@ -348,13 +348,15 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
     let stop = "Stopping discards all progress";
     if kill.is_some() {
         return Some(format!(
-            "this startup will not finish: raise the limit, or stop the broker, run krescue recover --hand-over clean and start it again ({offline_text} in total)"
+            "this startup will not finish: raise the limit, or stop the broker, run {} and start it again ({offline_text} in total)",
+            CommandLine::recover().hand_over("clean")
         ));
     }
     Some(match offline {
         Some(offline) if offline < left => format!(
-            "recovering offline is faster: {offline_text} instead of {}. Stop the broker, run krescue recover --hand-over clean and start it again. {stop}",
-            text::duration(left)
+            "recovering offline is faster: {offline_text} instead of {}. Stop the broker, run {} and start it again. {stop}",
+            text::duration(left),
+            CommandLine::recover().hand_over("clean")
         ),
         _ => format!(
             "wait: the startup needs {} more, and an offline recovery takes {offline_text}. {stop}",

@@ -8,7 +8,7 @@ use crate::format::file_name::DirName;
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
-use crate::terms::{IoFailure, Order, shell};
+use crate::terms::{CommandLine, IoFailure, Order, Placeholder};
 
 /// The findings of one partition dir.
 #[derive(Debug, Clone, Copy)]
@@ -91,8 +91,8 @@ pub(super) fn failing_disks(problems: &[Problem]) -> Vec<Problem> {
     let warning = |dir: &Path| {
         let text = "The disk of this log dir is failing, and more of it may become unreadable.";
         let next = format!(
-            "Check the kernel log. To copy its partitions to another disk, run: krescue evacuate {} --to DIR",
-            shell::quote(dir)
+            "Check the kernel log. To copy its partitions to another disk, run: {}",
+            CommandLine::evacuate().dir(dir).to(Placeholder::Dir)
         );
         let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::FailsLater, text);
         Problem { rule: "failed_disk", ..problem.severity(Severity::Warning).dir(dir).next(next) }

@@ -17,6 +17,7 @@ use crate::ops::admin::workflow::{client_options, krescue_command};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::leaders::next_step::after_apply;
 use crate::ops::next_step::Proposal;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PlanFormat};
 use crate::present::admin::report::kafka_instructions;
@@ -233,8 +234,7 @@ impl<'a> AdminRun<'a> {
         let Some(keep) = live.keep_request().filter(|_| live.limits_size()) else {
             return Some((RESTORE_LATER, restore));
         };
-        let arguments = format!("{} --apply", shell::join(keep.arguments()));
-        Some((KEEP_LIMIT, krescue_command(self.context, &arguments)))
+        Some((KEEP_LIMIT, keep.command_line().apply().with(&planning_options(self.context)).to_string()))
     }
 
     /// Reports an apply that was refused or has failed.
@@ -269,9 +269,9 @@ impl<'a> AdminRun<'a> {
         let Some(live) = plan.live() else {
             return Ok(());
         };
-        if let Some(arguments) = admin::what_if_arguments(live) {
+        if let Some(what_if) = admin::what_if_command(live) {
             writeln!(self.out, "To preview each segment, on a broker's host:")?;
-            writeln!(self.out, "  {}", output::command(krescue_command(self.context, &arguments)))?;
+            writeln!(self.out, "  {}", output::command(what_if.with(&planning_options(self.context))))?;
         }
         let (command, input) = kafka_instructions(live, &client_options(self.context, &self.live.client));
         writeln!(self.out, "The same change with Kafka's own tools:")?;

@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use crate::ops::{Exit, OpError};
+use crate::terms::CommandLine;
 
 impl OpError {
     /// Writes the message, each cause and each next step on a line of its own.
@@ -19,7 +20,7 @@ impl OpError {
         for hint in &self.hints {
             writeln!(to, "  next: {hint}")?;
         }
-        writeln!(to, "  help: krescue explain {}", self.code)
+        writeln!(to, "  help: {}", CommandLine::explain().code(self.code.to_string()))
     }
 }
 

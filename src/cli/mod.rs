@@ -13,6 +13,8 @@ mod freed_report;
 mod help;
 mod output;
 mod planning;
+#[cfg(test)]
+mod printed_tests;
 mod report;
 mod run;
 mod signals;

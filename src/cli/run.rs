@@ -24,6 +24,7 @@ use crate::ops::mirror::input_files::halted_connectors;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::ClusterRequest;
 use crate::settings::Flags;
+use crate::terms::CommandLine;
 use crate::terms::printable::{is_unprintable, printable};
 
 /// Parses `words` (the program's name first), runs the command and prints any error. Returns the exit code.
@@ -155,7 +156,10 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
     let ignores_record =
         matches!(command, Some(Command::AcceptLoss(_) | Command::Evacuate(_) | Command::Elect(_) | Command::Groups(_)));
     if global.record.is_some() && !ignores_record && !matches!(command, None | Some(Command::Watch(_))) {
-        return Err(OpError::usage("--record works only with the dashboard and with `krescue watch`"));
+        return Err(OpError::usage(format!(
+            "--record works only with the dashboard and with `{}`",
+            CommandLine::watch()
+        )));
     }
     Ok(warn_of_hidden_settings(invocation))
 }

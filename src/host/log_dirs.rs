@@ -9,7 +9,7 @@ use crate::engine::is_failed_dir;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 impl Host {
     /// Checks whether `dir` was read, and has none of the files that prove a log dir.
@@ -79,7 +79,7 @@ impl Candidate {
                 Ok(_) => {}
             }
         }
-        error.hint("Check the name. This lists the partitions: krescue segments")
+        error.hint(format!("Check the name. This lists the partitions: {}", CommandLine::segments()))
     }
 }
 
@@ -91,5 +91,5 @@ fn missing(wanted: &[TopicPartition], is_there: impl Fn(&TopicPartition) -> bool
 fn not_readable(what: &str, cause: &str) -> OpError {
     OpError::failed(format!("{what} may be in a log dir that cannot be used: {}", cause.trim_end_matches('.')))
         .code(ErrorCode::LogDirInvalid)
-        .hint("It is in none of the other log dirs. For the next step, run: krescue preflight")
+        .hint(format!("It is in none of the other log dirs. For the next step, run: {}", CommandLine::preflight()))
 }

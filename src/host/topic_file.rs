@@ -12,6 +12,7 @@ use crate::ops::Context;
 use crate::ops::retention::ReportedSettings;
 use crate::present::text::plural;
 use crate::settings::topic_config::{TopicConfigFile, TopicEntry};
+use crate::terms::CommandLine;
 
 /// Returns the problems of the `--topic-config` file, for a command whose report has no place for them.
 pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {
@@ -129,7 +130,7 @@ pub(super) fn absent_topics(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec
             Some((name, number)) if on_disk.contains(name) && number.parse::<u32>().is_ok() => {
                 format!("Settings apply to topics, not partitions: write {name}.")
             }
-            _ => "Check the spelling. krescue segments lists the topics.".to_owned(),
+            _ => format!("Check the spelling. {} lists the topics.", CommandLine::segments()),
         };
         findings.push(unused(Severity::Warning, text).next(next));
     }

@@ -11,7 +11,7 @@ use super::lag::flow_status;
 use super::policy::PolicyClass;
 use super::write_access::{WriteAccess, rights_on_target, write_rights};
 use crate::format::quantity::{counted, duration_text, short_list};
-use crate::terms::{Timestamp, shell};
+use crate::terms::{CommandLine, Placeholder, Timestamp, shell};
 
 /// How long a group without members keeps its commits unless `offsets.retention.minutes` says otherwise: 7 days.
 const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
@@ -38,8 +38,8 @@ pub struct PromoteStep {
 
 /// Returns the steps of a promotion in their order.
 pub fn promote_steps(facts: &Facts, flow: &Flow, now: Timestamp) -> Vec<PromoteStep> {
-    let name = shell::quote_display(&flow.name);
-    let write = format!("krescue mirror failover {name} … --csv DIR");
+    let write =
+        CommandLine::mirror_failover().flow(flow.name.to_string()).and_so_on().csv(Placeholder::Dir).to_string();
     checklist(facts, flow, now, vec![write, RESET_FROM_FILE.to_owned()])
 }
 

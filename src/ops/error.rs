@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use super::ErrorCode;
 use crate::engine::EngineError;
 use crate::settings::SettingsError;
-use crate::terms::rights;
+use crate::terms::{CommandLine, rights};
 
 /// The exit code of the process. Scripts rely on these numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -212,11 +212,14 @@ impl From<EngineError> for OpError {
             EngineError::NoSuchPlan { .. } => {
                 (Exit::Refused, "Check the hash, and use the same --state-dir as when the plan was made.")
             }
-            EngineError::CannotUndo { .. } => {
-                (Exit::Refused, "Nothing was changed. List the plans that can be undone: krescue quarantine ls")
-            }
+            EngineError::CannotUndo { .. } => (
+                Exit::Refused,
+                &*format!("Nothing was changed. List the plans that can be undone: {}", CommandLine::quarantine_list()),
+            ),
             EngineError::Refused { .. } => (Exit::Refused, "Nothing was changed."),
-            EngineError::NoSuchJob { .. } => (Exit::Failed, "List the jobs and their ids: krescue jobs"),
+            EngineError::NoSuchJob { .. } => {
+                (Exit::Failed, &*format!("List the jobs and their ids: {}", CommandLine::jobs()))
+            }
             EngineError::StateInsideLogDir { .. } => (Exit::Usage, "Choose a --state-dir outside the log dirs."),
             EngineError::StateDamaged { .. } => (
                 Exit::Failed,

@@ -13,8 +13,8 @@ use crate::host::hung_dirs::check_answering;
 use crate::host::{Candidate, find_candidates, only_candidate, presence_of};
 use crate::present::text::{plural, rate};
 use crate::settings::{BrokerConfig, Source, Sourced};
-use crate::terms::rights;
-use crate::terms::{TopicPartition, shell};
+use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, Placeholder, rights};
 
 /// Where to look for the partitions.
 #[derive(Debug, Clone, Copy)]
@@ -201,7 +201,7 @@ impl ExportSelection {
 
     /// Chooses the current directory of a partition, or else its only one.
     fn choose(&mut self, partition: &TopicPartition, replicas: Vec<Replica>) -> Result<Replica, OpError> {
-        let command = |replica: &Replica| format!("krescue export {}", shell::quote_path(&replica.dir));
+        let command = |replica: &Replica| CommandLine::export().target(&replica.dir).to_string();
         let (mut best, mut others): (Vec<_>, Vec<_>) = replicas.into_iter().partition(|it| it.is_current);
         if best.is_empty() {
             best = std::mem::take(&mut others);
@@ -266,7 +266,7 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
     if !has_segments(dir)? {
         return Err(OpError::usage(format!("{} has no segments", dir.display()))
             .code(ErrorCode::PartitionNotFound)
-            .hint(format!("To search below it, run: krescue export TOPIC --from {}", shell::quote_path(dir))));
+            .hint(format!("To search below it, run: {}", CommandLine::export().target(Placeholder::Topic).from(dir))));
     }
     // `absolute` keeps the name of a symbolic link, but cannot resolve `..`.
     let dir = std::path::absolute(dir)
@@ -282,11 +282,11 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
         (Some(partition), Some(target)) => {
             return Err(OpError::usage(format!("{} holds {partition}, not {target}", dir.display()))
                 .code(ErrorCode::PartitionNotFound)
-                .hint(format!("Run: krescue export {}", shell::quote_path(&dir))));
+                .hint(format!("Run: {}", CommandLine::export().target(&dir))));
         }
         (None, _) => target.and_then(as_partition).ok_or_else(|| {
             OpError::usage(format!("the name of {} does not show its partition", dir.display()))
-                .hint(format!("Run: krescue export TOPIC-N --from {}", shell::quote_path(&dir)))
+                .hint(format!("Run: {}", CommandLine::export().target(Placeholder::TopicPartition).from(&dir)))
         })?,
     };
     Ok(Replicas::from([(partition, vec![Replica { dir, is_current }])]))
@@ -305,10 +305,10 @@ fn matching(found: Replicas, target: &str, place: &str) -> Result<Replicas, OpEr
             .hint("Check the name. For a copy, pass --from DIR. For the quarantine, pass --plan HASH.")),
         (2.., Some(TopicPartition { topic, partition })) => {
             Err(OpError::usage(format!("the name {target} is both a topic and a partition"))
-                .hint(format!("For the topic, run: krescue export {}", shell::quote(format!("{target}:"))))
+                .hint(format!("For the topic, run: {}", CommandLine::export().target(format!("{target}:"))))
                 .hint(format!(
-                    "For the partition, run: krescue export {}",
-                    shell::quote(format!("{topic}:{partition}"))
+                    "For the partition, run: {}",
+                    CommandLine::export().target(format!("{topic}:{partition}"))
                 )))
         }
         _ => Ok(found),

@@ -16,7 +16,7 @@ use crate::format::argument::parse_partition;
 use crate::host::HostAccess;
 use crate::host::{Candidate, Host, cluster_topic_settings, find_candidates, presence_of};
 use crate::present::prescan::{PassProblem, PassReport};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// The settings are read again after this many passes. That can cost more than a pass.
 const PASSES_PER_REFRESH: u64 = 10;
@@ -153,13 +153,14 @@ fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: 
             "disk_error",
             format!(
                 "The disk of {dir} had an error: {cause}. Its saved scan is deleted, and it is skipped until the host \
-             restarts. Check the disk, then run: krescue verify"
+             restarts. Check the disk, then run: {}",
+                CommandLine::verify()
             ),
         ),
         PassFailure::Corrupt(path) => {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            let only = parse_partition(&name).map(|it| format!(" --partition {}", shell::quote_display(&it)));
-            let command = format!("krescue{} verify{}", location_options(context), only.unwrap_or_default());
+            let only = CommandLine::verify().each(parse_partition(&name), |line, it| line.partition(&it));
+            let command = only.with(&location_options(context));
             (
                 "corrupt_batch",
                 format!("The partition {name} has a corrupt batch, and its scan stops there. Next: {command}"),

@@ -52,7 +52,7 @@ pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, par
 pub(crate) use crate::format::quantity::duration_text;
 pub(crate) use admin::{
     AdminChange, AdminPlan, BrokerResult, ChangeRequest, ClusterAction, ClusterPlan, ClusterRequest, DeletionTimes,
-    Election, MOVE_THROTTLE, NothingFreed, Pace, PlanFormat, Reassignment, ReplicaOrder, abort_arguments,
+    Election, MOVE_THROTTLE, NothingFreed, Pace, PlanFormat, Reassignment, ReplicaOrder, abort_command,
     kafka_abort_command,
 };
 pub(crate) use backup::WayBack;

@@ -2,9 +2,10 @@
 
 use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::terms::CommandLine;
 
 /// Returns how another replica helps with a finding, as a clause.
-fn help(finding: &Finding) -> Option<&'static str> {
+fn help(finding: &Finding) -> Option<String> {
     use FindingCode as Code;
     // The repair options of a recovery say whether the leader can replace damaged records.
     if finding.severity == Severity::Routine || finding.damage.is_some() || finding.is_cut() {
@@ -14,19 +15,19 @@ fn help(finding: &Finding) -> Option<&'static str> {
     let is_segment = file.is_some_and(|it| it.is_log());
     Some(match finding.code {
         Code::Refused if finding.severity == Severity::Fatal => {
-            "krescue recover shows whether Kafka can refetch it from the leader"
+            format!("{} shows whether Kafka can refetch it from the leader", CommandLine::recover())
         }
         Code::SegmentMissing | Code::SegmentEmptied | Code::SegmentDropped => {
-            "compare this replica with the other replicas before this broker becomes leader"
+            "compare this replica with the other replicas before this broker becomes leader".to_owned()
         }
         Code::SegmentTooLarge | Code::NotAFile if is_segment => {
-            "you can copy the partition directory from another replica while that broker is stopped"
+            "you can copy the partition directory from another replica while that broker is stopped".to_owned()
         }
-        Code::DuplicatePartition => "compare both copies with the other replicas",
+        Code::DuplicatePartition => "compare both copies with the other replicas".to_owned(),
         Code::OffsetsGoBack | Code::OffsetOverflow | Code::LeaderEpochsChanged | Code::IndexCorrupt
             if is_segment && !finding.next.is_empty() =>
         {
-            "compare this replica with the other replicas, and refetch it if it differs"
+            "compare this replica with the other replicas, and refetch it if it differs".to_owned()
         }
         _ => return None,
     })

@@ -3,7 +3,7 @@
 use super::PartitionPlan;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Timestamp};
 
 /// How far a timestamp may be in the future, in ms.
 const FUTURE_MS: i64 = 3_600_000;
@@ -36,7 +36,7 @@ pub fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
                 Finding::new(FindingCode::OffsetsGoBack, Severity::Loss, text)
                     .file(file)
                     .offset(next.base_offset)
-                    .next("Check both segments for duplicate records with krescue dump."),
+                    .next(format!("Check both segments for duplicate records with {}.", CommandLine::dump())),
             );
         } else if end < next.base_offset && !log.config.compact {
             let text = format!(

@@ -1,18 +1,14 @@
 //! The parts of printed shell commands: option values, hashes and quoting.
 
-use std::path::Path;
-
+use crate::plan::evacuation::evacuation_command;
 use crate::plan::{HandOver, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
-use crate::terms::shell;
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::{Cleanup, Truncate};
+use crate::terms::{CommandLine, TopicPartition, shell};
 
 /// Returns the option of `truncate` for `target`.
 pub fn truncation_option(target: TruncationTarget) -> String {
-    match target {
-        TruncationTarget::Offset(offset) => format!("--delete-from {offset}"),
-        TruncationTarget::Epoch(epoch) => format!("--to-epoch {epoch}"),
-        TruncationTarget::HighWatermark => "--to-high-watermark".to_owned(),
-        TruncationTarget::LastStable => "--to-last-stable".to_owned(),
-    }
+    with_target(CommandLine::truncate(), target).build().arguments().split_off(1).join(" ")
 }
 
 /// Returns the value of `--hand-over`.
@@ -34,45 +30,48 @@ pub fn quote(word: &str) -> String {
     shell::quote(word)
 }
 
-/// Returns the subcommand and the arguments that accept the hash of `plan`.
-pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
+/// Returns the command that accepts the hash of `plan`.
+pub(crate) fn command_of(plan: &RecoveryPlan) -> CommandLine {
     if let Some(undone) = &plan.undoes {
-        return format!("undo {}", short_hash(undone));
+        return CommandLine::undo().plan(short_hash(undone)).build();
     }
     if let Some(it) = plan.evacuation() {
-        return shell::join(crate::plan::evacuation::command_words(&it.source.path, it.targets()));
+        return evacuation_command(&it.source.path, it.targets()).build();
     }
     if plan.is_balance() {
-        return "balance".to_owned();
+        return CommandLine::balance().build();
     }
     let with_arguments = plan.partitions().find_map(|log| match &log.verdict {
-        Verdict::Truncate(cut) => {
-            let partition = log.topic_partition.as_ref()?;
-            Some(format!(
-                "truncate {partition} {}",
-                truncation_option(cut.asked),
-                partition = shell::quote_display(&partition)
-            ))
-        }
+        Verdict::Truncate(cut) => Some(truncation(log.topic_partition.as_ref()?, cut.asked).build()),
         Verdict::Salvage(_) if plan.act == PlanKind::Salvage => {
-            let partition = log.topic_partition.as_ref()?.to_string();
-            Some(format!("salvage {}", shell::quote(partition)))
+            Some(CommandLine::salvage().partition(log.topic_partition.as_ref()?).build())
         }
-        Verdict::Move(relocation) if plan.act == PlanKind::Move => Some(move_words(&log.dir_name, &relocation.to)),
+        Verdict::Move(relocation) if plan.act == PlanKind::Move => {
+            Some(CommandLine::move_replica().partition(&log.dir_name).to(&relocation.to).build())
+        }
         _ => None,
     });
-    let fixed = match plan.act {
-        PlanKind::Mend if plan.accepts_losses() => "accept-loss",
-        PlanKind::Mend => "preflight --fix",
-        PlanKind::Metadata(method) => method.command(),
-        PlanKind::CleanUp if plan.beside_broker => "cleanup --stale-files --while-running",
-        PlanKind::CleanUp => "cleanup --stale-files",
-        PlanKind::Recover | PlanKind::Truncate | PlanKind::Move | PlanKind::Salvage => "recover",
-    };
-    with_arguments.unwrap_or_else(|| fixed.to_owned())
+    with_arguments.unwrap_or_else(|| match plan.act {
+        PlanKind::Mend if plan.accepts_losses() => CommandLine::accept_loss().build(),
+        PlanKind::Mend => CommandLine::preflight().fix().build(),
+        PlanKind::Metadata(method) => method.subcommand().into(),
+        PlanKind::CleanUp => {
+            CommandLine::cleanup().stale_files().when(plan.beside_broker, Builder::<Cleanup>::while_running).build()
+        }
+        PlanKind::Recover | PlanKind::Truncate | PlanKind::Move | PlanKind::Salvage => CommandLine::recover().build(),
+    })
 }
 
-/// Returns the subcommand that moves a partition.
-pub(crate) fn move_words(partition: &str, to: &Path) -> String {
-    format!("move {partition} --to {}", shell::quote(to.as_os_str()), partition = shell::quote_display(&partition))
+/// Returns the command that truncates `partition`.
+pub(crate) fn truncation(partition: &TopicPartition, target: TruncationTarget) -> Builder<Truncate> {
+    with_target(CommandLine::truncate().partition(partition), target)
+}
+
+fn with_target(line: Builder<Truncate>, target: TruncationTarget) -> Builder<Truncate> {
+    match target {
+        TruncationTarget::Offset(offset) => line.delete_from(offset),
+        TruncationTarget::Epoch(epoch) => line.to_epoch(epoch),
+        TruncationTarget::HighWatermark => line.to_high_watermark(),
+        TruncationTarget::LastStable => line.to_last_stable(),
+    }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::text;
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Timestamp};
 
 /// After ten default intervals without a pass, `prescan` has probably stopped.
 const STALE_SECONDS: u64 = 600;
@@ -50,9 +50,9 @@ impl CrashCost {
 }
 
 /// Says how to shorten the recovery, unless `prescan` is running.
-pub(crate) fn remedies(costs: &[CrashCost], now: Timestamp) -> Option<&'static str> {
+pub(crate) fn remedies(costs: &[CrashCost], now: Timestamp) -> Option<String> {
     let mut scans = costs.iter().filter_map(|it| it.saved);
     scans
         .all(|it| it.age_seconds(now) > STALE_SECONDS)
-        .then_some("To recover sooner, run krescue prescan or lower segment.bytes.")
+        .then(|| format!("To recover sooner, run {} or lower segment.bytes.", CommandLine::prescan()))
 }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use super::leaders::names;
 use super::text::{bytes, plural, topic_list};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::terms::CommandLine;
 
 /// The dashboard's key for `quarantine save`.
 pub(crate) const SAVE_KEY: char = 'Z';
@@ -46,7 +47,8 @@ impl RemovedSegments {
             ),
             Copies::Outdated(dir) | Copies::Current(dir) => {
                 let step = format!(
-                    "Stop the broker, and run krescue preflight. If no other replica has the records, first copy them back from {}",
+                    "Stop the broker, and run {}. If no other replica has the records, first copy them back from {}",
+                    CommandLine::preflight(),
                     dir.display()
                 );
                 return Diagnosis::new(

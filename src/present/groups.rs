@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::text::{offset, plural};
 use crate::format::argument::is_named;
 use crate::plan::SavedCommit;
-use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+use crate::terms::{CommandLine, LeaderEpoch, Offset, TopicPartition};
 
 pub(crate) const LOG_END_NOTE: &str = "Where no plan and no leader epoch shows the cut, the reset goes to the log end. \
     The group then skips any records that were written since the loss.";
@@ -156,7 +156,7 @@ impl GroupReport {
         let is_missing = |name: &&String| self.rows.iter().all(|it| it.group != **name);
         match named.iter().find(is_missing) {
             Some(name) if self.unknown.is_empty() && self.share_groups.is_empty() => {
-                Err(format!("group {name} has no commits. List the groups with krescue groups"))
+                Err(format!("group {name} has no commits. List the groups with {}", CommandLine::groups()))
             }
             _ => Ok(()),
         }

@@ -11,6 +11,7 @@ use crate::check::health::{Health, HealthCause, StartupProgress};
 use crate::check::step::{NextStep, StepKind};
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::DirState;
+use crate::terms::CommandLine;
 
 const WAIT_FOR_SYNC: &str = "wait until the replicas are in sync.";
 
@@ -171,7 +172,7 @@ pub(crate) fn health_step(health: &Health) -> NextStep {
             see_replicas("to see why.", "fix the cause. The verdict then changes by itself.")
         }
         HealthCause::InSync { only_here: Some(0), .. } => {
-            StepKind::Plain("nothing to do. Before a stop, run krescue preflight --stop.".to_owned())
+            StepKind::Plain(format!("nothing to do. Before a stop, run {}.", CommandLine::preflight().stop()))
         }
         HealthCause::InSync { only_here: Some(only), .. } => StepKind::Plain(format!(
             "nothing to do. Stopping this broker takes {} offline.",

@@ -10,13 +10,20 @@ use super::text::{offset, plural, sentence};
 use crate::plan::election::RankedReplica;
 use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount};
 use crate::plan::{Class, ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment};
-use crate::terms::{Offset, TopicPartition, shell};
+use crate::terms::command_line::Subcommand;
+use crate::terms::{CommandLine, GlobalOptions, Offset, Placeholder, TopicPartition, shell};
 
 /// How many replicas that truncate get a note with their export command.
 const MAX_EXPORT_NOTES: usize = 5;
 
-pub(crate) const BETTER_HERE: &str = "waiting loses less, because this host's stopped broker has the best replica. Run krescue \
-    preflight, and start it. If it cannot start, name the partition in krescue elect";
+pub(crate) fn better_here() -> String {
+    format!(
+        "waiting loses less, because this host's stopped broker has the best replica. Run {}, and start it. If it cannot start, name the partition in {}",
+        CommandLine::preflight(),
+        CommandLine::elect()
+    )
+}
+
 pub(crate) const UNREGISTERED: &str = "Kafka cannot reorder its replicas, because one is on a broker that was unregistered. \
     With kafka-reassign-partitions.sh, leave that broker out and put this one first. Then elect again";
 pub(crate) const CANNOT_LEAD: &str =
@@ -219,7 +226,7 @@ pub(crate) fn unanswered_text(unanswered: &[i32], best: Option<i32>) -> String {
 }
 
 pub(crate) fn not_running_text(chosen: i32) -> String {
-    format!("broker {chosen} has no running replica. List the replicas with krescue replicas")
+    format!("broker {chosen} has no running replica. List the replicas with {}", CommandLine::replicas())
 }
 
 pub(crate) fn not_best_text(chosen: i32, best: i32) -> String {
@@ -245,8 +252,9 @@ pub(crate) fn uncompared_note(elections: &[Election]) -> Option<String> {
     (!unanswered.is_empty()).then(|| {
         format!(
             "Running, but not compared: {}. Every follower at once truncates the records that the new leader lacks, \
-             even below the leader's log end. Save them first with krescue export on its host.",
-            brokers(unanswered)
+             even below the leader's log end. Save them first with {} on its host.",
+            brokers(unanswered),
+            CommandLine::export()
         )
     })
 }
@@ -260,9 +268,13 @@ pub(crate) enum ClientReport {
 
 impl ClientReport {
     pub(crate) fn command(self) -> &'static str {
+        self.subcommand().name()
+    }
+
+    pub(crate) fn subcommand(self) -> Subcommand {
         match self {
-            Self::Transactions => "transactions",
-            Self::Groups => "groups",
+            Self::Transactions => Subcommand::Transactions,
+            Self::Groups => Subcommand::Groups,
         }
     }
 
@@ -292,15 +304,17 @@ pub(crate) fn skipped_notes(skipped: Vec<(String, String)>) -> Vec<String> {
 pub(crate) fn waiting_notes(better: &BTreeMap<i32, Vec<String>>, unseen: &BTreeSet<i32>) -> Vec<String> {
     let known = better.iter().map(|(id, partitions)| {
         format!(
-            "Waiting loses less: this host's broker {id} has the best replica of {}. Run krescue preflight, and start it.",
-            names(partitions)
+            "Waiting loses less: this host's broker {id} has the best replica of {}. Run {}, and start it.",
+            names(partitions),
+            CommandLine::preflight()
         )
     });
     let unknown = (!unseen.is_empty()).then(|| {
         format!(
             "Waiting for {} may lose less. A broker that returns after the election truncates the records that only it \
-             has, so save them with krescue export before you start it.",
-            brokers(unseen.iter().copied())
+             has, so save them with {} before you start it.",
+            brokers(unseen.iter().copied()),
+            CommandLine::export()
         )
     });
     known.chain(unknown).collect()
@@ -321,7 +335,7 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
     let exports = cuts.map(|(broker, partition, cut)| {
         format!(
             "Broker {broker} truncates {partition} right after the election. To save those records, first run on its host: {}",
-            export_command("", &partition.to_string(), cut)
+            export_command(&GlobalOptions::default(), &partition.to_string(), cut)
         )
     });
     let groups = loss.entries.iter().flat_map(|it| &it.groups);
@@ -343,25 +357,24 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
             "A group whose newest commit is lost goes back to an older one, or to its auto.offset.reset.".to_owned()
         }),
         affects("__transaction_state").then(|| {
-            "A transaction whose state is lost can hang, and block read_committed consumers. Check afterwards with \
-             krescue transactions."
-                .to_owned()
+            format!("A transaction whose state is lost can hang, and block read_committed consumers. Check afterwards with \
+             {}.", CommandLine::transactions())
         }),
     ];
     exports.take(MAX_EXPORT_NOTES).chain(others.into_iter().flatten()).collect()
 }
 
 /// Returns the command that saves a partition's records from `first`. `options` are the global options.
-pub(crate) fn export_command(options: &str, partition: &str, first: Offset) -> String {
+pub(crate) fn export_command(options: &GlobalOptions, partition: &str, first: Offset) -> String {
     format!(
-        "krescue{options} export {} --from-offset {first} > {}",
-        shell::quote(shell::name_argument(partition)),
+        "{} > {}",
+        CommandLine::export().target(shell::name_argument(partition)).from_offset(first).with(options),
         shell::quote(format!("{partition}.jsonl"))
     )
 }
 
 /// Returns the finding and the step for acknowledged records that only this stopped replica has, and will truncate.
-pub(crate) fn last_copy(options: &str, partition: &str, first: Offset) -> (String, String) {
+pub(crate) fn last_copy(options: &GlobalOptions, partition: &str, first: Offset) -> (String, String) {
     let text = format!(
         "The leader lacks acknowledged records from offset {}. Only this replica has them, and it truncates them at startup.",
         offset(first)
@@ -383,8 +396,8 @@ pub(crate) fn outranked(
         offset(end)
     );
     let next = format!(
-        "Make broker {broker} the leader before you start this one: krescue elect {}",
-        shell::quote(shell::name_argument(&partition.to_string()))
+        "Make broker {broker} the leader before you start this one: {}",
+        CommandLine::elect().partition(shell::name_argument(&partition.to_string()))
     );
     (text, next)
 }
@@ -417,7 +430,10 @@ pub(crate) fn unknown_leader(partitions: &str, others: &str) -> (String, String)
     let text = sentence(&format!(
         "it is unknown whether this broker would become the leader of {partitions}, and whether {others} kept more records"
     ));
-    let next = "If other brokers are running, check again with --bootstrap HOST:PORT. If all are down, compare them with \
-        krescue status --merge and follow its steps.";
-    (text, next.to_owned())
+    let next = format!(
+        "If other brokers are running, check again with --bootstrap HOST:PORT. If all are down, compare them with \
+        {} and follow its steps.",
+        CommandLine::status().merge(Placeholder::Omitted)
+    );
+    (text, next)
 }

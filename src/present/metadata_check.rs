@@ -7,7 +7,9 @@ use super::text::{self, plural};
 use crate::cluster::ConfigKey;
 use crate::plan::metadata::{Advice, LocalNode};
 use crate::plan::preflight::{LogRemedy, METADATA_LOG_DIR, MetadataStartup, Role};
-use crate::terms::shell;
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::MetadataPlan;
+use crate::terms::{CommandLine, Placeholder};
 
 /// Returns the answer: what startup would do with the metadata log. `is_quiet` is set if nothing was found.
 pub(crate) fn headline(node: &LocalNode, advice: Advice, is_quiet: bool) -> &'static str {
@@ -77,18 +79,22 @@ pub(crate) fn rows(node: &LocalNode) -> Vec<(&'static str, String)> {
 }
 
 /// Returns the explanation of the recommended repair, and the subcommand that plans it.
-pub(crate) fn advice_step(node: &LocalNode, advice: Advice, backup: Option<&Path>) -> Option<(&'static str, String)> {
+pub(crate) fn advice_step(
+    node: &LocalNode,
+    advice: Advice,
+    backup: Option<&Path>,
+) -> Option<(&'static str, CommandLine)> {
     match backup {
         Some(path) => Some((
             "Plan to restore the newest backup on this host:",
-            format!("metadata rebuild --backup {}", shell::quote_path(path)),
+            CommandLine::metadata_rebuild().backup(path).build(),
         )),
-        None => step_without_backup(node, advice).map(|(text, words)| (text, words.to_owned())),
+        None => step_without_backup(node, advice).map(|(text, command)| (text, command.build())),
     }
 }
 
-fn step_without_backup(node: &LocalNode, advice: Advice) -> Option<(&'static str, &'static str)> {
-    let repair = "metadata repair";
+fn step_without_backup(node: &LocalNode, advice: Advice) -> Option<(&'static str, Builder<MetadataPlan>)> {
+    let repair = CommandLine::metadata_repair();
     Some(match advice {
         Advice::None => return None,
         Advice::Merge | Advice::Copy | Advice::Rebuild if node.check_understood().is_err() => {
@@ -100,15 +106,15 @@ fn step_without_backup(node: &LocalNode, advice: Advice) -> Option<(&'static str
         Advice::Merge => ("Plan to merge the valid records into a new snapshot:", repair),
         Advice::Copy => (
             "Stop all brokers, because they hold the other copies. Bring the longest one here with its meta.properties, then run:",
-            "metadata repair --from DIR",
+            repair.from(Placeholder::Dir),
         ),
         Advice::Rebuild if node.diagnosis.remedy == LogRemedy::None => (
             "The log does not know some partitions on this host. Unless their topics were deleted on purpose, plan to add them again:",
-            "metadata rebuild",
+            CommandLine::metadata_rebuild(),
         ),
         Advice::Rebuild => (
             "Plan to rebuild the log from the partition dirs. If you have a backup, add --backup FILE:",
-            "metadata rebuild",
+            CommandLine::metadata_rebuild(),
         ),
     })
 }

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::text::{bytes, capitalized, duration, sentence};
 use crate::check::step::{NextStep, StepKind};
-use crate::terms::shell;
+use crate::terms::{CommandLine, GlobalOptions};
 
 /// The fields of a next step in a JSON summary.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
@@ -18,12 +18,12 @@ pub(crate) struct NextFields {
 impl NextStep {
     /// Returns the step in full sentences.
     pub(crate) fn text(&self) -> Option<String> {
-        self.text_with("")
+        self.text_with(&GlobalOptions::default())
     }
 
-    /// Works like [`Self::text`]. A command in it gets the global `options` that name this broker, each after a space.
-    pub(crate) fn text_with(&self, options: &str) -> Option<String> {
-        let run = |what: &str, command: &str| format!("{what}: krescue{options} {command}");
+    /// Works like [`Self::text`]. A command in it gets the global `options` that name this broker.
+    pub(crate) fn text_with(&self, options: &GlobalOptions) -> Option<String> {
+        let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(options));
         Some(match &self.kind {
             // The list of problems or of unfinished work has the step.
             StepKind::Nothing | StepKind::RestoreSetting | StepKind::SeeDamage => return None,
@@ -36,20 +36,25 @@ impl NextStep {
             StepKind::RecoverOffline(stop) => {
                 let stop =
                     stop.as_ref().map_or_else(|| " and whatever restarts it".to_owned(), |it| format!(" ({it})"));
-                run(&format!("Stop the broker{stop}, then recover it offline"), "recover --hand-over clean")
+                run(
+                    &format!("Stop the broker{stop}, then recover it offline"),
+                    CommandLine::recover().hand_over("clean").build(),
+                )
             }
             StepKind::NameVersion => "Name the Kafka version with --kafka-version.".to_owned(),
-            StepKind::FollowStartup => run("Wait, and follow the startup", "watch"),
-            StepKind::SeeLosses => run("Follow the startup", "watch"),
-            StepKind::RepairDisk { .. } => run("Repair or replace the disk. See the cause", "volumes"),
-            StepKind::FreeSpace { .. } => run("See what fills it", "volumes"),
-            StepKind::CheckAgain { .. } => run("Check again", "preflight"),
+            StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
+            StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
+            StepKind::RepairDisk { .. } => {
+                run("Repair or replace the disk. See the cause", CommandLine::volumes().build())
+            }
+            StepKind::FreeSpace { .. } => run("See what fills it", CommandLine::volumes().build()),
+            StepKind::CheckAgain { .. } => run("Check again", CommandLine::preflight().build()),
         })
     }
 
     /// Returns the step's command for a shell, if it is a plan.
     pub(crate) fn command(&self) -> Option<String> {
-        Some(format!("krescue {}", shell::join(self.arguments()?)))
+        self.arguments().map(CommandLine::text_of)
     }
 
     pub(crate) fn fields(&self) -> NextFields {

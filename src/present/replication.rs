@@ -4,7 +4,7 @@ use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::format::quantity::short_list;
 use crate::observe::server_log::{ConnectFailure, FailedFetches};
 use crate::present::text::{capitalized, duration, plural, rate, sentence};
-use crate::terms::{Recurrence, TopicPartition, shell};
+use crate::terms::{CommandLine, Recurrence, TopicPartition, shell};
 
 /// The dashboard's log has the whole step of each diagnosis.
 const SEE_LOG: &str = "Press 7 for details.";
@@ -30,7 +30,7 @@ pub(crate) fn follower_behind(follower: i32, seconds: Option<u64>) -> Diagnosis 
         Some(ago) => format!("Broker {follower} left the ISR {ago} ago and has not returned."),
         None => format!("Broker {follower} fell behind and left the ISR."),
     };
-    let step = format!("run krescue status on the host of broker {follower}.");
+    let step = format!("run {} on the host of broker {follower}.", CommandLine::status());
     Diagnosis::new("follower_behind", Harm::Risk, reason, capitalized(&step)).on_screen(None, step)
 }
 
@@ -78,16 +78,19 @@ pub(crate) fn writes_refused(
     let (why, what) = match shortfall {
         Shortfall::Down(id) => (
             format!(", and broker {id} is down"),
-            format!("run krescue preflight on broker {id}, then start that broker."),
+            format!("run {} on broker {id}, then start that broker.", CommandLine::preflight()),
         ),
-        Shortfall::Behind(id) => {
-            (format!(", and broker {id} is behind"), format!("run krescue status on the host of broker {id}."))
-        }
+        Shortfall::Behind(id) => (
+            format!(", and broker {id} is behind"),
+            format!("run {} on the host of broker {id}.", CommandLine::status()),
+        ),
         Shortfall::Replicas(count) => (
             format!(", but the replication factor is {count}"),
             "add replicas, or lower min.insync.replicas.".to_owned(),
         ),
-        Shortfall::Unknown => (String::new(), "bring back the replicas that `krescue replicas` lists.".to_owned()),
+        Shortfall::Unknown => {
+            (String::new(), format!("bring back the replicas that `{}` lists.", CommandLine::replicas()))
+        }
     };
     let reason = format!(
         "Writes are refused: min.insync.replicas is {min_isr}{why}. This affects {}.",

@@ -2,7 +2,7 @@
 
 use super::text::{self, duration, plural};
 use crate::plan::retention::OpenTransaction;
-use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition, shell};
+use crate::terms::{CommandLine, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 /// Whether an open transaction will end by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,13 +45,13 @@ pub(crate) struct TransactionRow {
 }
 
 impl TransactionRow {
-    /// Returns the krescue subcommand that exports its records.
-    pub(crate) fn export_arguments(&self) -> String {
-        format!(
-            "export {} --from-offset {} --isolation-level read_uncommitted",
-            shell::quote(self.partition.to_string()),
-            self.start_offset
-        )
+    /// Returns the command that prints the records of the transaction.
+    pub(crate) fn export_command(&self) -> CommandLine {
+        CommandLine::export()
+            .target(&self.partition)
+            .from_offset(self.start_offset)
+            .isolation_level("read_uncommitted")
+            .build()
     }
 }
 

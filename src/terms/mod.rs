@@ -18,6 +18,7 @@
 //! - A **step** is one change to one file, a **plan** is an ordered list of steps, and a **job** applies a plan.
 //! - The **journal** records a job's progress. The **quarantine** keeps the removed data, for undo.
 
+pub(crate) mod command_line;
 mod io_failure;
 mod isr_exits;
 mod kafka_version;
@@ -32,6 +33,7 @@ pub(crate) mod rights;
 pub(crate) mod shell;
 mod timestamp;
 
+pub(crate) use command_line::{CommandLine, GlobalOptions, Placeholder};
 pub(crate) use io_failure::{DISK_HANGS, IoFailure, lead_in};
 pub(crate) use isr_exits::IsrExits;
 pub(crate) use order::Order;

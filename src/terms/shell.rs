@@ -5,7 +5,7 @@
 use std::ffi::OsStr;
 use std::fmt::{Display, Write};
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::printable::is_unprintable;
 
@@ -44,8 +44,12 @@ pub(crate) fn quote_display(word: &(impl Display + ?Sized)) -> String {
 
 /// Like [`quote`], for a path. One that looks like an option starts with `./`.
 pub(crate) fn quote_path(path: impl AsRef<Path>) -> String {
-    let path = path.as_ref();
-    if path.as_os_str().as_bytes().starts_with(b"-") { quote(Path::new(".").join(path)) } else { quote(path) }
+    quote(path_argument(path.as_ref()))
+}
+
+/// Returns `path` in a form that does not look like an option.
+pub(crate) fn path_argument(path: &Path) -> PathBuf {
+    if path.as_os_str().as_bytes().starts_with(b"-") { Path::new(".").join(path) } else { path.to_owned() }
 }
 
 /// Quotes each word and joins the words with blanks.

@@ -4,6 +4,7 @@ use crate::app::operation::{self, Operation};
 use crate::app::replica_pane::{Note, Tone};
 use crate::app::state::{HostRow, State};
 use crate::present::retention::advice::{Advice, Change, Step};
+use crate::terms::GlobalOptions;
 
 /// Returns the advice on the open or selected partition. For a topic, it is about the first partition that has one.
 pub(crate) fn selected(state: &State) -> Option<(String, Advice)> {
@@ -60,7 +61,7 @@ pub(crate) fn steps(state: &State, advice: &Advice) -> Vec<Note> {
 pub(crate) fn details(advice: Advice) -> Vec<String> {
     let mut lines = vec![advice.cause];
     for step in advice.steps {
-        let command = step.command("krescue", "--bootstrap-server HOST:PORT");
+        let command = step.command(&GlobalOptions::default(), "--bootstrap-server HOST:PORT");
         lines.extend([String::new(), format!("# {}", step.text)]);
         lines.extend(command);
     }

@@ -9,7 +9,8 @@ use crate::present::mirror::summary::version_basis;
 use crate::present::mirror::text::{partition, position};
 use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
 use crate::present::text::{age, count, offset, plural, recent_age, sentence};
-use crate::terms::{Offset, shell};
+use crate::terms::command_line::Word;
+use crate::terms::{CommandLine, Offset, Placeholder};
 
 pub(crate) const UNKNOWN: &str = "unknown";
 
@@ -98,8 +99,11 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
         }
         if !matches!(figures.loss, Loss::Exactly(_)) {
             notes.push(Tone::Next.note(format!(
-                "Some partitions could not be counted. Name both clusters: krescue mirror --cluster {}=DIR --cluster {}=HOST:PORT", shell::quote(&name.source), shell::quote(&name.target)
-            )));
+                    "Some partitions could not be counted. Name both clusters: {}",
+                    CommandLine::mirror()
+                        .cluster(Word::pair(&name.source, Placeholder::Dir))
+                        .cluster(Word::pair(&name.target, Placeholder::Address))
+                )));
         }
     }
     if flow.state != FlowState::Active {
@@ -224,13 +228,19 @@ pub(crate) fn why_unread(state: &State) -> Vec<Note> {
             Tone::Next.note(
                 "Press r to read its offset syncs, checkpoints and heartbeats and the groups' commits from this broker's log dirs. While the broker is running, krescue reads at most 50 MiB/s.",
             ),
-            Tone::Next.note(BOTH_CLUSTERS),
+            Tone::Next.note(both_clusters()),
         ],
     }
 }
 
-const BOTH_CLUSTERS: &str =
-    "To compare both clusters, run krescue mirror --cluster ALIAS=DIR --cluster ALIAS=HOST:PORT";
+fn both_clusters() -> String {
+    format!(
+        "To compare both clusters, run {}",
+        CommandLine::mirror()
+            .cluster(Word::pair(Placeholder::Alias, Placeholder::Dir))
+            .cluster(Word::pair(Placeholder::Alias, Placeholder::Address))
+    )
+}
 
 /// Returns why the page has no rows, and what fills it.
 pub(crate) fn why_empty(view: &MirrorView) -> Vec<Note> {
@@ -241,7 +251,7 @@ pub(crate) fn why_empty(view: &MirrorView) -> Vec<Note> {
             return vec![
                 Tone::Plain.note("No MirrorMaker 2 flow was found."),
                 Tone::Next.note("Press r to read again."),
-                Tone::Next.note(BOTH_CLUSTERS),
+                Tone::Next.note(both_clusters()),
             ];
         }
         MirrorPage::Partitions(_) => ("this flow copies no known partition", BACK),

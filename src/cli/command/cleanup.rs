@@ -27,6 +27,7 @@ use crate::plan::cleanup::{RowName, StaleProof, Way};
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 use crate::present::text::bytes;
+use crate::terms::CommandLine;
 use crate::terms::shell;
 
 pub(in crate::cli) fn cleanup(
@@ -108,9 +109,9 @@ fn write_offer(
     let mut offer = cleanup.offer(run.context, host, made, dir);
     cleanup.add_alternatives(run.context, host, &mut offer);
     offer.notes.extend(shortfall_text(made));
-    let options = planning_options(run.context);
+    let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
     let too_full = cleanup.missing_after(made).filter_map(|(need, missing)| {
-        let finding = still_missing("After this cleanup", (need, missing), &options)?;
+        let finding = still_missing("After this cleanup", (need, missing), &program)?;
         Some((need.dirs.first()?.as_path(), finding))
     });
     let too_full: Vec<_> = too_full.collect();
@@ -185,9 +186,9 @@ pub(super) fn warn_if_still_full(run: &mut PlanRun<'_>, host: &Host) -> Result<(
     };
     let on = dirs_of_volume(host, request.on.as_deref())?;
     let needs = space_needs(host, &host.startup());
-    let options = planning_options(run.context);
+    let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
     for need in needs.iter().filter(|it| it.dirs.iter().any(|dir| on.contains(dir))) {
-        if let Some(it) = still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &options) {
+        if let Some(it) = still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &program) {
             run.note(&format!("{} {}", it.text, it.next))?;
         }
     }

@@ -9,6 +9,7 @@ use crate::log::Severity;
 use crate::ops::volumes::cluster::ClusterVolumes;
 use crate::ops::{Context, Exit, OpError};
 use crate::present::volumes::{CAVEAT, cells, cluster_headline, is_nearly_full};
+use crate::terms::CommandLine;
 
 /// The width of a usage bar. It is short so that the table fits 80 columns.
 const BAR_CELLS: usize = 10;
@@ -32,7 +33,7 @@ pub(super) fn cluster_volumes(context: &Context, args: &VolumesArgs, out: &mut d
                 partition: None,
                 lost_bytes: None,
                 text: &format!("the log dirs of broker {broker} are unknown: {cause}"),
-                next: "krescue replicas",
+                next: &CommandLine::replicas().to_string(),
             }))?;
         }
         json.end(&Summary { exit, ..Summary::empty() })?;
@@ -77,7 +78,11 @@ fn write_text(out: &mut dyn Write, cluster: &ClusterVolumes, full_at: u8, exit: 
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }
     if !is_fine {
-        output::next_command(out, "On the host of an affected broker, find the cause:", "krescue volumes")?;
+        output::next_command(
+            out,
+            "On the host of an affected broker, find the cause:",
+            CommandLine::volumes().to_string(),
+        )?;
     }
     Ok(())
 }

@@ -12,6 +12,7 @@ use crate::ops::recording::Recording;
 use crate::ops::{Context, Exit, OpError};
 use crate::settings::Flags;
 use crate::settings::text_file::read_short_text;
+use crate::terms::CommandLine;
 use crate::tui::theme::Theme;
 use crate::tui::{Appearance, Charset};
 
@@ -65,8 +66,10 @@ pub(super) fn open(context: Context, show: Show, note: Option<String>, start: St
     };
     let job = run_from(opening, start).map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
     if let Some(job) = job {
-        let text =
-            format!("krescue: job {job} is still running. Run krescue to watch it, or krescue stop {job} to stop it.");
+        let text = format!(
+            "krescue: job {job} is still running. Run krescue to watch it, or {} to stop it.",
+            CommandLine::stop().job(&job)
+        );
         let _ = writeln!(std::io::stderr().lock(), "{text}");
     }
     Ok(Exit::Ok)

@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::cli::output::{self, Align, Table, command, dim, heading};
 use crate::ops::{Exit, OpError};
 use crate::present::explain::{self as catalog, Entry, Group, Step};
+use crate::terms::{CommandLine, Placeholder};
 
 /// The JSON line of an entry.
 #[derive(Serialize)]
@@ -49,7 +50,7 @@ fn unknown_code(code: &str) -> OpError {
     if !close.is_empty() {
         error = error.hint(format!("Similar codes: {}", close.join(", ")));
     }
-    error.hint("List all codes: krescue explain")
+    error.hint(format!("List all codes: {}", CommandLine::explain()))
 }
 
 fn write_list(out: &mut dyn Write) -> io::Result<()> {
@@ -62,7 +63,7 @@ fn write_list(out: &mut dyn Write) -> io::Result<()> {
         table.write(out)?;
         writeln!(out)?;
     }
-    output::next_command(out, "", "krescue explain CODE")
+    output::next_command(out, "", CommandLine::explain().code(Placeholder::Code).to_string())
 }
 
 fn write_entry(group: &Group, entry: &Entry, out: &mut dyn Write) -> io::Result<()> {

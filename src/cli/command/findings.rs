@@ -20,7 +20,7 @@ use crate::present::pressure::filled_text;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::urgency::Urgency;
-use crate::terms::Order;
+use crate::terms::{CommandLine, Order};
 
 /// A longer subject gets a line of its own.
 const MAX_SUBJECT_WIDTH: usize = 26;
@@ -161,8 +161,13 @@ pub(super) fn write_provenance(out: &mut dyn Write, run: &RunLine) -> io::Result
 
 /// Prints the next step after an empty line. `words` are a subcommand and its arguments. The options that selected this
 /// broker are added.
-pub(super) fn write_next(out: &mut dyn Write, context: &Context, text: &str, words: &str) -> io::Result<()> {
-    let command = format!("krescue{} {words}", repeated_options(context));
+pub(super) fn write_next(
+    out: &mut dyn Write,
+    context: &Context,
+    text: &str,
+    command: impl Into<CommandLine>,
+) -> io::Result<()> {
+    let command = command.into().with(&repeated_options(context));
     writeln!(out)?;
     output::next_command(out, text, command)
 }

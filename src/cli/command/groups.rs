@@ -12,15 +12,15 @@ use crate::cli::report::{Advice, GroupLine, JsonReport, Line, Report as _, Summa
 use crate::host::Host;
 use crate::host::HostAccess;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::leaders::groups::{on_cluster, on_disk};
 use crate::ops::leaders::next_step::after_groups;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::ClusterRequest;
 use crate::present::groups::GroupReport;
 use crate::present::text::{count, offset, sentence};
-use crate::terms::{Order, shell};
+use crate::terms::Order;
 
 /// The number of commits in the table without `--verbose`.
 const MAX_ROWS: usize = 40;
@@ -98,7 +98,7 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
     let mut report = on_disk(context, &host, &args.group)?;
     let reset = narrow(&mut report, args)?;
     let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
-        let command = krescue_command(context, &shell::join(reset.arguments()));
+        let command = reset.command_line().with(&planning_options(context));
         let text =
             format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {command}");
         NextStep::outside(Some("commit_beyond_cut"), text)

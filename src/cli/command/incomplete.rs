@@ -25,13 +25,14 @@ use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::text::{bytes, offset, plural, sentence};
 use crate::settings::Flags;
-use crate::terms::{TopicPartition, shell};
+use crate::terms::command_line::Subcommand;
+use crate::terms::{CommandLine, Placeholder, TopicPartition};
 
 pub(in crate::cli) fn list_choices(incomplete: &Incomplete, global: &GlobalArgs) -> Exit {
-    let (name, choice) = match incomplete {
-        Incomplete::Undo => ("undo", "the plan to undo"),
-        Incomplete::Cleanup(_) => ("cleanup", "what to delete"),
-        Incomplete::Truncate(_) => ("truncate", "where to truncate"),
+    let (subcommand, choice) = match incomplete {
+        Incomplete::Undo => (Subcommand::Undo, "the plan to undo"),
+        Incomplete::Cleanup(_) => (Subcommand::Cleanup, "what to delete"),
+        Incomplete::Truncate(_) => (Subcommand::Truncate, "where to truncate"),
     };
     let err = &mut output::stderr();
     let _ = writeln!(err, "Choose {choice}.\n");
@@ -43,7 +44,7 @@ pub(in crate::cli) fn list_choices(incomplete: &Incomplete, global: &GlobalArgs)
     if let Err(error) = listed {
         let _ = error.write(err);
     }
-    let _ = writeln!(err, "\nAll options: krescue {name} --help");
+    let _ = writeln!(err, "\nAll options: {}", CommandLine::from(subcommand).help());
     Exit::Usage
 }
 
@@ -71,7 +72,10 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
         Err(error) => {
             return Err(when_running(
                 error,
-                "For a log dir that the broker has taken offline, use krescue cleanup --while-running.",
+                format!(
+                    "For a log dir that the broker has taken offline, use {}.",
+                    CommandLine::cleanup().while_running()
+                ),
             ));
         }
     };
@@ -114,7 +118,7 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
         };
         paragraph(err, 0, format!("{label}: frees {amount}."))?;
         if found.bytes > 0 || found.has_unknown_retention || has_list {
-            write_command(err, context, &shell::join(request.subcommand()))?;
+            write_command(err, context, request.subcommand())?;
         }
     }
     Ok(paragraph(err, 0, "Each command only shows a plan.")?)
@@ -135,7 +139,10 @@ fn list_live_ways(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> 
 
 fn list_truncations(context: &Context, partition: &TopicPartition, err: &mut dyn Write) -> Result<(), OpError> {
     let host = stopped_broker(context).map_err(|error| {
-        when_running(error, "To delete the oldest records on a running cluster, use krescue delete-records.")
+        when_running(
+            error,
+            format!("To delete the oldest records on a running cluster, use {}.", CommandLine::delete_records()),
+        )
     })?;
     let mut range = None;
     for target in [TruncationTarget::HighWatermark, TruncationTarget::LastStable] {
@@ -154,25 +161,25 @@ fn list_truncations(context: &Context, partition: &TopicPartition, err: &mut dyn
             }
             Verdict::Nothing | Verdict::Recover => ("this deletes no record".to_owned(), log.log_end_offset),
             _ => {
-                let effect = "the partition needs a repair first, which krescue preflight names";
-                (effect.to_owned(), None)
+                let effect = format!("the partition needs a repair first, which {} names", CommandLine::preflight());
+                (effect, None)
             }
         };
         range = range.or(log.log_start_offset.zip(end));
         paragraph(err, 0, format!("At {}: {effect}.", target.label()))?;
         if matches!(log.verdict, Verdict::Truncate(_)) {
-            write_command(err, context, &shell::join(request.subcommand()))?;
+            write_command(err, context, request.subcommand())?;
         }
     }
     let range = range.map_or_else(String::new, |(start, end)| {
         let (start, end) = (offset(start), offset(end));
         format!(" between the log start offset {start} and the log end offset {end}")
     });
-    let name = shell::quote_display(partition);
+    let truncate = || CommandLine::truncate().partition(partition);
     paragraph(err, 0, format!("At an offset{range}:"))?;
-    write_command(err, context, &format!("truncate {name} --delete-from N"))?;
+    write_command(err, context, truncate().delete_from(Placeholder::Number).build())?;
     paragraph(err, 0, "At the end of a leader epoch:")?;
-    write_command(err, context, &format!("truncate {name} --to-epoch EPOCH"))?;
+    write_command(err, context, truncate().to_epoch(Placeholder::Epoch).build())?;
     Ok(paragraph(err, 0, "Each command only shows a plan.")?)
 }
 
@@ -184,7 +191,7 @@ fn stopped_broker(context: &Context) -> Result<Host, OpError> {
 }
 
 /// Adds `alternative` to the refusal for a running broker.
-fn when_running(error: OpError, alternative: &str) -> OpError {
+fn when_running(error: OpError, alternative: String) -> OpError {
     if error.code == ErrorCode::BrokerRunning { error.hint(alternative) } else { error }
 }
 
@@ -200,8 +207,8 @@ fn try_plan(
     Ok(planner.plan(request)?.map(|draft| draft.made.plan))
 }
 
-/// Writes a command with the global options of this run. `words` are quoted already.
-fn write_command(err: &mut dyn Write, context: &Context, words: &str) -> io::Result<()> {
-    let line = format!("krescue{} {words}", planning_options(context));
+/// Writes a command with the global options of this run.
+fn write_command(err: &mut dyn Write, context: &Context, command: CommandLine) -> io::Result<()> {
+    let line = command.with(&planning_options(context));
     writeln!(err, "  {}", output::command(line))
 }

@@ -15,7 +15,7 @@ use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
 use crate::present::offline::review::title;
 use crate::present::text::{age, count, plural, sentence};
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Timestamp};
 
 /// The width of a progress bar, in columns.
 const BAR_CELLS: usize = 20;
@@ -78,7 +78,7 @@ fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mu
     }
     table.write(out)?;
     if let Some(job) = running.first() {
-        let stop = format!("krescue{} stop {}", location_options(context), job.id);
+        let stop = CommandLine::stop().job(job.id.to_string()).with(&location_options(context)).to_string();
         writeln!(out, "\nTo stop it after its current step: {}", output::command(stop))?;
     }
     Ok(())
@@ -96,7 +96,7 @@ pub(super) fn report_unreadable(messages: &[String], json: bool, out: &mut dyn W
                 partition: None,
                 lost_bytes: None,
                 text,
-                next: "krescue audit",
+                next: &CommandLine::audit().to_string(),
             }))?;
         } else {
             paragraph(out, 0, output::warning(text))?;
@@ -112,7 +112,7 @@ pub(in crate::cli) fn stop(context: &Context, args: &StopArgs, out: &mut dyn Wri
     let running = list_jobs(state_dir)?.into_iter().any(|job| job.id == id && job.state == JobState::Running);
     if running {
         writeln!(out, "Job {id} will stop after its current step.")?;
-        let jobs = format!("krescue{} jobs", location_options(context));
+        let jobs = CommandLine::jobs().with(&location_options(context)).to_string();
         next_command(out, "Check that it has stopped:", jobs)?;
     } else {
         writeln!(out, "Job {id} is not running, so there is nothing to stop.")?;
@@ -129,7 +129,7 @@ pub(in crate::cli) fn job(context: &Context, args: &JobArgs) -> Result<Exit, OpE
 
 fn parse_id(text: &str) -> Result<JobId, OpError> {
     text.parse().map_err(|error: ParseJobIdError| {
-        OpError::usage(error.to_string()).hint("List the jobs and their ids: krescue jobs")
+        OpError::usage(error.to_string()).hint(format!("List the jobs and their ids: {}", CommandLine::jobs()))
     })
 }
 

@@ -25,7 +25,7 @@ use crate::present::offline::{has_work, is_changed, summary};
 use crate::present::review::PlanReview;
 use crate::present::service::ServiceAction;
 use crate::present::text::with_period;
-use crate::terms::shell;
+use crate::terms::CommandLine;
 
 /// A plan, and what is needed to suggest commands for it.
 pub(super) struct PlanText<'a> {
@@ -92,10 +92,10 @@ impl PlanText<'_> {
         if recovery.hand_over.is_some() || faster == *recovery || !has_work(self.plan) || reread_bytes(self.plan) == 0 {
             return Ok(());
         }
-        let arguments = Request::Recover(faster).arguments(self.context);
+        let command = Request::Recover(faster).command_line(self.context);
         writeln!(self.out)?;
         paragraph(self.out, 0, "Faster, because Kafka does not reread these segments:")?;
-        writeln!(self.out, "      krescue {}", shell::join(&arguments))
+        writeln!(self.out, "      {command}")
     }
 
     /// Prints the command that applies the plan.
@@ -189,7 +189,7 @@ impl PlanText<'_> {
     fn how_to_start(&mut self) -> io::Result<()> {
         writeln!(self.out)?;
         if self.plan.is_outside_only() {
-            let status = format!("krescue{} status", repeated_options(self.context));
+            let status = CommandLine::status().with(&repeated_options(self.context)).to_string();
             return next_command(self.out, "Check the broker:", status);
         }
         if self.plan.beside_broker {
@@ -203,7 +203,7 @@ impl PlanText<'_> {
         if service::is_unattended() {
             return Ok(());
         }
-        let preflight = format!("krescue{} preflight", repeated_options(self.context));
+        let preflight = CommandLine::preflight().with(&repeated_options(self.context)).to_string();
         next_command(self.out, "Check that it is safe to start the broker:", preflight)?;
         if let Some(start) = service::command_line(self.host, ServiceAction::Start) {
             writeln!(self.out, "Then start it:")?;

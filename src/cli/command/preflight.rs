@@ -35,10 +35,17 @@ use crate::present::health::{health_headline, health_step};
 use crate::present::service::ServiceAction;
 use crate::present::start_verdict::start_headline;
 use crate::present::text::plural;
+use crate::terms::CommandLine;
 
 /// The answer for a running broker whose next startup nothing forbids.
-const RUNNING: &str = "The broker is running, and preflight checks a stopped one. Use krescue status for its health, \
-    or krescue preflight --stop before you stop it. Anything below is about its next startup.";
+fn running_text() -> String {
+    format!(
+        "The broker is running, and preflight checks a stopped one. Use {} for its health, \
+    or {} before you stop it. Anything below is about its next startup.",
+        CommandLine::status(),
+        CommandLine::preflight().stop()
+    )
+}
 
 /// The verdict is printed early. It leaves these lines for the next step, and for the loss account or the plan.
 const CLOSING_LINES: usize = 8;
@@ -215,7 +222,7 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
     let is_running = listed.iter().any(|it| report.is_own_lock(it));
     let (style, headline) = if is_running && verdict != StartVerdict::DoNotStart {
         listed.retain(|it| !report.is_own_lock(it));
-        (Style::Plain, RUNNING.to_owned())
+        (Style::Plain, running_text())
     } else {
         (verdict_style(verdict), start_headline(report))
     };

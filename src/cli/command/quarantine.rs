@@ -18,7 +18,7 @@ use crate::ops::offline::{backups, location_options, undo_command};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, plural, topic_list, with_period};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
@@ -41,7 +41,7 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
         writeln!(out, "To undo a plan:     {}", output::command(undo_command(context, &kept.plan)))?;
     }
     let oldest = short_hash(&plans.first().unwrap_or(newest).plan);
-    let purge = format!("krescue{} quarantine purge --plan {oldest}", location_options(context));
+    let purge = CommandLine::quarantine_purge().plan(oldest).with(&location_options(context)).to_string();
     writeln!(out, "To delete a backup: {}", output::command(purge))?;
     Ok(Exit::Ok)
 }
@@ -147,18 +147,19 @@ pub(in crate::cli) fn quarantine_save(
     if !removed.is_empty() {
         let (names, options) = (topic_list(removed.iter().map(String::as_str)), location_options(context));
         let text = format!(
-            "Unless another replica is in sync, copy the segments of {names} back once the broker is stopped. This then prints the command: krescue{options} preflight"
+            "Unless another replica is in sync, copy the segments of {names} back once the broker is stopped. This then prints the command: {}",
+            CommandLine::preflight().with(&options)
         );
         paragraph(out, 0, text)?;
     }
     let Some(largest) = deleted.into_iter().max_by_key(|it| it.stat.len).and_then(topic_of) else {
-        write_next(out, context, "Check whether the broker may stop now:", "status")?;
+        write_next(out, context, "Check whether the broker may stop now:", CommandLine::status())?;
         return Ok(exit);
     };
-    let (from, topic) = (shell::quote_path(&saved.dir), shell::quote(shell::name_argument(&largest)));
+    let topic = shell::name_argument(&largest);
     writeln!(out)?;
     let text = "Repeat this on the other brokers now. Then export each topic:";
-    output::next_command(out, text, format!("krescue export --from {from} {topic}"))?;
+    output::next_command(out, text, CommandLine::export().from(&saved.dir).target(topic).to_string())?;
     Ok(exit)
 }
 

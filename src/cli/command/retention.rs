@@ -13,14 +13,14 @@ use crate::engine::{ActiveChange, LiveStore};
 use crate::ops::admin::facts::retention_configs;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::plan::{saved_topic_changes, unreadable_changes};
-use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::AdminRequest;
 use crate::plan::ClusterRequest;
 use crate::present::admin::report::{changed_values, retention_summary, value_text};
 use crate::present::text::age;
-use crate::terms::{Timestamp, shell};
+use crate::terms::{CommandLine, Timestamp, shell};
 
 pub(in crate::cli) fn retention(
     context: &Context,
@@ -64,13 +64,13 @@ pub(in crate::cli) fn retention(
         return Ok(exit);
     }
     if !args.json {
-        let (label, flag) = if temporary.iter().all(|it| it.plan.limits_size()) {
-            (KEEP_LIMIT, "--keep")
+        let topic = CommandLine::retention().topic(shell::name_argument(&args.topic));
+        let (label, planning) = if temporary.iter().all(|it| it.plan.limits_size()) {
+            (KEEP_LIMIT, topic.keep())
         } else {
-            ("To restore the previous config:", "--restore")
+            ("To restore the previous config:", topic.restore())
         };
-        let topic = shell::quote(shell::name_argument(&args.topic));
-        let command = krescue_command(context, &format!("retention {topic} {flag} --apply"));
+        let command = planning.build().apply().with(&planning_options(context));
         writeln!(out)?;
         output::next_command(out, label, command)?;
     }

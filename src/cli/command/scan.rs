@@ -23,6 +23,7 @@ use crate::present::findings::Occasion;
 use crate::present::offline::decision::start_warning;
 use crate::present::scan::{scan_summary, unread_text};
 use crate::present::status::StatusLogDir;
+use crate::terms::CommandLine;
 
 pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let batches = match (args.structure, args.read_batches) {
@@ -112,10 +113,10 @@ impl Scanned<'_> {
         } else if self.reading == Reading::Structure && !args.structure {
             let rate = crate::present::text::rate(context.settings.live_read_rate.value);
             let text = format!("Check the batches too, at {rate}:");
-            write_next(out, context, &text, "scan --read-batches")?;
+            write_next(out, context, &text, CommandLine::scan().read_batches())?;
         } else if host.presence.is_down() && plan.partitions().any(has_problem) {
             let text = "Check whether the broker can be started:";
-            write_next(out, context, text, "preflight")?;
+            write_next(out, context, text, CommandLine::preflight())?;
         }
         Ok(())
     }

@@ -21,7 +21,9 @@ use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, WhatIf, WhatIfScope};
 use crate::present::retention::summary::RetentionSummary;
-use crate::terms::{TopicPartition, shell};
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::{Cleanup, Segments};
+use crate::terms::{CommandLine, TopicPartition};
 
 pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let host = Host::find(context, HostAccess::FILES)?;
@@ -142,23 +144,29 @@ fn write_next(
             matches!(surprise, Some(Surprise::OldTimestamps(_)))
         });
     let largest = host.logs.iter().max_by_key(|log| log.facts.bytes());
-    let (text, mut words) = if has_expired && !host.is_served && !deletes_new_records {
-        let mut words = vec!["cleanup --past-retention".to_owned()];
+    let what_if = args.what_if.map(|limits| limits.to_string());
+    let (text, command) = if has_expired && !host.is_served && !deletes_new_records {
         // `a-1` would select a topic of that name.
         let partitions = args.partition.iter();
         let each = || partitions.map(|it| format!("{}:{}", it.topic, it.partition)).collect();
-        words.extend(topic_arguments(&args.partition).unwrap_or_else(each).iter().map(shell::quote));
-        ("To free this space without starting the broker, preview a cleanup:", words)
+        let names = topic_arguments(&args.partition).unwrap_or_else(each);
+        let line = CommandLine::cleanup().past_retention().each(names, Builder::<Cleanup>::name);
+        (
+            "To free this space without starting the broker, preview a cleanup:",
+            line.each(what_if, Builder::<Cleanup>::what_if).build(),
+        )
     } else if let Some(log) = largest.filter(|_| shows_totals(args)) {
-        let words = vec![format!("segments {}", shell::quote_display(&log.facts.topic_partition))];
-        ("Show a partition segment by segment, such as the largest:", words)
+        let line = CommandLine::segments().partition(&log.facts.topic_partition);
+        (
+            "Show a partition segment by segment, such as the largest:",
+            line.each(what_if, Builder::<Segments>::what_if).build(),
+        )
     } else {
         return Ok(());
     };
-    words.extend(args.what_if.map(|limits| format!("--what-if {limits}")));
+
     writeln!(out)?;
-    let command = format!("krescue{} {}", planning_options(context), words.join(" "));
-    output::next_command(out, text, command)
+    output::next_command(out, text, command.with(&planning_options(context)))
 }
 
 /// Returns the findings about the host, the log dirs and the partitions, each with its dir.

@@ -23,12 +23,11 @@ use crate::ops::check::{CheckObserver, Depth, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
-use crate::ops::offline::request::Request;
+use crate::ops::offline::request::{Request, resume_verification};
 use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Occasion, code_name};
-use crate::terms::shell;
 
 pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let answers = &args.answers;
@@ -150,9 +149,7 @@ fn next_step(
     let wrong = result.wrong_indexes();
     let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong.clone());
     if result.is_stopped {
-        let mut words = rebuild.arguments(context);
-        words.retain(|word| word != "--fix");
-        let text = format!("Continue the verification: krescue {} --resume", shell::join(words));
+        let text = format!("Continue the verification: {}", resume_verification(context, &args.partition));
         return NextStep::outside(None, text);
     }
     let is_blocked = report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart);

@@ -9,12 +9,11 @@ use super::{JsonReport, Line};
 use crate::cli::output;
 use crate::cli::output::Fold;
 use crate::ops::Context;
-use crate::ops::cleanup::way_arguments;
+use crate::ops::cleanup::way_command;
 use crate::plan::Class;
 use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
 use crate::present::cleanup::live;
 use crate::present::text::{bytes, capitalized, plural, sentence};
-use crate::terms::shell;
 
 /// How many rows of one kind are listed without `--verbose`.
 const MAX_ROWS: usize = 2;
@@ -56,7 +55,7 @@ pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays
             within_ms: way.within_ms,
             brokers: &way.brokers,
             best: list.best == Some(at),
-            command: way_arguments(context, &list.dir, way),
+            command: way_command(context, &list.dir, way).arguments(),
         }))?;
     }
     Ok(())
@@ -87,7 +86,7 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays
             output::paragraph(out, 2, what)?;
             let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
             output::paragraph(out, 4, format!("{risk}. Frees {size} {when}. Affects {brokers}."))?;
-            let command = format!("krescue {}", shell::join(way_arguments(context, &list.dir, way)));
+            let command = way_command(context, &list.dir, way);
             writeln!(out, "    {}", output::command(command))
         })?;
     }

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::cli::output;
 use crate::ops::Context;
-use crate::ops::admin::workflow::krescue_command;
+use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
 use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{LogRetention, RetainedLog};
@@ -38,7 +38,7 @@ impl Explanation {
     /// Returns the explanation of a partition that was judged by its own limits, if it needs one.
     pub(crate) fn of(context: &Context, read: &HostLogs, log: &RetainedLog, judged: &LogRetention) -> Option<Self> {
         let advice = Advice::of(log, judged, &read.settings, read.host.now)?;
-        let krescue = krescue_command(context, "");
+        let options = planning_options(context);
         let address = context.bootstrap.as_deref().unwrap_or("HOST:PORT");
         let mut client = shell::option("--bootstrap-server", address);
         if let Some(file) = &context.command_config {
@@ -48,7 +48,7 @@ impl Explanation {
         let steps = advice
             .steps
             .into_iter()
-            .map(|step| ExplainedStep { command: step.command(krescue.trim_end(), &client), text: step.text });
+            .map(|step| ExplainedStep { command: step.command(&options, &client), text: step.text });
         Some(Self { cause: advice.surprise.name(), text: advice.cause, steps: steps.collect() })
     }
 

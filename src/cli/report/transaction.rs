@@ -8,9 +8,9 @@ use super::{JsonReport, Line, Report as _, Summary};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::abort::export_first;
-use crate::ops::admin::workflow::krescue_command;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit};
-use crate::plan::abort_arguments;
+use crate::plan::abort_command;
 use crate::present::text::{count, offset, sentence};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState, idle_time};
 
@@ -36,9 +36,9 @@ pub(crate) struct TransactionLine<'a> {
     next: Option<String>,
 }
 
-fn abort_command(context: &Context, row: &TransactionRow) -> Option<String> {
-    let arguments = abort_arguments(&row.partition, row.start_offset);
-    (row.state == TransactionState::Hanging).then(|| krescue_command(context, &arguments))
+fn abort_of(context: &Context, row: &TransactionRow) -> Option<String> {
+    let abort = abort_command(&row.partition, row.start_offset);
+    (row.state == TransactionState::Hanging).then(|| abort.with(&planning_options(context)).to_string())
 }
 
 /// Returns one message for each reason why partitions were not checked.
@@ -72,7 +72,7 @@ pub(crate) fn write_json(
             age_ms: report.at.0.saturating_sub(row.last_timestamp.0),
             state: row.state.name(),
             text: &row.reason,
-            next: abort_command(context, row),
+            next: abort_of(context, row),
         })))?;
     }
     for text in unchecked(report) {
@@ -121,7 +121,7 @@ pub(crate) fn write_text(out: &mut dyn Write, context: &Context, report: &Transa
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }
     for row in shown {
-        let Some(command) = abort_command(context, row) else {
+        let Some(command) = abort_of(context, row) else {
             continue;
         };
         writeln!(out)?;

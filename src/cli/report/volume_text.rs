@@ -13,7 +13,7 @@ use crate::present::pressure::worst_text;
 use crate::present::text::{bytes, plural};
 use crate::present::volumes::{Load, NEARLY_FULL};
 use crate::present::{cleanup, volumes};
-use crate::terms::shell;
+use crate::terms::{CommandLine, GlobalOptions};
 
 /// The suggested cleanup frees 1/20 of the volume.
 const SUGGESTED_SHARE_DIVISOR: u64 = 20;
@@ -135,31 +135,32 @@ pub(crate) fn write_next(
     out: &mut dyn Write,
     report: &VolumeReport,
     is_stopped: bool,
-    options: &str,
+    options: &GlobalOptions,
 ) -> io::Result<()> {
     let rows = &report.rows;
     let tight = rows.iter().filter(|row| is_nearly_full(row));
     let tight = tight.filter_map(|row| Some((row, row.facts.space?)));
-    let (text, arguments) = match tight.min_by_key(|(_, space)| space.free) {
-        Some((row, _)) if is_stopped && row.is_exhausted() => {
-            ("Find out what the startup needs, and how to free it with the least loss:", "preflight".to_owned())
-        }
+    let (text, command) = match tight.min_by_key(|(_, space)| space.free) {
+        Some((row, _)) if is_stopped && row.is_exhausted() => (
+            "Find out what the startup needs, and how to free it with the least loss:",
+            CommandLine::preflight().build(),
+        ),
         Some((row, space)) => {
             let size = cleanup::size((space.total / SUGGESTED_SHARE_DIVISOR).max(1));
-            let dir = shell::quote(row.facts.dir.as_os_str());
+
             (
                 "Preview a cleanup that loses no record:",
-                format!("cleanup --free {size} --on {dir} --also moves --lossless"),
+                CommandLine::cleanup().free(size).on(&row.facts.dir).also("moves").lossless().build(),
             )
         }
         None if is_uneven(report) => {
-            ("The log dirs are uneven. Preview the moves that even them out:", "balance".to_owned())
+            ("The log dirs are uneven. Preview the moves that even them out:", CommandLine::balance().build())
         }
         None if rows.iter().any(|row| row.leftovers().allocated > 0) => {
-            ("Preview which stale files can be deleted:", "cleanup --stale-files".to_owned())
+            ("Preview which stale files can be deleted:", CommandLine::cleanup().stale_files().build())
         }
         None => return Ok(()),
     };
     writeln!(out)?;
-    output::next_command(out, text, format!("krescue{options} {arguments}"))
+    output::next_command(out, text, command.with(options))
 }

@@ -26,6 +26,7 @@ use crate::engine::read::dir_facts::stamps;
 use crate::engine::store::plan_scan::check_scan;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::plan::{DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, StepAction, Verdict};
+use crate::terms::CommandLine;
 
 /// The device of each existing partition directory that has steps, by log dir and directory name.
 pub(in crate::engine) type Devices<'a> = HashMap<(&'a Path, &'a str), u64>;
@@ -309,9 +310,10 @@ pub(super) fn check_volume(dir: &LogDirPlan, volume: Option<&Volume>, notes: &mu
     let Some(volume) = volume else { return Ok(()) };
     if volume.read_only && is_changed(dir) {
         return Err(format!(
-            "{} is mounted read-only ({}): find out why, then remount it read-write, or copy the log dir to another disk with krescue evacuate",
+            "{} is mounted read-only ({}): find out why, then remount it read-write, or copy the log dir to another disk with {}",
             volume.mount_point.display(),
-            dir.path.display()
+            dir.path.display(),
+            CommandLine::evacuate()
         ));
     }
     if volume.is_network() {

@@ -2,6 +2,7 @@
 
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
+use crate::terms::CommandLine;
 
 /// The reason why a partition's steps were not all applied.
 #[derive(Debug)]
@@ -28,7 +29,8 @@ impl From<DiskError> for ApplyFailure {
     fn from(error: DiskError) -> Self {
         let is_read = matches!(error.action, DiskAction::Read | DiskAction::List | DiskAction::Open);
         if is_read && error.is_disk_failure() {
-            let advice = "If the disk is failing, krescue evacuate copies its log dir around the errors";
+            let advice =
+                format!("If the disk is failing, {} copies its log dir around the errors", CommandLine::evacuate());
             return Self::Failed(format!("{}. {advice}", error.message()));
         }
         Self::Failed(error.message())

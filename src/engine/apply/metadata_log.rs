@@ -14,6 +14,7 @@ use crate::format::file_name::META_PROPERTIES;
 use crate::plan::metadata::GUARD_FILE;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, StepAction};
+use crate::terms::CommandLine;
 
 /// Checks whether krescue created this file during an apply. Such a file is no sign that a directory has changed.
 pub(in crate::engine) fn is_own_file(name: &str) -> bool {
@@ -110,7 +111,8 @@ impl<'a> MetadataLog<'a> {
         let path = self.dir.join(GUARD_FILE);
         let text = format!(
             "{hash}\nkrescue is changing this directory. Do not remove this file: it keeps Kafka from starting on \
-             incomplete metadata. Run krescue metadata check.\n"
+             incomplete metadata. Run {}.\n",
+            CommandLine::metadata_check()
         );
         let owner = owner.of_file(self.log_dir, &path)?;
         self.storage.write_file(&path, text.as_bytes(), &owner)?;

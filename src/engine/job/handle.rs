@@ -20,7 +20,7 @@ use crate::disk::{BrokerUser, DiskAction, DiskError, changes_forbidden, files};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
-use crate::terms::{Order, Timestamp};
+use crate::terms::{CommandLine, Order, Timestamp};
 
 /// The hidden subcommand that runs a job: `krescue __job ID --state-dir S`.
 pub const JOB_SUBCOMMAND: &str = "__job";
@@ -305,7 +305,10 @@ impl JobSummary {
                 _ => {}
             }
             let cause = summary(state_dir, id.clone()).err()?.sentence();
-            Some(format!("the state of job {id} is unknown: {cause}. Run krescue audit to see what the job changed"))
+            Some(format!(
+                "the state of job {id} is unknown: {cause}. Run {} to see what the job changed",
+                CommandLine::audit()
+            ))
         };
         let mut messages: Vec<String> = entries.filter_map(message).collect();
         messages.sort();

@@ -13,7 +13,7 @@ use crate::engine::read::log_reader::LogReader;
 use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{PartitionPlan, Verdict};
-use crate::terms::{IoFailure, shell};
+use crate::terms::{CommandLine, IoFailure};
 
 /// Checks whether Kafka or krescue can rebuild a file from the segments.
 fn is_rebuildable(name: &str) -> bool {
@@ -40,8 +40,9 @@ pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mu
             let is_same = it.file.as_ref().map_or(it.text == text, |file| file == name);
             !is_same || !matches!(it.code, FindingCode::Unreadable | FindingCode::IndexCorrupt)
         });
-        let partition = shell::quote(&target.dir_name);
-        let next = format!("With the broker stopped, run krescue verify --fix --partition {partition} to rebuild it.");
+        let partition = &target.dir_name;
+        let next =
+            format!("With the broker stopped, run {} to rebuild it.", CommandLine::verify().fix().partition(partition));
         let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, text);
         plan.findings.push(finding.file(name).next(next));
     }

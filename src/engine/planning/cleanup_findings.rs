@@ -4,7 +4,7 @@ use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{DeletionCost, MirrorCopy, groups_text};
 use crate::plan::{GroupBelow, ReplicaEvidence};
-use crate::terms::{Offset, Timestamp};
+use crate::terms::{CommandLine, Offset, Placeholder, Timestamp};
 
 /// Returns a finding if a mirror may lack some of the offsets from `begin` to `end`.
 pub(super) fn mirror_finding(mirror: &MirrorCopy, begin: Offset, end: Offset) -> Option<Finding> {
@@ -29,7 +29,7 @@ pub(super) fn mirror_finding(mirror: &MirrorCopy, begin: Offset, end: Offset) ->
 pub(super) fn unknown_mirror_finding(why: &str) -> Finding {
     let text = format!("It is unknown whether a mirror has the records to be deleted: {why}.");
     Finding::new(FindingCode::NotMirrored, Severity::Loss, text)
-        .next("Check with krescue mirror flows, naming both clusters, or free space elsewhere.")
+        .next(format!("Check with {}, naming both clusters, or free space elsewhere.", CommandLine::mirror_flows()))
 }
 
 /// Returns the finding for groups that have not consumed all records to be deleted.
@@ -74,8 +74,10 @@ pub(super) fn head_finding(evidence: &ReplicaEvidence, now: Timestamp, cost: Del
 pub(super) fn unfinished_finding() -> Finding {
     let text = "No segment is deleted here: an interrupted compaction or split leaves the partition's \
          segments undecided until the next startup.";
-    Finding::new(FindingCode::SwapIncomplete, Severity::Warning, text)
-        .next("Recover the partition first (krescue recover --partition), then clean up.")
+    Finding::new(FindingCode::SwapIncomplete, Severity::Warning, text).next(format!(
+        "Recover the partition first ({}), then clean up.",
+        CommandLine::recover().partition(Placeholder::Omitted)
+    ))
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{
     CheckpointEntry, HandOver, LogDirPlan, LoweredCheckpoints, OnLoss, PartitionPlan, StepAction, StopState, Verdict,
 };
-use crate::terms::{Offset, Order, TopicPartition};
+use crate::terms::{CommandLine, Offset, Order, TopicPartition};
 
 /// Returns the plan of a log dir that could be read.
 pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
@@ -27,7 +27,10 @@ pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitio
     if plan.removes_marker && plan.stop == StopState::Clean && plan.hand_over != HandOver::Clean {
         let text = "This plan removes the clean-shutdown marker. Kafka then scans the newest segments of this log dir, and \
                     truncates at any damage. This plan has not checked those segments.";
-        let next = "Run krescue preflight afterward, which checks them. To keep the marker, pass --hand-over clean.";
+        let next = format!(
+            "Run {} afterward, which checks them. To keep the marker, pass --hand-over clean.",
+            CommandLine::preflight()
+        );
         plan.findings.push(Finding::new(FindingCode::NotLookedAt, Severity::Warning, text).next(next));
     }
     plan

@@ -27,7 +27,7 @@ use crate::plan::{
     Content, EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, SegmentSummary, Step,
     StepAction, Verdict,
 };
-use crate::terms::{Offset, Order};
+use crate::terms::{CommandLine, Offset, Order};
 
 /// The offset index is removed first, because only its absence makes Kafka scan the segment.
 const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
@@ -191,7 +191,7 @@ fn plan_rebuild(
                      end.",
                 )
                 .file(segment_file_name(*base, FileKind::Log))
-                .next("Repair the segment first. krescue preflight names the step."),
+                .next(format!("Repair the segment first. {} names the step.", CommandLine::preflight())),
             );
             continue;
         };

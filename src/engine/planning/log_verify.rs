@@ -14,7 +14,7 @@ use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index
 use crate::log::{Finding, FindingCode, ProducerEvent, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::{PartitionPlan, SegmentSummary};
-use crate::terms::{Offset, Position, Timestamp, lead_in, limits};
+use crate::terms::{CommandLine, Offset, Position, Timestamp, lead_in, limits};
 
 const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
@@ -180,7 +180,10 @@ fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -
         Finding::new(FindingCode::LeaderEpochsChanged, Severity::Warning, text)
             .file(segment_file_name(scan.base_offset, FileKind::Log))
             .offset(differs.start_offset)
-            .next("Kafka does not repair this below the recovery point. Check the batch with krescue dump."),
+            .next(format!(
+                "Kafka does not repair this below the recovery point. Check the batch with {}.",
+                CommandLine::dump()
+            )),
     )
 }
 
@@ -224,10 +227,11 @@ fn index_findings(
             )
             .file(name)
             .at(Position(position))
-            .next(
-                "Stop the broker and run krescue verify --fix to rebuild it. Kafka also \
+            .next(format!(
+                "Stop the broker and run {} to rebuild it. Kafka also \
                      rebuilds a missing index at startup.",
-            ),
+                CommandLine::verify().fix()
+            )),
         )
     })
 }

@@ -19,7 +19,7 @@ use crate::format::file_name::{DirName, PartitionFile, delete_dir_name};
 use crate::log::FindingCode;
 use crate::plan::relocation::{FreeCapacity, RelocationInputs, SourceFile, TargetCopy, plan_relocation};
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
-use crate::terms::{KafkaVersion, Order, Timestamp, TopicPartition};
+use crate::terms::{CommandLine, KafkaVersion, Order, Timestamp, TopicPartition};
 
 /// The parameters for moving a partition to another log dir.
 #[derive(Clone)]
@@ -81,7 +81,7 @@ pub(crate) fn make_relocations(
         let planner = MovePlanner { storage, spec, source: &source.facts, target: &target.facts, name: &name };
         let more = sources.next().map(|more| {
             let (one, other) = (source.facts.path.display(), more.facts.path.display());
-            format!("{name} is in both {one} and {other}: run krescue preflight to compare them")
+            format!("{name} is in both {one} and {other}: run {} to compare them", CommandLine::preflight())
         });
         let future = dirs.iter().find(|dir| dir.futures.contains(&spec.partition));
         moves.push(Moved {
@@ -244,7 +244,7 @@ impl MovePlanner<'_> {
                 .find(|finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable));
             let cause = dir.unreadable.clone();
             let cause = cause.or_else(|| bad.map(|finding| finding.text.clone()))?;
-            Some(format!("{}. Repair it first with krescue preflight --fix", cause.trim_end_matches('.')))
+            Some(format!("{}. Repair it first with {}", cause.trim_end_matches('.'), CommandLine::preflight().fix()))
         })
     }
 

@@ -28,7 +28,7 @@ use crate::plan::{
     Content, DirUndo, FileStamp, HandOver, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, SavedFile,
     Step, StepAction, StopState, Verdict,
 };
-use crate::terms::{Timestamp, shell};
+use crate::terms::{CommandLine, Timestamp};
 
 /// Plans the undo of a fully or partly applied plan, without changing anything. `prefix` is the start of that plan's
 /// hash.
@@ -73,13 +73,12 @@ fn can_undo(stored: &StoredPlan, journal: Option<JournalContents>) -> Result<Jou
         ));
     }
     if stored.plan.is_balance() {
-        return refused("to undo a balance, move each partition back with krescue move".to_owned());
+        return refused(format!("to undo a balance, move each partition back with {}", CommandLine::move_replica()));
     }
     if let Some((log_dir, log)) = moved(&stored.plan) {
         return refused(format!(
-            "to undo a move, move the partition back: krescue move {} --to {}",
-            shell::quote(&log.dir_name),
-            shell::quote(&log_dir.path)
+            "to undo a move, move the partition back: {}",
+            CommandLine::move_replica().partition(&log.dir_name).to(&log_dir.path)
         ));
     }
     let Some(journal) = journal else {

@@ -16,7 +16,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
 use crate::plan::preflight::StartupUser;
 use crate::plan::{FileStamp, StopState};
-use crate::terms::{Offset, Timestamp, TopicPartition, limits};
+use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition, limits};
 
 /// The top-level files whose stamps a plan records.
 pub(in crate::engine) const STAMPED: [&str; 7] = [
@@ -89,7 +89,7 @@ impl DirFacts {
             let text = "An accepted loss of this partition is recorded in the log dir that it leaves. The next check \
                         reports that loss again.";
             Finding::new(FindingCode::DecisionTaken, Severity::Warning, text)
-                .next("Accept it again afterward with krescue accept-loss.")
+                .next(format!("Accept it again afterward with {}.", CommandLine::accept_loss()))
         })
     }
 
@@ -227,10 +227,12 @@ impl DirFacts {
             findings.push(
                 log_dir(
                     Severity::Fatal,
-                    "The log dir is empty. A broker that was already formatted will not start."
-                        .to_owned(),
+                    "The log dir is empty. A broker that was already formatted will not start.".to_owned(),
                 )
-                .next("Check that the volume is mounted before you format anything. krescue preflight has the steps for a new volume."),
+                .next(format!(
+                    "Check that the volume is mounted before you format anything. {} has the steps for a new volume.",
+                    CommandLine::preflight()
+                )),
             );
         } else if !self.listing.has_meta_properties() {
             findings.push(

@@ -15,7 +15,7 @@ use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::quantity::size_text;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::log::{SegmentContext, SegmentSource};
-use crate::terms::{Offset, limits};
+use crate::terms::{CommandLine, Offset, limits};
 
 /// The unit in which the kernel fails a read.
 const PAGE: u64 = 4096;
@@ -146,8 +146,9 @@ impl SegmentFile {
         let total: u64 = self.unreadable.iter().map(|it| it.end - it.start).sum();
         if total > MAX_UNREADABLE {
             return Err(io::Error::other(format!(
-                "more than {} are unreadable, so copy the log dir to another disk with krescue evacuate first",
-                size_text(MAX_UNREADABLE)
+                "more than {} are unreadable, so copy the log dir to another disk with {} first",
+                size_text(MAX_UNREADABLE),
+                CommandLine::evacuate()
             )));
         }
         Ok(())

@@ -18,7 +18,7 @@ use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, aud
 use crate::engine::{Confirmed, EngineError, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::{LivePlan, ReplicaSize};
-use crate::terms::{Order, Timestamp, limits};
+use crate::terms::{CommandLine, Order, Timestamp, limits};
 
 const MIN_PREFIX: usize = 8;
 
@@ -198,8 +198,9 @@ impl LiveStore {
             Err(EngineError::Disk(error)) if error.is_not_found() => None,
             Err(error) => Some(format!(
                 "a change to a running cluster may still be active, but its saved values cannot be read: {}. \
-                 Find the change with krescue audit, restore it by hand, then delete that file",
-                error.sentence()
+                 Find the change with {}, restore it by hand, then delete that file",
+                error.sentence(),
+                CommandLine::audit()
             )),
         };
         hashes.iter().filter_map(message).collect()

@@ -9,7 +9,7 @@ use crate::mirror::filter::NamePattern;
 use crate::mirror::flow::{Flow, FlowName, SyncsLocation};
 use crate::mirror::known_flows::flows_of_connectors;
 use crate::mirror::policy::PolicyClass;
-use crate::terms::KafkaVersion;
+use crate::terms::{CommandLine, KafkaVersion};
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
@@ -144,7 +144,11 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
             flow,
             None,
             text,
-            format!("Set {}, or use krescue mirror failover.", setting(flow, "sync.group.offsets.enabled", true)),
+            format!(
+                "Set {}, or use {}.",
+                setting(flow, "sync.group.offsets.enabled", true),
+                CommandLine::mirror_failover()
+            ),
         );
     }
     if flow.syncs_location == SyncsLocation::Source {

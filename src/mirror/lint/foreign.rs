@@ -9,6 +9,7 @@ use crate::mirror::flow::Flow;
 use crate::mirror::lag::{PartitionLag, flow_status};
 use crate::mirror::syncs::{SyncEvent, SyncEventKind};
 use crate::mirror::translate::partition_syncs;
+use crate::terms::CommandLine;
 
 /// The number of producers that a message lists. The rest are counted.
 const MAX_LISTED: usize = 4;
@@ -253,7 +254,7 @@ fn excess(
             flow,
             at,
             format!("{text}. Either a restart copied them again or another producer writes there."),
-            "Run krescue mirror lint with the target's log dirs to compare the records.",
+            format!("Run {} with the target's log dirs to compare the records.", CommandLine::mirror_lint()),
         ),
     }
 }

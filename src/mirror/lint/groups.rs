@@ -11,6 +11,7 @@ use crate::mirror::filter::FilterResult;
 use crate::mirror::flow::Flow;
 use crate::mirror::sync_store::Translated;
 use crate::mirror::translate::{Translation, TranslationReason, is_consumer_group, translations};
+use crate::terms::CommandLine;
 
 /// The number of names that a message lists. The rest are counted.
 const MAX_LISTED: usize = 4;
@@ -237,7 +238,10 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
         let at = Some(place(group, topic, *partition, all.len()));
         let more = others(all.len());
         let (follows, next) = if code == "W-GRP-AHEAD" {
-            ("Group sync never moves it back", "Stop MirrorMaker 2, then reset the group with krescue mirror failover.")
+            (
+                "Group sync never moves it back",
+                &*format!("Stop MirrorMaker 2, then reset the group with {}.", CommandLine::mirror_failover()),
+            )
         } else {
             ("The lag is negative", "Reset the group to the log end or to its translated offset.")
         };

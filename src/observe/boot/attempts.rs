@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::observe::server_log::{Boot, BootEnd, Boots, LineTime, LogSource};
 use crate::observe::supervisor::{Supervision, supervision_by};
 use crate::observe::{find_units, open_under};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// An earlier startup that has ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +50,8 @@ impl History {
         let mut supervision = supervision_by(root, Some(unit));
         let boots = boots_of_unit(root, unit).unwrap_or_else(|| {
             supervision.unseen.push(format!(
-                "the broker's log (journalctl -u {unit} | krescue watch --log -)",
+                "the broker's log (journalctl -u {unit} | {})",
+                CommandLine::watch().log("-"),
                 unit = shell::quote_display(&unit)
             ));
             Boots::default()

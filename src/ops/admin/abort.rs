@@ -3,22 +3,22 @@
 use super::apply::ApplyResult;
 use super::facts::unknown_partition;
 use super::plan::lossless_plan;
-use super::workflow::krescue_command;
 use crate::client::{Client, ClientError, KafkaError};
 use crate::ops::cluster::transactions::transactions_of;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError, clock};
-use crate::plan::{LiveAction, LiveLoss, LivePlan, TransactionAbort, abort_arguments};
+use crate::plan::{LiveAction, LiveLoss, LivePlan, TransactionAbort, abort_command};
 use crate::present::text::sentence;
 use crate::present::transactions::{TransactionRow, TransactionState, idle_time};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{CommandLine, Offset, TopicPartition};
 
 /// Returns the advice that replaces a proposed abort, if the hanging transaction of `row` seems committed.
 pub(crate) fn export_first(context: &Context, row: &TransactionRow) -> Option<String> {
     (row.state == TransactionState::Hanging && row.seems_committed).then(|| {
         format!(
             "The transaction seems committed, and an abort would discard its records. Save them first: `{}`. Then plan the abort: `{}`",
-            krescue_command(context, &row.export_arguments()),
-            krescue_command(context, &abort_arguments(&row.partition, row.start_offset))
+            row.export_command().with(&planning_options(context)),
+            abort_command(&row.partition, row.start_offset).with(&planning_options(context))
         )
     })
 }
@@ -43,7 +43,7 @@ pub(super) async fn plan(
         sentence(&format!("the transaction hangs: {}", row.reason)),
         format!("Its producer dated its last record {age} ago."),
         "Its records here are discarded even if its producer committed it and only the marker is missing.".to_owned(),
-        format!("To keep a copy, run on a replica's host: krescue {}", row.export_arguments()),
+        format!("To keep a copy, run on a replica's host: {}", row.export_command()),
     ];
     Ok(plan)
 }
@@ -78,9 +78,8 @@ async fn hanging(
     let mut rows = report.rows.into_iter();
     let Some(row) = rows.find(|row| row.start_offset == start_offset) else {
         let text = format!("{partition} has no open transaction that starts at offset {start_offset}");
-        return Err(
-            OpError::refused(text).hint("Nothing was changed. List the open transactions with: krescue transactions")
-        );
+        return Err(OpError::refused(text)
+            .hint(format!("Nothing was changed. List the open transactions with: {}", CommandLine::transactions())));
     };
     let verdict = match row.state {
         TransactionState::Hanging => return Ok((metadata.cluster_id, row)),

@@ -9,11 +9,11 @@ use super::freed::AppliedChange;
 use super::gate::Gate;
 use super::route::Route;
 use super::throttle::Balancing;
-use super::workflow::krescue_command;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Deleted, Recipient};
 use crate::engine::{AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
 use crate::ops::leaders::next_step::reports_after;
 use crate::ops::leaders::{elect, keep, reassignments, reset};
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
@@ -213,8 +213,7 @@ impl Apply<'_> {
 
 /// Returns the command that restores the values from before `plan`, if it saves any.
 pub(crate) fn restore_command(context: &Context, plan: &LivePlan) -> Option<String> {
-    let arguments = format!("{} --apply", admin::restore_arguments(plan));
-    plan.can_be_restored().then(|| krescue_command(context, &arguments))
+    Some(admin::restoring_saved(plan)?.apply().with(&planning_options(context)).to_string())
 }
 
 async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {

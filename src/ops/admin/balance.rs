@@ -10,7 +10,7 @@ use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
 use crate::plan::{LiveAction, LivePlan, Pace, ReplicaMove, ReplicaMoves};
 use crate::present::balance::BalanceReport;
-use crate::terms::{Order, TopicPartition, shell};
+use crate::terms::{CommandLine, Order, TopicPartition};
 
 /// Returns the balance of `broker`, and its plan if it has any move.
 pub(crate) async fn plan_live_balance(
@@ -28,8 +28,8 @@ pub(crate) async fn plan_live_balance(
             "broker {broker} is still moving {partition}, so the sizes of its log dirs will change"
         ))
         .hint(format!(
-            "Wait for the move, or cancel it: krescue move {} --cancel --broker {broker}",
-            shell::quote_display(partition)
+            "Wait for the move, or cancel it: {}",
+            CommandLine::move_replica().partition(partition).cancel().broker(broker)
         )));
     }
     // Brokers before 4.3 have no such setting.

@@ -18,7 +18,7 @@ use crate::plan::{
 };
 use crate::present::retention;
 use crate::present::text::{bytes, offset, plural};
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{CommandLine, Timestamp, TopicPartition};
 
 /// A plan that was applied to the running cluster.
 #[derive(Debug, Clone)]
@@ -166,7 +166,10 @@ impl FreedWatch {
         let mut lines: Vec<String> = self.unknown_timing_warning().into_iter().collect();
         let elsewhere = || {
             let topic = &self.topic;
-            format!("To see why segments remain, run this on a broker's host: krescue segments {topic}-{partition}")
+            format!(
+                "To see why segments remain, run this on a broker's host: {}",
+                CommandLine::segments().partition(format!("{topic}-{partition}"))
+            )
         };
         let Some(host) = host else {
             lines.push(elsewhere());

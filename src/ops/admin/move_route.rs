@@ -3,7 +3,7 @@
 use crate::host::HostAccess;
 use crate::host::{Host, Presence, find_candidates, only_candidate};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::terms::{TopicPartition, shell};
+use crate::terms::{CommandLine, GlobalOptions, Placeholder, TopicPartition};
 
 /// Inspects this host's broker. Returns `None` if there is no single one, or if it is unreadable and `--bootstrap` is set.
 pub(crate) fn inspect_local_broker(context: &Context) -> Result<Option<Host>, OpError> {
@@ -37,9 +37,11 @@ pub(crate) fn no_listener_refusal(presence: &Presence, partition: &TopicPartitio
     let refusal = OpError::refused(message)
         .code(ErrorCode::BrokerRunning)
         .hint(format!(
-            "Let the broker move the replica: krescue --bootstrap HOST:PORT move {partition} --to {}",
-            shell::quote(to),
-            partition = shell::quote_display(&partition)
+            "Let the broker move the replica: {}",
+            CommandLine::move_replica()
+                .partition(partition)
+                .to(to)
+                .with(&GlobalOptions::default().bootstrap(Placeholder::Address))
         ))
         .hint("Or stop the broker, disable its automatic restart, and run this command again.");
     Some(refusal)

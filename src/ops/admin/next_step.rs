@@ -5,14 +5,14 @@ use crate::check::step::{NextStep, StepKind};
 use crate::client::Client;
 use crate::engine::Confirmed;
 use crate::ops::Context;
-use crate::ops::offline::{global_arguments, writable_state_dir};
+use crate::ops::offline::{planning_options, writable_state_dir};
 use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, ClusterRequest};
 use crate::present::admin::review::action_text;
 use crate::terms::shell;
 
 /// Returns the step that runs the subcommand `arguments`. The caller has asked the gate about its plan.
 pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: Option<&str>) -> NextStep {
-    let arguments = [global_arguments(context).as_slice(), arguments].concat();
+    let arguments = [planning_options(context).arguments().as_slice(), arguments].concat();
     NextStep {
         kind: StepKind::Plan { action: action.to_owned(), arguments, change: None },
         code: code.map(str::to_owned),
@@ -22,7 +22,7 @@ pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: 
 /// Works like [`step`], for a `request` that the dashboard can open too.
 pub(crate) fn change_step(context: &Context, action: &str, request: impl Into<ChangeRequest>, code: &str) -> NextStep {
     let request = request.into();
-    let arguments = [global_arguments(context), request.arguments()].concat();
+    let arguments = request.command_line().with(&planning_options(context)).arguments();
     NextStep {
         kind: StepKind::Plan { action: action.to_owned(), arguments, change: Some(request) },
         code: Some(code.to_owned()),

@@ -12,13 +12,14 @@ use std::time::{Duration, Instant};
 
 use super::apply::{ApplyResult, MoveEnd};
 use super::turns;
-use super::workflow::krescue_command;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, Recipient};
 use crate::engine::{BalanceLock, Confirmed, SavedThrottle, audit_live, saved_throttles};
 use crate::ops::cluster::connection::bootstrap_list;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{LivePlan, MOVE_THROTTLE, ReplicaMoves};
 use crate::present::text::rate;
+use crate::terms::CommandLine;
 
 /// How long the broker may take to apply the throttle, and the time between two checks.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -80,8 +81,9 @@ impl Balancing {
         match removed {
             Ok(text) => done.lines.push(text),
             Err(error) => done.left.push(format!(
-                "the throttle is still set: {}. krescue keeps trying to remove it, and krescue status shows it until then",
-                error.in_one_line()
+                "the throttle is still set: {}. krescue keeps trying to remove it, and {} shows it until then",
+                error.in_one_line(),
+                CommandLine::status()
             )),
         }
         Ok(done)
@@ -130,7 +132,7 @@ pub(crate) fn reminders(context: &Context) -> Vec<String> {
 }
 
 fn removal_command(context: &Context, broker: i32) -> String {
-    krescue_command(context, &format!("balance --broker {broker} --remove-throttle"))
+    CommandLine::balance().broker(broker).remove_throttle().with(&planning_options(context)).to_string()
 }
 
 fn lock(context: &Context, cluster_id: Option<&str>, broker: i32) -> Result<BalanceLock, OpError> {

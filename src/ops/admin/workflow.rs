@@ -4,8 +4,8 @@ use crate::client::Client;
 use crate::ops::Context;
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::mirror::request::command_config_option;
-use crate::ops::offline::repeated_options;
-use crate::terms::shell;
+use crate::ops::offline::planning_options;
+use crate::terms::{CommandLine, shell};
 
 /// Returns the options with which Kafka's own tools reach the cluster of `client`.
 pub(crate) fn client_options(context: &Context, client: &Client) -> String {
@@ -17,9 +17,7 @@ pub fn kafka_options(context: &Context, bootstrap: &str) -> String {
     format!("--bootstrap-server {bootstrap}{}", command_config_option(context), bootstrap = shell::quote(bootstrap))
 }
 
-/// Returns a krescue command with the options that select the same broker, cluster and state dir as this run.
+/// Returns the command for this run's cluster whose quoted `arguments` a released type holds as text.
 pub(crate) fn krescue_command(context: &Context, arguments: &str) -> String {
-    let bootstrap = context.bootstrap.as_deref().map(shell::quote);
-    let bootstrap = bootstrap.map_or_else(String::new, |list| format!(" --bootstrap {list}"));
-    format!("krescue{}{bootstrap}{} {arguments}", repeated_options(context), command_config_option(context))
+    format!("{} {arguments}", CommandLine::dashboard().with(&planning_options(context)))
 }

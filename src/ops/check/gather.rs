@@ -25,6 +25,7 @@ use crate::ops::startup::last_stop::last_stop;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Cause, Copies, LossAccount, Outlook};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
+use crate::terms::CommandLine;
 
 /// Returns what shows without a scan: the results of the preflight rules, an interrupted job, and the last stop.
 pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
@@ -164,13 +165,13 @@ fn problems_on_host(host: &Host, startup: &StartupFacts, plan: &RecoveryPlan) ->
 fn skipped_checks(host: &Host, reading: Reading, reported: &[Problem]) -> Vec<Problem> {
     let mut checks = Vec::new();
     if reading == Reading::Structure {
-        let unread = skipped(
-            "Batches were not read, so it is unknown whether Kafka would truncate a partition.",
-            match host.presence {
-                Presence::Down => "Run krescue preflight without --structure or --fix.",
-                _ => "Run krescue preflight while the broker is stopped.",
-            },
-        );
+        let preflight = CommandLine::preflight();
+        let next = match host.presence {
+            Presence::Down => format!("Run {preflight} without --structure or --fix."),
+            _ => format!("Run {preflight} while the broker is stopped."),
+        };
+        let unread =
+            skipped("Batches were not read, so it is unknown whether Kafka would truncate a partition.", &next);
         checks.push(Problem { rule: ProblemKind::BatchesUnread.name(), ..unread });
     }
     let is_reported = reported.iter().any(|it| it.kind() == ProblemKind::ConfigUnchecked);

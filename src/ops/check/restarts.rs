@@ -18,6 +18,7 @@ use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::next_step::stop_now;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::text::capitalized;
+use crate::terms::CommandLine;
 
 /// The ms from the last line of a startup to the first line of the next that suggest a supervisor.
 const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
@@ -38,9 +39,9 @@ pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Probl
         recovery_killer(&history)
     });
     if let Some(killer) = killer {
-        let next = "Raise that limit, or recover offline with krescue recover --hand-over clean.";
+        let next = format!("Raise that limit, or recover offline with {}.", CommandLine::recover().hand_over("clean"));
         stop.text = format!("{killer} {}", stop.text);
-        (stop.brief, stop.exception, stop.next) = (Some(killer), None, Some(next.to_owned()));
+        (stop.brief, stop.exception, stop.next) = (Some(killer), None, Some(next.clone()));
         stop.series.is_recovery_killed = true;
         problem.finding.text.clone_from(&stop.text);
         next.clone_into(&mut problem.finding.next);

@@ -61,9 +61,9 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
     for held in facts.held.iter().filter(|held| held.allocated >= MIN_HELD_BYTES) {
         let open = DeletedSegment::open_in(held.pid, std::slice::from_ref(&facts.dir));
         let next = if held.has_segment() || open.iter().any(DeletedSegment::is_served) {
-            OpenDeletedFiles::SAVE_FIRST
+            OpenDeletedFiles::save_first()
         } else {
-            "make that process close its files, or restart it"
+            "make that process close its files, or restart it".to_owned()
         };
         found.push(advice(
             format!(
@@ -72,7 +72,7 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
                 held.pid,
                 held.command
             ),
-            next.to_owned(),
+            next,
         ));
     }
     found

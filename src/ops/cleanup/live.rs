@@ -10,7 +10,7 @@ use crate::engine::HeldSpace;
 use crate::format::file_name::DirName;
 use crate::host::{Host, Presence};
 use crate::log::UsageKind;
-use crate::ops::offline::global_arguments;
+use crate::ops::offline::planning_options;
 use crate::ops::offline::request::Request;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::ask_and_read;
@@ -22,7 +22,7 @@ use crate::plan::cleanup::{Choices, LiveStep, LiveWay, LiveWays, RowName, Served
 use crate::plan::retention::WhatIf;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::text::capitalized;
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{CommandLine, Timestamp, TopicPartition};
 
 /// Checks whether a running broker serves a log dir on the volume of the log dir `dir`.
 pub(crate) fn is_served(host: &Host, dir: &Path) -> bool {
@@ -53,13 +53,12 @@ pub(crate) fn files_request(dir: &Path, files: &Way) -> Request {
 }
 
 /// Returns the arguments after `krescue` that plan a row of the volume of `dir`.
-pub(crate) fn way_arguments(context: &Context, dir: &Path, way: &LiveWay) -> Vec<String> {
+pub(crate) fn way_command(context: &Context, dir: &Path, way: &LiveWay) -> CommandLine {
     if let LiveStep::Files(files) = &way.action {
-        return files_request(dir, files).arguments(context);
+        return files_request(dir, files).command_line(context);
     }
-    let mut words = global_arguments(context);
-    words.extend(way.request().into_iter().flat_map(|it| it.arguments()));
-    words
+    let line = way.request().map_or_else(|| CommandLine::dashboard().build(), |it| it.command_line());
+    line.with(&planning_options(context))
 }
 
 /// Returns the ways for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.

@@ -15,6 +15,7 @@ use crate::ops::{Context, OpError};
 use crate::plan::cleanup::freeable;
 use crate::plan::retention::{PolicyEvidence, RetainedLog, WhatIf, plan_retention};
 use crate::present::cleanup::request::CleanupAsk;
+use crate::terms::CommandLine;
 
 /// The question which segments can be deleted.
 pub(super) struct SegmentQuery<'a> {
@@ -40,7 +41,7 @@ impl SegmentQuery<'_> {
         let is_here = |topic: &str| read.host.logs.iter().any(|it| it.facts.topic_partition.topic == topic);
         if let Some(topic) = self.topic.filter(|it| !is_here(it)) {
             return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
-                .hint("krescue segments lists its topics."));
+                .hint(format!("{} lists its topics.", CommandLine::segments())));
         }
         let mut unnamed = self.unknown_topics(context, host, &read.host.logs);
         let shortened = shortened.iter().filter(|_| !limits.is_empty());

@@ -13,6 +13,7 @@ use crate::mirror::{
 use crate::ops::Context;
 use crate::plan::cleanup::{FreeableLog, MirrorCopy};
 use crate::present::text::plural;
+use crate::terms::CommandLine;
 
 /// The prefix of the offset-syncs topics.
 const SYNCS_PREFIX: &str = "mm2-offset-syncs.";
@@ -35,7 +36,8 @@ pub(super) fn with_mirrors(
         let why = first.map(|first| {
             format!(
                 "the topic {first} is on this broker, but batches are not read while the broker is running \
-                 (krescue mirror flows queries the cluster)"
+                 ({} queries the cluster)",
+                CommandLine::mirror_flows()
             )
         });
         return assign_mirrors(logs, &[], &[], why.as_slice());
@@ -101,10 +103,11 @@ fn unread(facts: &ClusterFacts) -> Vec<String> {
     let unread = unread.map(|unread| {
         let brokers: Vec<String> = unread.brokers.iter().map(ToString::to_string).collect();
         format!(
-            "{}-{} is on broker {} (run krescue mirror flows there or against the cluster)",
+            "{}-{} is on broker {} (run {} there or against the cluster)",
             unread.topic,
             unread.partition,
-            brokers.join(", ")
+            brokers.join(", "),
+            CommandLine::mirror_flows()
         )
     });
     unread.collect()

@@ -19,7 +19,7 @@ mod stale_files;
 mod ways;
 
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
-pub(crate) use live::{files_request, is_served, live_ways, spares_broker, way_arguments, ways_for};
+pub(crate) use live::{files_request, is_served, live_ways, spares_broker, way_command, ways_for};
 pub(crate) use offer::shortfall_text;
 #[cfg(feature = "tui")]
 pub(crate) use planning::{backup_place, reclaimable};

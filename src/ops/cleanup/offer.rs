@@ -20,7 +20,7 @@ use crate::present::cleanup::lasting::lasts_sentence;
 use crate::present::cleanup::offer::CleanupCandidates;
 use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, ranked_lines};
 use crate::present::text;
-use crate::terms::{TopicPartition, shell};
+use crate::terms::{CommandLine, GlobalOptions, TopicPartition};
 
 /// The assumed read rate of Kafka's startup, in bytes per second.
 const STARTUP_READ_RATE: u64 = 100 << 20;
@@ -127,13 +127,13 @@ impl CleanupInspection {
     }
 }
 
-fn running_broker_text(dir: &Path, target: Option<u64>, options: &str) -> String {
+fn running_broker_text(dir: &Path, target: Option<u64>, options: &GlobalOptions) -> String {
     let stop = "The broker is running. Stop it to apply this plan.";
     match target {
         None => stop.to_owned(),
         Some(target) => format!(
-            "{stop} For a log dir that the broker took offline, run: krescue{options} cleanup --free {target} --on {} --while-running",
-            shell::quote(dir.as_os_str())
+            "{stop} For a log dir that the broker took offline, run: {}",
+            CommandLine::cleanup().free(target).on(dir).while_running().with(options)
         ),
     }
 }
@@ -160,7 +160,7 @@ fn kept(made: &CleanupDraft, goal: CleanupGoal) -> Vec<KeptLeftover> {
         let why = match (&leftover.proof, leftover.kind) {
             (StaleProof::Missing(why), _) => why.clone(),
             (StaleProof::Proved, UsageKind::StrayDirs) if goal != CleanupGoal::Strays => {
-                "Confirmed stray partitions need a separate plan: krescue cleanup --strays".to_owned()
+                format!("Confirmed stray partitions need a separate plan: {}", CommandLine::cleanup().strays())
             }
             _ => return None,
         };

@@ -16,7 +16,7 @@ use crate::plan::preflight::{Problem, ProblemKind, SpaceNeed, StartupEffect, Sta
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::lasting::{lasts_sentence, producers};
 use crate::present::text::bytes;
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Timestamp};
 
 /// From this usage on, in percent, a start needs care even if nothing grew before the stop.
 const ALMOST_FULL: u64 = 99;
@@ -51,7 +51,8 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
             return None;
         }
         let inflow = after_start(pressure, &needs);
-        let limit = "Once the broker runs and they write again, krescue status proposes a lasting fix.";
+        let limit =
+            format!("Once the broker runs and they write again, {} proposes a lasting fix.", CommandLine::status());
         let (who, lasts) = (producers(&inflow), lasts_sentence(&inflow, 0));
         let (text, next) = match lasts {
             Some(text) if inflow.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
@@ -60,7 +61,7 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
             }
             _ if is_almost_full(pressure) => (
                 format!("Only {} is free.", bytes(pressure.space.free)),
-                "Enlarge the volume, or free space with krescue cleanup.".to_owned(),
+                format!("Enlarge the volume, or free space with {}.", CommandLine::cleanup()),
             ),
             _ => return None,
         };

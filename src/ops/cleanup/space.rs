@@ -10,7 +10,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::LeaderCopy;
 use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};
-use crate::terms::{TopicPartition, shell};
+use crate::terms::{CommandLine, TopicPartition};
 
 /// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
 const HEADROOM_DIVISOR: u64 = 20;
@@ -94,12 +94,14 @@ pub(crate) fn headroom(dir: &Path) -> u64 {
 }
 
 /// Returns a warning if a volume is `missing` bytes short. Its command has the global `options`, each after a space.
-pub(crate) fn still_missing(lead: &str, (need, missing): (&SpaceNeed, u64), options: &str) -> Option<Finding> {
+///
+/// `program` is the start of the command that frees more: `krescue` and its global options.
+pub(crate) fn still_missing(lead: &str, (need, missing): (&SpaceNeed, u64), program: &str) -> Option<Finding> {
     let dir = need.dirs.first().filter(|_| missing > 0)?;
     let text = format!("{lead} the volume of {} is still {} short. {}.", dir.display(), bytes(missing), need.text());
     let next = format!(
-        "Enlarge the volume, or free more: krescue{options} cleanup --free {missing} --on {} --also backups,moves,replicas",
-        shell::quote(dir)
+        "Enlarge the volume, or free more: {program} {}",
+        CommandLine::cleanup().free(missing).on(dir).also("backups,moves,replicas").build().arguments_text()
     );
     Some(Finding::new(FindingCode::SpaceStillMissing, Severity::Warning, text).next(next))
 }

@@ -4,10 +4,10 @@ use super::connection::BlockingClient;
 use super::sampler::ReplicaScope;
 use crate::client::Client;
 use crate::format::argument::parse_partition;
-use crate::ops::admin::workflow::krescue_command;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{ClusterAction, ClusterRequest};
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the scope of `names`. `a-1` is a partition only if the cluster has it, and has no such topic.
 pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope {
@@ -75,7 +75,7 @@ fn electable(
     }
     if partitions.is_empty() {
         return Err(OpError::refused(format!("no partition of {topic} can be elected now"))
-            .hint(format!("See why: {}", krescue_command(context, "elect"))));
+            .hint(format!("See why: {}", CommandLine::elect().with(&planning_options(context)))));
     }
     Ok(partitions)
 }

@@ -8,14 +8,15 @@ use crate::ops::admin::facts::topic_values;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::route::Route;
-use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::diagnosis::throttle;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, leaders};
 use crate::plan::AdminRequest;
 use crate::plan::DeletionTimes;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact};
+use crate::terms::CommandLine;
 
 use super::sampler::ReplicaScope;
 
@@ -71,8 +72,7 @@ fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
     let explained = || rows.iter().find_map(|row| for_cause(context, report, row));
     let unexplained = || {
         let row = rows.iter().find(|it| missing_fact(it).is_some())?;
-        let arguments = format!("replicas --broker {} --wait-in-sync 30s", row.broker);
-        let command = krescue_command(context, &arguments);
+        let command = CommandLine::replicas().broker(row.broker).wait_in_sync("30s").with(&planning_options(context));
         let text = format!("Sample for longer to find the cause: {command}");
         Some(outside("cause_unknown", text))
     };
@@ -80,17 +80,16 @@ fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
         let mut brokers = report.sample.brokers.iter();
         let (id, _) = brokers.find(|(_, it)| it.failure.is_some())?;
         let text = if report.node_id == Some(*id) {
-            format!("Check this host's broker: {}", krescue_command(context, "status"))
+            format!("Check this host's broker: {}", CommandLine::status().with(&planning_options(context)))
         } else {
-            format!("Run krescue status on the host of broker {id}.")
+            format!("Run {} on the host of broker {id}.", CommandLine::status())
         };
         Some(outside("no_answer", text))
     };
     let hidden = || (!report.hidden.is_empty()).then(|| outside(HIDDEN_TOPICS, HIDDEN_TOPICS_REMEDY.into()));
     let catching_up = || {
         let row = rows.iter().find(|it| !it.is_in_sync())?;
-        let arguments = format!("replicas --broker {} --wait-in-sync 30m", row.broker);
-        let command = krescue_command(context, &arguments);
+        let command = CommandLine::replicas().broker(row.broker).wait_in_sync("30m").with(&planning_options(context));
         let text = format!("Wait until the replicas are in sync: {command}");
         Some(outside("catching_up", text))
     };
@@ -118,7 +117,10 @@ fn for_cause(context: &Context, report: &ReplicaReport, row: &ReplicaRow) -> Opt
     let (partition, broker) = (&row.partition, row.broker);
     let text = match cause {
         Cause::BrokerGone if report.node_id == Some(broker) => {
-            format!("Check this host's broker before you start it: {}", krescue_command(context, "preflight"))
+            format!(
+                "Check this host's broker before you start it: {}",
+                CommandLine::preflight().with(&planning_options(context))
+            )
         }
         Cause::BrokerGone if !is_sole => format!(
             "{partition} on broker {broker}: {} If that broker is gone for good, or has a new id, move its replicas \
@@ -181,7 +183,7 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
     } else {
         "Its restore may delete records or be refused, so read that plan first"
     };
-    let command = krescue_command(context, &request.command_text());
+    let command = request.command_line().with(&planning_options(context));
     let text = format!("A temporary change is in effect: {what}. With --keep it stays for good. {reason}: {command}");
     Some(NextStep::outside(Some(TEMPORARY_CHANGE), text))
 }

@@ -7,10 +7,11 @@ use super::connection::BlockingClient;
 use super::sampler::{ClusterSampler, ReplicaScope, SampleMode};
 use crate::client::ClientError;
 use crate::observe::cluster::{CATCH_UP_PAUSE, ReplicaRow};
-use crate::ops::admin::workflow::krescue_command;
 use crate::ops::leaders::reassignments::running;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::replicas::report::ReplicaReport;
+use crate::terms::CommandLine;
 
 /// The time between the two samples that measure a rate.
 const RATE_INTERVAL: Duration = Duration::from_secs(2);
@@ -78,7 +79,7 @@ fn is_temporary(error: &ClientError) -> bool {
 /// Fails for an unknown topic or broker, because an empty list of replicas must not count as in sync.
 fn check_scope_exists(context: &Context, report: &ReplicaReport, scope: &ReplicaScope) -> Result<(), OpError> {
     let failed = |message: String| {
-        let list = krescue_command(context, "replicas --all");
+        let list = CommandLine::replicas().all().with(&planning_options(context));
         Err(OpError::failed(message).code(ErrorCode::PartitionNotFound).hint(format!("List all replicas: {list}")))
     };
     let mut refused = report.sample.metadata.refused.iter();

@@ -20,11 +20,11 @@ use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::deleted::{Copies, DeletedTopics, RemovedSegments};
-use crate::terms::{Uuid, shell};
+use crate::terms::{CommandLine, Uuid, shell};
 
 fn save_command(context: &Context, topic: Option<&str>) -> String {
-    let topic = topic.map(|it| format!(" {}", shell::quote(shell::name_argument(it))));
-    format!("krescue{} quarantine save{}", location_options(context), topic.unwrap_or_default())
+    let line = CommandLine::quarantine_save().each(topic, |line, topic| line.topic(shell::name_argument(topic)));
+    line.with(&location_options(context)).to_string()
 }
 
 /// Returns the command that saves `topics`, and nothing else if there is only one.
@@ -121,9 +121,9 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
     strays.retain(|it| by_topic.keys().all(|urgent| urgent == it));
     let has_stray = !strays.is_empty() && (by_topic.is_empty() || host.presence.is_down());
     let names: BTreeSet<_> = by_topic.into_keys().chain(strays).collect();
-    let first = shell::quote(shell::name_argument(names.first()?));
+    let first = shell::name_argument(names.first()?);
     let command = if has_stray {
-        format!("krescue{} export {first}", location_options(context))
+        CommandLine::export().target(first).with(&location_options(context)).to_string()
     } else {
         command_for(context, &names)
     };

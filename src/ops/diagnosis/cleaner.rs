@@ -10,7 +10,7 @@ use crate::observe::server_log::CleanerLog;
 use crate::ops::offline::repeated_options;
 use crate::ops::retention::host_logs::cleaner_log;
 use crate::present::text::{topic_list, with_period};
-use crate::terms::{TopicPartition, shell};
+use crate::terms::{CommandLine, TopicPartition};
 
 /// How much of each log file is read unless a thread is missing.
 const RECENT_BYTES: u64 = 2 << 20;
@@ -34,9 +34,8 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         cause_text(first.cause.as_deref())
     );
     let step = format!(
-        "When preflight --stop allows it, stop the broker, repair any corrupt batch with `krescue{} salvage {}`, and start it again.",
-        repeated_options(facts.context),
-        shell::quote(first.partition.to_string())
+        "When preflight --stop allows it, stop the broker, repair any corrupt batch with `{}`, and start it again.",
+        CommandLine::salvage().partition(first.partition.to_string()).with(&repeated_options(facts.context))
     );
     Some(Diagnosis::new("cleaner_gave_up", Harm::Upkeep, reason, step))
 }
@@ -48,8 +47,8 @@ fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
             .to_owned()
     } else {
         format!(
-            "When preflight --stop allows it, stop the broker, check its files with `krescue{} preflight`, and start it again.",
-            repeated_options(facts.context)
+            "When preflight --stop allows it, stop the broker, check its files with `{}`, and start it again.",
+            CommandLine::preflight().with(&repeated_options(facts.context))
         )
     };
     Diagnosis::new("cleaner_dead", Harm::Upkeep, reason, step)

@@ -5,6 +5,7 @@ use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::observe::server_log::{CauseKind, Level, LoggedError, Symptoms};
 use crate::present::startup::remedy::remedy;
 use crate::present::text::{sentence, with_period};
+use crate::terms::CommandLine;
 
 /// A client that has been silent for this many ms has given up or was corrected.
 const MAX_SILENCE_MS: i64 = 300_000;
@@ -24,8 +25,8 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
     found.truncate(MAX_ERRORS);
     if found.is_empty() {
         let unknown = log.errors.iter().rfind(|it| it.level > Level::Warn);
-        let step = "krescue does not know this error. On the broker's host, run: krescue status";
-        found.extend(unknown.map(|it| quoted(it, Harm::Note, step)));
+        let step = format!("krescue does not know this error. On the broker's host, run: {}", CommandLine::status());
+        found.extend(unknown.map(|it| quoted(it, Harm::Note, &step)));
     }
     found
 }

@@ -7,10 +7,11 @@ use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::format::quantity::short_list;
 use crate::observe::ProcessIdentity;
-use crate::ops::admin::workflow::krescue_command;
+use crate::ops::offline::planning_options;
 use crate::ops::startup::probe::{StartupProbe, starting_process};
 use crate::present::leaders::brokers;
 use crate::present::text::plural;
+use crate::terms::CommandLine;
 
 pub(crate) const FROZEN: &str = "broker_frozen";
 /// A controller writes a record every 500 ms, so metadata that is older than this many ms may be outdated.
@@ -45,6 +46,6 @@ pub(super) fn leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         short_list(names, 3),
         awaited.unwrap_or_default()
     );
-    let step = format!("See how to get a leader: {}", krescue_command(facts.context, "replicas"));
+    let step = format!("See how to get a leader: {}", CommandLine::replicas().with(&planning_options(facts.context)));
     Some(Diagnosis::new("partitions_offline", Harm::Note, reason, step))
 }

@@ -9,12 +9,13 @@ use crate::observe::cluster::configs::{
 };
 use crate::observe::cluster::{Cause, ReplicaRow};
 use crate::ops::Context;
-use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::replicas::inspect_replicas;
 use crate::ops::cluster::sampler::ReplicaScope;
+use crate::ops::offline::planning_options;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replication::{alter_topics, perhaps_throttled, throttled};
+use crate::terms::CommandLine;
 
 /// Waiting is the better step if the throttle costs fewer seconds than this.
 const MIN_SECONDS: u64 = 120;
@@ -43,7 +44,8 @@ pub(super) fn holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
         Some(in_sample(facts.context, &report, &live.bootstrap()))
     });
     measured.unwrap_or_else(|| {
-        let diagnosis = perhaps_throttled(replicas, &krescue_command(facts.context, "replicas"));
+        let diagnosis =
+            perhaps_throttled(replicas, &CommandLine::replicas().with(&planning_options(facts.context)).to_string());
         Some(FollowerCause { follower: None, diagnosis })
     })
 }

@@ -8,7 +8,7 @@ use crate::ops::admin::abort::export_first;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::{Context, clock};
-use crate::plan::{AdminRequest, abort_arguments};
+use crate::plan::{AdminRequest, abort_command};
 use crate::present::text::{offset, plural};
 use crate::present::transactions::{TransactionRow, TransactionState};
 
@@ -59,7 +59,7 @@ async fn describe(context: &Context, client: &Client, rows: &[TransactionRow]) -
     if let Some(advice) = export_first(context, first) {
         return Some(Diagnosis::new(CODE, Harm::Outage, reason, advice));
     }
-    let typed = format!("type :{}", abort_arguments(&partition, start_offset));
+    let typed = format!("type :{}", abort_command(&partition, start_offset).arguments_text());
     let request = AdminRequest::AbortTransaction { partition, start_offset };
     let abort = step(context, "abort the transaction, which discards its records", &request.arguments(), Some(CODE));
     let found = Diagnosis::new(CODE, Harm::Outage, reason, format!("Plan its abort: {}", abort.command()?));

@@ -17,14 +17,14 @@ use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::unknown_partition;
 use crate::ops::admin::route::Route;
-use crate::ops::admin::workflow::krescue_command;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, OpError};
 use crate::plan::election::rank;
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, Election, ReplicaOrder};
 use crate::present::leaders;
 use crate::present::loss::partitions;
-use crate::terms::{Order, TopicPartition};
+use crate::terms::{CommandLine, Order, TopicPartition};
 
 /// How long a change may take to reach the brokers.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -84,7 +84,7 @@ pub(crate) async fn plan(
                 Err(leaders::reassigning_text(first, election.leader))
             }
             _ if named.is_empty() && local.as_ref().is_some_and(|it| beats(it, &replicas)) => {
-                Err(leaders::BETTER_HERE.to_owned())
+                Err(leaders::better_here())
             }
             _ => Ok(election),
         });
@@ -128,7 +128,7 @@ async fn require_kraft(client: &Client) -> Result<(), OpError> {
     for broker in client.brokers() {
         if matches!(client.is_kraft(broker).await, Ok(false)) {
             return Err(OpError::refused("krescue does not elect leaders in ZooKeeper mode")
-                .hint("Compare the log ends with krescue replicas. Put the best replica first with kafka-reassign-partitions.sh, then run kafka-leader-election.sh --election-type unclean."));
+                .hint(format!("Compare the log ends with {}. Put the best replica first with kafka-reassign-partitions.sh, then run kafka-leader-election.sh --election-type unclean.", CommandLine::replicas())));
         }
     }
     Ok(())
@@ -230,7 +230,7 @@ pub(crate) async fn apply(
     let unrestored = restore(client, orders).await;
     store.set_orders(cluster, &unrestored)?;
     let restore_later = (!unrestored.is_empty()).then(|| {
-        let command = krescue_command(route.context, "elect --apply");
+        let command = CommandLine::elect().with(&planning_options(route.context)).apply();
         let which = partitions(unrestored.len());
         format!("the replica order of {which} is not restored yet; `{command}` restores it")
     });

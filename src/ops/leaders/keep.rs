@@ -10,14 +10,14 @@ use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::{own_value, topic_values};
 use crate::ops::admin::plan::{is_recreated, unreadable_changes};
 use crate::ops::admin::route::Route;
-use crate::ops::admin::workflow::krescue_command;
+use crate::ops::offline::planning_options;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, ClusterRequest, LiveAction, LivePlan};
 use crate::present::admin::report::{readable_description, value_text};
-use crate::present::admin::restore_arguments;
+use crate::present::admin::restoring;
 use crate::present::text::rate;
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// The plan covers the older changes too, because restoring one of them would undo the newest.
 pub(crate) async fn plan(
@@ -66,17 +66,18 @@ async fn check_still_set(route: Route<'_>, plans: &[&LivePlan]) -> Result<(), Op
         }
         _ => None,
     };
-    let Some((what, arguments)) = difference else {
+    let Some((what, set_again)) = difference else {
         return Ok(());
     };
-    let command = |arguments: &str| krescue_command(route.context, &format!("{arguments} --apply"));
+    let command = |line: CommandLine| line.apply().with(&planning_options(route.context));
     let error = OpError::refused(format!("something has reverted or replaced krescue's change: {what}"))
         .code(ErrorCode::PlanStale)
         .hint(
             "Nothing was changed. If a tool such as Strimzi or Terraform manages this setting, make the change there.",
         );
-    let error = arguments.into_iter().fold(error, |error, it| error.hint(format!("To set it again: {}", command(&it))));
-    Err(error.hint(format!("To go back to the saved values: {}", command(&restore_arguments(newest)))))
+    let error = set_again.into_iter().fold(error, |error, it| error.hint(format!("To set it again: {}", command(it))));
+    let go_back = restoring(newest).map(|it| format!("To go back to the saved values: {}", command(it)));
+    Err(go_back.into_iter().fold(error, OpError::hint))
 }
 
 /// Describes the keys that no longer have their value, and returns the arguments that set them again.
@@ -84,14 +85,14 @@ async fn config_difference(
     route: Route<'_>,
     topic: &str,
     plans: &[&LivePlan],
-) -> Result<Option<(String, Option<String>)>, OpError> {
+) -> Result<Option<(String, Option<CommandLine>)>, OpError> {
     let changes = plans.iter().flat_map(|plan| match &plan.act {
         LiveAction::TopicConfigs { changes, .. } => changes.as_slice(),
         _ => &[],
     });
     let expected: BTreeMap<&str, Option<&String>> = changes.map(|it| (it.key.as_str(), it.value.as_ref())).collect();
     let values = topic_values(route.client, topic).await?;
-    let (mut texts, mut arguments) = (Vec::new(), vec!["retention".to_owned(), shell::name_argument(topic)]);
+    let (mut texts, mut line) = (Vec::new(), CommandLine::retention().topic(shell::name_argument(topic)));
     for (key, set) in expected {
         let now = own_value(&values, key);
         if now.as_deref().map(normalized) == set.map(|it| normalized(it)) {
@@ -99,11 +100,12 @@ async fn config_difference(
         }
         let text = |value: Option<&String>| value.map_or_else(|| "inherited".to_owned(), |it| value_text(key, it));
         texts.push(format!("{key} of topic {topic} was {} and is now {}", text(set), text(now.as_ref())));
-        arguments.extend(
-            set.map_or_else(|| shell::option("--reset", key), |it| shell::option("--set", format!("{key}={it}"))),
-        );
+        line = match set {
+            Some(value) => line.set(format!("{key}={value}")),
+            None => line.reset(key),
+        };
     }
-    Ok((!texts.is_empty()).then(|| (texts.join(", and "), Some(shell::join(arguments)))))
+    Ok((!texts.is_empty()).then(|| (texts.join(", and "), Some(line.build()))))
 }
 
 /// A broker reports a value as it has parsed it: a list without spaces, and a number in its plain form.

@@ -13,15 +13,15 @@ use crate::ops::Context;
 use crate::ops::admin::abort::export_first;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::route::Route;
-use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
+use crate::ops::offline::planning_options;
 use crate::plan::loss::{GroupEffect, LossAccount, LossEntry, Unchecked};
 use crate::plan::{AdminRequest, ClusterRequest};
 use crate::present::groups::{GroupReport, members_text};
 use crate::present::leaders::{ClientReport, brokers, unanswered_text};
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::transactions::TransactionState;
-use crate::terms::shell;
+use crate::terms::CommandLine;
 
 /// Reading the commits or the transactions must not hold up a report on replicas for longer than this.
 const CLIENTS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -55,7 +55,10 @@ pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextSt
         None => return NextStep::NOTHING,
     };
     let reasons: Vec<_> = reports.iter().map(|it| it.reason()).collect();
-    let commands: Vec<_> = reports.iter().map(|it| krescue_command(context, it.command())).collect();
+    let commands: Vec<_> = reports
+        .iter()
+        .map(|it| CommandLine::from(it.subcommand()).with(&planning_options(context)).to_string())
+        .collect();
     let text = format!("{} Check on this host: {}", reasons.join(" "), commands.join("; "));
     NextStep::outside(Some(code), text)
 }
@@ -145,9 +148,10 @@ async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool
         return Some(step);
     }
     let text = format!(
-        "Bring {} back, and run krescue preflight there first. That may keep records that the running replicas lack. \
+        "Bring {} back, and run {} there first. That may keep records that the running replicas lack. \
          To elect the best running replica instead, run: {}",
         brokers(away),
+        CommandLine::preflight(),
         step.command()?
     );
     Some(NextStep::outside(Some(NO_LEADER), text))
@@ -165,7 +169,7 @@ pub(crate) async fn after_groups(route: Route<'_>, report: &GroupReport, request
     let text = format!(
         "{} Plan the reset: {}",
         first.unwrap_or_else(|| "Some groups have committed beyond a cut.".to_owned()),
-        krescue_command(route.context, &shell::join(request.arguments()))
+        request.command_line().with(&planning_options(route.context))
     );
     Some(NextStep::outside(Some(BEYOND_CUT), text))
 }

@@ -9,7 +9,7 @@ use crate::ops::admin::facts::unknown_partition;
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, Reassignment};
 use crate::present::loss::partitions;
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the running reassignments of the partitions in `metadata`.
 pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Result<Vec<Reassignment>, ClientError> {
@@ -43,7 +43,7 @@ pub(crate) async fn plan(
         if staying.next().is_none() {
             let text = format!("no original replica of {partition} is in sync, so a cancel could lose records");
             return Err(OpError::refused(text)
-                .hint("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync. If the partition has no leader, elect one first with krescue elect."));
+                .hint(format!("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync. If the partition has no leader, elect one first with {}.", CommandLine::elect())));
         }
     }
     let note = "The new brokers delete what they have copied. A replication throttle stays in effect.";

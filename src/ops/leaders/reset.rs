@@ -14,6 +14,7 @@ use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, GroupPosition, SavedCommit};
 use crate::present::groups::{CommitState, CutSource, EPOCH_NOTE, LOG_END_NOTE, members_text};
 use crate::present::text::{plural, sentence};
+use crate::terms::CommandLine;
 
 /// Plans the reset for the `named` groups, or for all. `only` narrows it as it does the list of commits.
 pub(crate) async fn plan(route: Route<'_>, named: &[String], only: &[String]) -> Result<ClusterDraft, OpError> {
@@ -46,7 +47,7 @@ pub(crate) async fn plan(route: Route<'_>, named: &[String], only: &[String]) ->
     let unproved = report.rows.iter().filter(|it| it.state() == CommitState::Unknown);
     if let count @ 1.. = unproved.count() {
         let commits = plural(count as u64, "commit", "commits");
-        notes.insert(format!("Not reset: {commits} whose state is unknown. krescue groups shows why."));
+        notes.insert(format!("Not reset: {commits} whose state is unknown. {} shows why.", CommandLine::groups()));
     }
     let busy = members_text(&busy);
     if let Some(text) = busy.as_ref().filter(|_| changes.is_empty()) {

@@ -18,7 +18,7 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Backup, BackupOrigin, BackupSource, GUARD_FILE, LocalNode};
 use crate::plan::preflight::{METADATA_LOG_DIR, Role};
 use crate::settings::input::read_input;
-use crate::terms::{limits, shell};
+use crate::terms::{CommandLine, limits, shell};
 
 /// A running node whose last record is older than this does not follow a leader, which writes twice a second.
 const MAX_LAG_MS: i64 = 600_000;
@@ -123,7 +123,7 @@ fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec
     let damaged = || {
         OpError::refused("the metadata log is missing, damaged or being repaired, so no backup was written")
             .code(ErrorCode::MetadataIncomplete)
-            .hint("See what is wrong: krescue metadata check")
+            .hint(format!("See what is wrong: {}", CommandLine::metadata_check()))
     };
     let cluster_id = node.meta().and_then(|it| it.cluster_id).ok_or_else(|| {
         OpError::refused("the cluster is unknown: the metadata log dir has no meta.properties with a cluster id")

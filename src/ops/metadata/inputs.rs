@@ -18,8 +18,8 @@ use crate::ops::{ErrorCode, OpError};
 use crate::plan::metadata::{FACTS_KIND, FACTS_SCHEMA, GUARD_FILE, LocalNode, LogCopy, NodeFacts, check_facts};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::input::read_input_text;
-use crate::terms::Order;
 use crate::terms::limits;
+use crate::terms::{CommandLine, Order, Placeholder};
 
 /// The characters of a line that a message repeats.
 const QUOTED_CHARS: usize = 120;
@@ -85,7 +85,7 @@ fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {
         schema: u32,
     }
     let invalid = |cause: String| {
-        OpError::usage(format!("{} is not the output of krescue metadata export: {cause}", path.display()))
+        OpError::usage(format!("{} is not the output of {}: {cause}", path.display(), CommandLine::metadata_export()))
             .code(ErrorCode::FileInvalid)
             .hint("Export the facts again with this version of krescue, and copy the whole file.")
     };
@@ -110,9 +110,7 @@ pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpErro
     if !dir.is_dir() {
         return Err(OpError::usage(format!("--from {name} is not a directory"))
             .code(ErrorCode::FileUnreadable)
-            .hint(format!(
-                "Name a folder with {METADATA_LOG_DIR} and meta.properties from another node. For the file of a backup, run krescue metadata rebuild --backup FILE."
-            )));
+            .hint(format!("Name a folder with {METADATA_LOG_DIR} and meta.properties from another node. For the file of a backup, run {}.", CommandLine::metadata_rebuild().backup(Placeholder::File))));
     }
     if node.home().is_some_and(|own| real_path(&own.path.join(METADATA_LOG_DIR)) == real_path(&dir)) {
         return Err(OpError::usage(format!("--from {name} is this node's own metadata log")));

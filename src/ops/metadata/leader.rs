@@ -13,7 +13,7 @@ use crate::ops::cluster::connection::{client_of, live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};
 use crate::settings::read_client_properties;
-use crate::terms::{LeaderEpoch, Offset};
+use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder};
 
 /// How long the other voters get to fetch from the leader. An idle follower fetches twice a second.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(6);
@@ -94,8 +94,8 @@ fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
     let mut error = if node.voters().contains(&node.id()) {
         unsafe_change("the other voters are not all up with a leader, so this voter must keep its log and its vote".to_owned())
             .hint("An emptied voter can help elect a leader that lacks committed records. Start all other voters, and try again.")
-            .hint("If that is impossible, stop all nodes and take the newest copy: krescue metadata repair --from DIR")
-            .hint("If a majority of the voters is lost for good: krescue metadata quorum --facts FILE...")
+            .hint(format!("If that is impossible, stop all nodes and take the newest copy: {}", CommandLine::metadata_repair().from(Placeholder::Dir)))
+            .hint(format!("If a majority of the voters is lost for good: {}", CommandLine::metadata_quorum().facts(Placeholder::Files)))
     } else {
         unsafe_change(
             "no quorum leader was found, so this node's copy of the metadata log may be the last one".to_owned(),

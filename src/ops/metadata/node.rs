@@ -15,7 +15,7 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{GUARD_FILE, LocalNode, NodeFacts};
 use crate::plan::preflight::{LockFacts, LogContents, METADATA_LOG_DIR};
 use crate::settings::input::read_input;
-use crate::terms::rights;
+use crate::terms::{CommandLine, rights};
 
 /// Finds the node. Its log dirs may be unusable, as on a controller that has only a metadata log dir.
 pub(crate) fn inspect(context: &Context) -> Result<Host, OpError> {
@@ -80,7 +80,7 @@ pub(crate) fn interrupted_repair(context: &Context, node: &LocalNode) -> Option<
     let Ok(stored) = find_plan(context, text.lines().next().unwrap_or_default()) else {
         let text =
             "Its plan is not in this state dir. Look for its job, with the --state-dir and the user that it ran with:";
-        return Some(vec![(text, "krescue jobs".to_owned())]);
+        return Some(vec![(text, CommandLine::jobs().to_string())]);
     };
     let mut steps = vec![("Resume it:", resume_command(context, &stored.plan, &stored.hash))];
     if stored.plan.undoes.is_none() {

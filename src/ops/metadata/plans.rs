@@ -22,6 +22,7 @@ use crate::plan::metadata::{
 };
 use crate::plan::preflight::{FixInputs, LogRemedy, Role};
 use crate::plan::{PlanKind, RecoveryPlan};
+use crate::terms::{CommandLine, Placeholder};
 
 /// What the operator brings from other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -78,7 +79,7 @@ impl<'a> MetadataRequest<'a> {
                     return Err(OpError::refused(
                         "this node is the only voter, so it has no leader to fetch the log from",
                     )
-                    .hint(self.command("See what it needs:", "check")));
+                    .hint(self.command("See what it needs:", CommandLine::metadata_check())));
                 }
                 advice if refetch || advice == Advice::Refetch => {
                     let leader = require_leader(self.context, self.host, &self.node)?;
@@ -97,8 +98,8 @@ impl<'a> MetadataRequest<'a> {
                     self.node.check_understood()?;
                     let error = OpError::refused("the only voter has lost records, and a broker may still have them")
                         .hint("Stop all brokers. Copy __cluster_metadata-0 and the meta.properties beside it from the one with the longest log into a folder DIR.")
-                        .hint(self.command("Then run:", "repair --from DIR"))
-                        .hint(self.command("If no broker has an intact log, export their facts and run:", "rebuild --facts FILE..."));
+                        .hint(self.command("Then run:", CommandLine::metadata_repair().from(Placeholder::Dir)))
+                        .hint(self.command("If no broker has an intact log, export their facts and run:", CommandLine::metadata_rebuild().facts(Placeholder::Files)));
                     return Err(with_backup_hint(error, self.context, &self.node));
                 }
                 Advice::Rebuild => {
@@ -106,9 +107,18 @@ impl<'a> MetadataRequest<'a> {
                     return Err(OpError::refused(
                         "the metadata log does not know all partitions on this host, and its files cannot restore them",
                     )
-                    .hint(self.command("With the file of a backup:", "rebuild --backup FILE"))
-                    .hint(self.command("With a current copy of the log's directory:", "repair --from DIR"))
-                    .hint(self.command("Otherwise, unless their topics were deleted on purpose:", "rebuild")));
+                    .hint(self.command(
+                        "With the file of a backup:",
+                        CommandLine::metadata_rebuild().backup(Placeholder::File),
+                    ))
+                    .hint(self.command(
+                        "With a current copy of the log's directory:",
+                        CommandLine::metadata_repair().from(Placeholder::Dir),
+                    ))
+                    .hint(self.command(
+                        "Otherwise, unless their topics were deleted on purpose:",
+                        CommandLine::metadata_rebuild(),
+                    )));
                 }
             }
         };
@@ -185,8 +195,8 @@ impl<'a> MetadataRequest<'a> {
         Ok(())
     }
 
-    fn command(&self, text: &str, words: &str) -> String {
-        format!("{text} krescue{} metadata {words}", repeated_options(self.context))
+    fn command(&self, text: &str, command: impl Into<CommandLine>) -> String {
+        format!("{text} {}", command.into().with(&repeated_options(self.context)))
     }
 
     fn finish(&self, mut draft: Draft) -> Result<DraftPlan, OpError> {

@@ -13,8 +13,8 @@ use crate::ops::offline::repeated_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Advice, Backup, LocalNode, advise};
 use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
-use crate::terms::rights;
-use crate::terms::shell;
+
+use crate::terms::{CommandLine, rights};
 
 /// The directory in `packaging/krescue-metadata-backup.service`.
 const TIMER_DIR: &str = "/var/backups/krescue";
@@ -60,7 +60,7 @@ pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFa
         None => return None,
     };
     let problem = Problem::new(FindingCode::MetadataLog, StartupEffect::Nothing, text);
-    Some(problem.severity(severity).next("Run krescue metadata check."))
+    Some(problem.severity(severity).next(format!("Run {}.", CommandLine::metadata_check())))
 }
 
 /// Names the backup in a refusal that asks for another node's log, which is more current if it still exists.
@@ -75,8 +75,7 @@ pub(super) fn with_backup_hint(error: OpError, context: &Context, node: &LocalNo
 }
 
 pub(super) fn restore_command(context: &Context, backup: &Path) -> String {
-    let (options, path) = (repeated_options(context), shell::quote_path(backup));
-    format!("krescue{options} metadata rebuild --backup {path}")
+    CommandLine::metadata_rebuild().backup(backup).with(&repeated_options(context)).to_string()
 }
 
 /// Returns the newest intact backup of the node's cluster.
@@ -103,8 +102,8 @@ pub(super) fn newest_backup(context: &Context, node: &LocalNode) -> Result<Optio
             .code(ErrorCode::FileUnreadable)
             .hint(format!("{}.", rights::unless_root("Run krescue as root")))
             .hint(format!(
-                "To give up the settings and ACLs instead: krescue{} metadata rebuild",
-                repeated_options(context)
+                "To give up the settings and ACLs instead: {}",
+                CommandLine::metadata_rebuild().with(&repeated_options(context))
             ))),
         None => Ok(newest),
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::client::{Address, network};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::metadata::{LocalNode, configured_endpoints};
+use crate::terms::CommandLine;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -53,7 +54,7 @@ impl Controllers {
             return Err(refused(format!(
                 "the controller at {address} is running, so a new log would compete with its log"
             ))
-            .hint("If the quorum has a leader, fetch its log instead: krescue metadata repair")
+            .hint(format!("If the quorum has a leader, fetch its log instead: {}", CommandLine::metadata_repair()))
             .hint("Otherwise stop all nodes first."));
         }
         if self.silent.is_empty() || assume_stopped {

@@ -12,7 +12,7 @@ use crate::mirror::{ConnectFile, FACTS_SCHEMA, FactFinding, Facts, MirrorPropert
 use crate::ops::{ErrorCode, OpError};
 use crate::settings::SettingsError;
 use crate::settings::input::{read_input, read_input_text};
-use crate::terms::{KafkaVersion, limits};
+use crate::terms::{CommandLine, KafkaVersion, limits};
 
 /// A MirrorMaker 2 configuration.
 pub(super) struct Mm2File {
@@ -70,11 +70,11 @@ pub(super) fn facts_files(path: &Path) -> Result<Vec<Facts>, OpError> {
         facts: Facts,
     }
     let message = format!("cannot read the facts file {}", path.display());
-    let hint = "Pass the complete output of `krescue mirror facts`.";
+    let hint = format!("Pass the complete output of `{}`.", CommandLine::mirror_facts());
     let failed =
-        |error: &dyn Error| OpError::failed(&message).code(ErrorCode::FileUnreadable).because(error).hint(hint);
+        |error: &dyn Error| OpError::failed(&message).code(ErrorCode::FileUnreadable).because(error).hint(&hint);
     let text = read_input_text(path, limits::MIRROR_FACTS.len()).map_err(|error| match error.kind() {
-        io::ErrorKind::InvalidData => OpError::usage(&message).code(ErrorCode::FileInvalid).because(&error).hint(hint),
+        io::ErrorKind::InvalidData => OpError::usage(&message).code(ErrorCode::FileInvalid).because(&error).hint(&hint),
         _ => failed(&error),
     })?;
     let output = host_output(&text, "mirror_facts");
@@ -87,7 +87,7 @@ pub(super) fn facts_files(path: &Path) -> Result<Vec<Facts>, OpError> {
                 path.display()
             ))
             .code(ErrorCode::FileInvalid)
-            .hint("Create the file again with `krescue mirror facts` of this release."));
+            .hint(format!("Create the file again with `{}` of this release.", CommandLine::mirror_facts())));
         }
         let Body { facts } = serde_json::from_str(json).map_err(|error| failed(&error))?;
         all.push(facts);

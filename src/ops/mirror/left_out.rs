@@ -8,7 +8,7 @@ use crate::mirror::{
 };
 use crate::present::mirror::finding::MirrorFinding;
 use crate::present::text::plural;
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// The partitions that do not exist on the target, by group and topic.
 #[derive(Debug, Default)]
@@ -49,10 +49,12 @@ impl LeftOut {
 
     pub(super) fn findings(&self, flow: &Flow) -> Vec<MirrorFinding> {
         let finding = |((group, topic), text): (&(String, String), String)| {
-            MirrorFinding::warning("not_on_target", text)
-                .in_flow(flow)
-                .at(format!("{group} {topic}"))
-                .with_next("if the group needs this topic, `krescue mirror lint` with the same options shows why it was not copied")
+            MirrorFinding::warning("not_on_target", text).in_flow(flow).at(format!("{group} {topic}")).with_next(
+                format!(
+                    "if the group needs this topic, `{}` with the same options shows why it was not copied",
+                    CommandLine::mirror_lint()
+                ),
+            )
         };
         self.0.keys().zip(self.messages(flow)).map(finding).collect()
     }

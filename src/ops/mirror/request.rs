@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::ops::Context;
-use crate::terms::{KafkaVersion, shell};
+use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, shell};
 
 /// The files, log dirs and clusters to read. If none is named, the log dirs of this host's broker are read.
 #[derive(Debug, Clone, Default)]
@@ -52,8 +52,9 @@ impl MirrorSources {
 
     /// Returns a shell command that runs a `mirror` subcommand on the same sources, with the same client settings.
     pub(crate) fn command(&self, context: &Context, subcommand: &[&str]) -> String {
-        let arguments = shell::join(self.arguments(subcommand));
-        format!("krescue{} {arguments}", command_config_option(context))
+        let file = context.command_config.iter().map(|it| it.display());
+        let options = file.fold(GlobalOptions::default(), GlobalOptions::command_config);
+        CommandLine::text_of([options.arguments(), self.arguments(subcommand)].concat())
     }
 }
 

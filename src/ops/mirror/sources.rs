@@ -21,7 +21,7 @@ use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::preflight::config::refuse_mount_points;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::mirror::MirrorState;
-use crate::terms::{KafkaVersion, shell};
+use crate::terms::{CommandLine, KafkaVersion, shell};
 
 /// The alias of this host's cluster if its topics do not reveal the real one.
 const OWN_ALIAS: &str = "here";
@@ -92,9 +92,10 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
         return Err(OpError::usage("no cluster or MirrorMaker 2 configuration was given")
             .code(ErrorCode::MirrorInput)
             .hint("Pass each cluster as --cluster ALIAS=HOST:PORT, or as --cluster ALIAS=DIR[,DIR] if it is down.")
-            .hint(
-                "Pass the configuration with --mm2 FILE, and saved output of `krescue mirror facts` with --facts FILE.",
-            ));
+            .hint(format!(
+                "Pass the configuration with --mm2 FILE, and saved output of `{}` with --facts FILE.",
+                CommandLine::mirror_facts()
+            )));
     }
     let log_dirs = sources.cluster.iter().flat_map(log_dirs_of);
     demo_folder::disable_network_inside(log_dirs.chain(&sources.mm2));

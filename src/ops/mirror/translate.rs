@@ -7,7 +7,7 @@ use crate::mirror::{
 };
 use crate::ops::OpError;
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// The translated offsets of one flow.
 pub(crate) struct FlowTranslations<'a> {
@@ -79,9 +79,10 @@ fn remove_missing(known: &MirrorInspection, flow: &Flow, all: &mut Vec<Translati
 fn cannot_translate(flow: &Flow, error: &CannotTranslate, was_requested: bool) -> MirrorFinding {
     if matches!(error, CannotTranslate::Filter(_)) {
         let text = format!("{error}. The groups and topics of this flow are unknown, so no offset is translated");
-        return MirrorFinding::warning("filter_not_understood", text).in_flow(flow).with_next(
-            "`krescue mirror failover` with the same options also lists the offsets that a filter may exclude",
-        );
+        return MirrorFinding::warning("filter_not_understood", text).in_flow(flow).with_next(format!(
+            "`{}` with the same options also lists the offsets that a filter may exclude",
+            CommandLine::mirror_failover()
+        ));
     }
     let mut finding = MirrorFinding::warning("fact_missing", error.to_string())
         .in_flow(flow)

@@ -7,12 +7,12 @@ use crate::plan::{LossReason, OnLoss, PartitionPlan, Verdict};
 use crate::present::findings::code_name;
 use crate::present::offline::decision::option_name;
 use crate::present::offline::options::PartitionRepairs;
-use crate::terms::shell;
+use crate::terms::{CommandLine, GlobalOptions, shell};
 
 /// Returns a step that keeps valid records which the best option of `repairs` deletes. `log` is their scan.
 ///
 /// `options` are the global options of a command.
-pub(super) fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, options: &str) -> Option<NextStep> {
+pub(super) fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, options: &GlobalOptions) -> Option<NextStep> {
     let (Verdict::Ask(ask), OnLoss::LikeKafka) = (&log.verdict, repairs.best()?.decision) else {
         return None;
     };
@@ -38,8 +38,8 @@ pub(super) fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, option
     };
     let decision = format!("{}={}", repairs.partition, option_name(OnLoss::LikeKafka));
     let text = format!(
-        "{text} To delete the records instead, run: krescue{options} recover --hand-over clean --decide {}",
-        shell::quote(decision)
+        "{text} To delete the records instead, run: {}",
+        CommandLine::recover().hand_over("clean").decide(decision).with(options)
     );
     Some(NextStep::outside(Some(&code_name(code)), text))
 }

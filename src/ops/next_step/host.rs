@@ -31,6 +31,7 @@ use crate::present::offline::options::PartitionRepairs;
 use crate::present::service::ServiceAction;
 use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::with_period;
+use crate::terms::CommandLine;
 
 /// What a check found on a broker.
 #[derive(Debug, Clone, Copy)]
@@ -287,7 +288,7 @@ impl Advisor<'_> {
         open.entries.retain(|it| {
             it.cause == Cause::AlreadyLost && it.state == RecordState::Missing && !it.accepted && it.is_data_loss()
         });
-        if let Some(wait) = self.wait_for_others(open.entries.iter(), "accept-loss") {
+        if let Some(wait) = self.wait_for_others(open.entries.iter(), CommandLine::accept_loss().build()) {
             return wait;
         }
         let what = outlook(&open, None).into_iter().next();
@@ -317,7 +318,7 @@ impl Advisor<'_> {
         if let Some(failure) = found.serious().find(|it| it.kind() == ProblemKind::LastStop) {
             let text = if found.has_unread_batches() {
                 let options = repeated_options(&self.context);
-                format!("{} Then check the batches: krescue{options} preflight", failure.finding.next)
+                format!("{} Then check the batches: {}", failure.finding.next, CommandLine::preflight().with(&options))
             } else {
                 remedy_then_start(failure, self.start_command().as_deref())
             };
@@ -354,13 +355,14 @@ impl Advisor<'_> {
 
     fn find_repair(&self, code: FindingCode) -> Proposal {
         let options = repeated_options(&self.context);
-        let text = format!("Find the repair that loses the least: krescue{options} preflight");
+        let text = format!("Find the repair that loses the least: {}", CommandLine::preflight().with(&options));
         NextStep::outside(Some(&code_name(code)), text).into()
     }
 
     fn check_batches(&self) -> Proposal {
         let options = repeated_options(&self.context);
-        let text = format!("Check the batches before you start the broker: krescue{options} preflight");
+        let text =
+            format!("Check the batches before you start the broker: {}", CommandLine::preflight().with(&options));
         NextStep::outside(Some(&code_name(FindingCode::NotLookedAt)), text).into()
     }
 }

@@ -21,6 +21,7 @@ use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
 use crate::present::offline::compare::damaged;
 use crate::present::offline::has_steps;
 use crate::present::offline::options::PartitionRepairs;
+use crate::terms::CommandLine;
 
 /// What the trials of a recovery lead to.
 pub(super) enum RepairStep {
@@ -69,7 +70,7 @@ impl Advisor<'_> {
             repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
         }
         self.repairs.clone_from(&repairs);
-        if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), "recover") {
+        if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), CommandLine::recover().build()) {
             return Ok(RepairStep::Wait(Box::new(wait)));
         }
         let options = repeated_options(&self.context);
@@ -173,7 +174,7 @@ impl Advisor<'_> {
     pub(super) fn wait_for_others<'e>(
         &self,
         entries: impl Iterator<Item = &'e LossEntry>,
-        command: &str,
+        command: CommandLine,
     ) -> Option<Proposal> {
         let holders = self.host.holders();
         let (mut silent, mut ahead, mut names) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
@@ -200,18 +201,18 @@ impl Advisor<'_> {
             }
         }
         let names = names_text(&Vec::from_iter(names));
-        let options = repeated_options(&self.context);
+        let command = command.with(&repeated_options(&self.context));
         let brokers = |ids: BTreeSet<i32>| crate::plan::salvage::brokers_text(&Vec::from_iter(ids));
         let text = if !silent.is_empty() {
             format!(
                 "Start {} first, then check again: they may have the records that {names} would lose. If they are \
-                 gone for good, run: krescue{options} {command}",
+                 gone for good, run: {command}",
                 brokers(silent)
             )
         } else if !ahead.is_empty() {
             format!(
                 "Wait until {} leads {names} without this broker in the ISR, then check again: it has records that \
-                 this replica would lose. To give them up, run: krescue{options} {command}",
+                 this replica would lose. To give them up, run: {command}",
                 format_args!("broker {}", ahead.iter().map(i32::to_string).collect::<Vec<_>>().join(" or "))
             )
         } else {

@@ -12,7 +12,7 @@ use crate::host::Presence;
 use crate::log::FindingCode;
 use crate::ops::admin::flood::{limit_topic, slow_producers};
 use crate::ops::admin::next_step::{change_step, trial};
-use crate::ops::cleanup::{files_request, is_served, live_ways, was_cleaned_up, way_arguments};
+use crate::ops::cleanup::{files_request, is_served, live_ways, was_cleaned_up, way_command};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::repeated_options;
@@ -25,7 +25,7 @@ use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
 use crate::present::findings::code_name;
 use crate::present::text::sentence;
-use crate::terms::shell;
+use crate::terms::CommandLine;
 
 impl Advisor<'_> {
     /// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
@@ -132,7 +132,7 @@ impl Advisor<'_> {
                 )
             };
             let options = repeated_options(&self.context);
-            let text = format!("Wait. {pending} Then check again: krescue{options} status");
+            let text = format!("Wait. {pending} Then check again: {}", CommandLine::status().with(&options));
             return Some(NextStep::outside(Some(NextStep::FREEING_SPACE), text).into());
         };
         let filling = pressure_on(&self.context, self.host, &ways.dir).filter(|it| it.fastest().is_some());
@@ -157,17 +157,17 @@ impl Advisor<'_> {
         }
         let (context, request) = (&self.context, way.request()?);
         if self.ask(async |client| trial(context, client, &request).await).is_none() {
-            let command = shell::join(way_arguments(context, &ways.dir, way));
+            let command = way_command(context, &ways.dir, way);
             let what = sentence(&live::what(way));
-            return Some(no_space(format!("{what} krescue cannot plan that yet. This shows why: krescue {command}")));
+            return Some(no_space(format!("{what} krescue cannot plan that yet. This shows why: {command}")));
         }
         let code = code_name(FindingCode::NoSpace);
         Some(change_step(context, &action, request, &code).into())
     }
 
     fn list_command(&self, ways: &LiveWays) -> String {
-        let (options, dir) = (repeated_options(&self.context), shell::quote(&ways.dir));
-        format!("krescue{options} cleanup --free {} --on {dir}", size(ways.target))
+        let (options, dir) = (repeated_options(&self.context), &ways.dir);
+        CommandLine::cleanup().free(size(ways.target)).on(dir).with(&options).to_string()
     }
 
     /// Asks the running broker. Returns `None` if there is no way to reach it.

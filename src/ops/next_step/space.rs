@@ -23,8 +23,8 @@ use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
 use crate::present::findings::code_name;
 use crate::present::text::{bytes, plural, with_period};
-use crate::terms::Order;
-use crate::terms::shell;
+
+use crate::terms::{CommandLine, Order};
 
 impl Advisor<'_> {
     /// Returns the step that frees `needed` bytes on the volume of `path`, or `None` if no log dir is on it.
@@ -126,10 +126,10 @@ impl Advisor<'_> {
     pub(super) fn restart(&self, dir: &Path, why: &str) -> Proposal {
         let stop = hold_line(self.host).map(|it| format!(" ({it})"));
         let text = format!(
-            "Stop the broker{}: only a restart brings {} back online.{why} Then run krescue{} preflight",
+            "Stop the broker{}: only a restart brings {} back online.{why} Then run {}",
             stop.unwrap_or_default(),
             dir.display(),
-            repeated_options(&self.context)
+            CommandLine::preflight().with(&repeated_options(&self.context))
         );
         NextStep::outside(Some(NextStep::DIR_OFFLINE), text).into()
     }
@@ -147,8 +147,8 @@ impl Advisor<'_> {
         let mut why = topic.as_ref().map_or_else(|| "there is nothing to delete.".to_owned(), |topic| {
             let any = self.cleanup_request(dir, CleanupAsk::Free(target), Choices::default());
             format!(
-                "topic {topic} fills it, and too few of its segments can be deleted. To give up records of other topics: krescue {}",
-                shell::join(any.arguments(&self.context))
+                "topic {topic} fills it, and too few of its segments can be deleted. To give up records of other topics: {}",
+                any.command_line(&self.context)
             )
         });
         // After a move, its destination may fill first. The next check judges both volumes.
@@ -164,8 +164,8 @@ impl Advisor<'_> {
                 Err(Refusal { error, .. }) if error.code == ErrorCode::StateDirUnusable => {
                     let purge = selection.marked().find_map(|it| match it.name() {
                         RowName::Backup(plan) => Some(format!(
-                            " Or delete a backup: krescue{} quarantine purge --plan {plan}",
-                            location_options(&self.context)
+                            " Or delete a backup: {}",
+                            CommandLine::quarantine_purge().plan(plan).with(&location_options(&self.context))
                         )),
                         _ => None,
                     });
@@ -190,13 +190,13 @@ impl Advisor<'_> {
         let needed = files.first().map_or(0, Way::gain).min(needed);
         let command = |choices| {
             let request = self.cleanup_request(dir, CleanupAsk::Free(needed), choices);
-            shell::join(request.arguments(&self.context))
+            request.command_line(&self.context)
         };
         choices.rows = files.iter().take(1).map(Way::name).collect();
         let largest = files.first().map(|it| files_text(it, self.context.now));
         let text = format!(
             "Free {} without deleting a record: move or delete files that are not Kafka's, beginning with {}. \
-             Press F in the dashboard, or run: krescue {}",
+             Press F in the dashboard, or run: {}",
             bytes(needed),
             largest.unwrap_or_default(),
             command(choices)

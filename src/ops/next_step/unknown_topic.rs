@@ -8,7 +8,7 @@ use crate::check::step::{NextStep, StepKind};
 use crate::ops::cleanup::CleanupInspection;
 use crate::plan::cleanup::{Choices, Marks};
 use crate::present::cleanup::request::CleanupAsk;
-use crate::terms::shell;
+use crate::terms::CommandLine;
 
 /// The code of the step that asks whether such a topic may lose records.
 const NAME_TOPIC: &str = "name_topic";
@@ -47,8 +47,8 @@ impl Advisor<'_> {
         let mut proposal = self.cleanup(dir, &list, target, choices);
         if let StepKind::Plan { action, arguments, .. } = &proposal.shown.kind {
             let text = format!(
-                "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: krescue {}",
-                shell::join(arguments)
+                "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: {}",
+                CommandLine::text_of(arguments)
             );
             proposal.shown = NextStep::outside(Some(NAME_TOPIC), text);
         }

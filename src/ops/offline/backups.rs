@@ -3,6 +3,7 @@
 use super::location_options;
 use crate::engine::{PlanBackup, Save, list_backups};
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::terms::CommandLine;
 use crate::terms::Order as _;
 
 /// Returns the age of a backup in seconds, or 0 if its time is in the future.
@@ -27,7 +28,10 @@ pub(crate) fn select(
         if backups.is_empty() {
             return Err(OpError::refused(format!("the quarantine has no backup of plan {prefix}"))
                 .code(ErrorCode::PlanNotFound)
-                .hint(format!("List the backups: krescue{} quarantine ls", location_options(context))));
+                .hint(format!(
+                    "List the backups: {}",
+                    CommandLine::quarantine_list().with(&location_options(context))
+                )));
         }
     }
     if let Some(seconds) = older_than {

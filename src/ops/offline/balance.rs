@@ -18,6 +18,7 @@ use crate::plan::volumes::DirState;
 use crate::plan::volumes::VolumeReport;
 use crate::present::balance::BalanceReport;
 use crate::present::text::{plural, sentence};
+use crate::terms::CommandLine;
 
 /// The number of partitions that are named one by one if they cannot be moved.
 const MAX_NAMED: usize = 8;
@@ -110,7 +111,10 @@ fn loads(host: &Host, report: &VolumeReport) -> (Vec<DirLoad>, Vec<String>) {
         loads.push(load);
     }
     if duplicated > 0 {
-        left_out.push("Partitions that are in two log dirs stay. Run krescue preflight to compare them.".to_owned());
+        left_out.push(format!(
+            "Partitions that are in two log dirs stay. Run {} to compare them.",
+            CommandLine::preflight()
+        ));
     }
     if without_isr > 0 {
         left_out.push(format!(

@@ -16,12 +16,14 @@ use crate::host::identity::read_meta;
 use crate::host::startup::is_dynamic_controller;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::evacuation::{command_words, unsalvaged};
+use crate::plan::evacuation::{evacuation_command, unsalvaged};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
 use crate::present::offline::has_work;
 use crate::settings::{Source, Sourced};
-use crate::terms::{TopicPartition, shell};
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::Evacuate;
+use crate::terms::{CommandLine, Placeholder, TopicPartition, shell};
 
 /// The operator's choices for an evacuation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,8 +54,8 @@ impl EvacuationRequest {
     }
 
     /// Returns the subcommand with its directories.
-    pub(super) fn words(&self) -> Vec<String> {
-        command_words(&self.source, self.targets.iter().map(PathBuf::as_path))
+    pub(super) fn subcommand(&self) -> Builder<Evacuate> {
+        evacuation_command(&self.source, self.targets.iter().map(PathBuf::as_path))
     }
 
     /// Checks whether `plan` is one that this request can make.
@@ -93,8 +95,8 @@ impl EvacuationRequest {
             return Err(OpError::refused("the broker has no other log dir on a writable disk")
                 .code(ErrorCode::LogDirInvalid)
                 .hint(format!(
-                    "Mount a healthy disk, and name an empty directory on it: krescue evacuate {} --to DIR",
-                    shell::quote(&source)
+                    "Mount a healthy disk, and name an empty directory on it: {}",
+                    CommandLine::evacuate().dir(&source).to(Placeholder::Dir)
                 )));
         }
         Ok(Dirs { source, targets, others })
@@ -187,7 +189,8 @@ impl Dirs {
             let text = "At the first start, Kafka can elect leaders before it knows the new place of the copies. A \
                         partition without another replica then has no leader.";
             let note = Finding::new(FindingCode::ManualStep, Severity::Warning, text);
-            dir.findings.push(note.next("After the start, run krescue replicas and follow its next step."));
+            dir.findings
+                .push(note.next(format!("After the start, run {} and follow its next step.", CommandLine::replicas())));
         }
         check_useful(&draft.made.plan)?;
         Ok(draft.made)

@@ -20,7 +20,7 @@ use crate::ops::service::hold_line;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
 use crate::settings::{Source, is_writable};
-use crate::terms::rights;
+use crate::terms::{CommandLine, rights};
 
 /// The proof that a plan has passed the gate.
 #[derive(Debug)]
@@ -201,7 +201,7 @@ pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
             Err(OpError::refused(format!("the broker is running: {how}"))
                 .code(ErrorCode::BrokerRunning)
                 .hint(stop)
-                .hint("`krescue scan` can inspect the files while the broker is running."))
+                .hint(format!("`{}` can inspect the files while the broker is running.", CommandLine::scan())))
         }
         Presence::Unknown { why } => {
             Err(OpError::refused(format!("it is unknown whether a broker is using these log dirs: {why}"))

@@ -12,7 +12,7 @@ use crate::format::argument::parse_partition;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::RowName;
 use crate::present::loss::MAX_NAMES;
-use crate::terms::{TopicPartition, limits};
+use crate::terms::{CommandLine, TopicPartition, limits};
 
 type List = BTreeSet<TopicPartition>;
 
@@ -59,7 +59,7 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<List, OpError> {
     let list = list.ok_or_else(|| {
         OpError::usage(format!("the state dir has no list of partitions named @{hash:016x}"))
             .code(ErrorCode::PartitionNotFound)
-            .hint("Run krescue preflight again as this user, and use the command that it prints.")
+            .hint(format!("Run {} again as this user, and use the command that it prints.", CommandLine::preflight()))
     })?;
     SAVED.lock().unwrap_or_else(PoisonError::into_inner).insert(hash);
     Ok(list)

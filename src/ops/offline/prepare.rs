@@ -37,7 +37,7 @@ use crate::plan::salvage::choices::SalvageChoices;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::cleanup::request::CleanupRequest;
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 /// Why a plan is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -374,7 +374,7 @@ fn shortfall_refusal(shortfall: &str, freed: u64) -> OpError {
     let next = if freed > 0 {
         format!("To delete what can be freed, run the command again with --free {freed}.")
     } else {
-        "Enlarge the volume, or move a partition to another one with krescue move.".to_owned()
+        format!("Enlarge the volume, or move a partition to another one with {}.", CommandLine::move_replica())
     };
     OpError::refused(format!("nothing was deleted. {shortfall}"))
         .code(ErrorCode::NotEnoughSpace)

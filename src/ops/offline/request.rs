@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::commands::{flag, global_arguments};
+use super::commands::{flag, planning_options};
 use super::evacuation::EvacuationRequest;
 use super::lists;
 use crate::engine::WrongIndex;
@@ -16,13 +16,14 @@ use crate::plan::metadata::MetadataMethod;
 use crate::plan::salvage::TransactionOutcome;
 use crate::plan::salvage::choices::SalvageChoices;
 use crate::plan::{HandOver, OnLoss, PlanKind, TruncationTarget};
-use crate::present::cleanup::arguments_with_choices;
+use crate::present::cleanup::cleanup_command;
 use crate::present::cleanup::request::{CleanupRequest, Copies};
-use crate::present::command_line::{hand_over_word, short_hash, truncation_option};
+use crate::present::command_line::{hand_over_word, short_hash, truncation};
 use crate::present::offline::decision::option_name;
 use crate::settings::Quarantine;
-use crate::terms::TopicPartition;
-use crate::terms::shell::option;
+use crate::terms::command_line::grammar::{Cleanup, Evacuate, MetadataPlan, Recover, Salvage, Verify};
+use crate::terms::command_line::{Builder, Subcommand};
+use crate::terms::{CommandLine, TopicPartition};
 
 /// An operation on the log dirs of a broker. The backup and the sources of facts come from the [`Context`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -107,7 +108,7 @@ impl Recovery {
         listed.retain(|(_, it)| set_aside.is_none() || *it != OnLoss::SetAside);
         let set_aside = set_aside.map(|it| format!("{it}={}", option_name(OnLoss::SetAside)));
         let values = listed.iter().map(|(it, choice)| format!("{it}={}", option_name(*choice)));
-        values.chain(set_aside).chain(switch(REST_BEST, has_rest)).collect()
+        values.chain(set_aside).chain(has_rest.then(|| REST_BEST.to_owned())).collect()
     }
 
     fn set_aside(&self) -> BTreeSet<TopicPartition> {
@@ -158,19 +159,23 @@ impl MetadataAction {
 impl Request {
     /// Returns the name of the command.
     pub(crate) fn command(&self) -> &'static str {
+        self.kind_of_command().name()
+    }
+
+    fn kind_of_command(&self) -> Subcommand {
         match self {
-            Self::Recover(_) => "recover",
-            Self::Truncate { .. } => "truncate",
-            Self::Salvage(..) => "salvage",
-            Self::Fix => "preflight",
-            Self::RebuildIndexes(..) => "verify",
-            Self::AcceptLoss => "accept-loss",
-            Self::Cleanup { .. } => "cleanup",
-            Self::Move { .. } => "move",
-            Self::Balance { .. } => "balance",
-            Self::Evacuate(_) => "evacuate",
-            Self::Metadata(action, _) => action.method().command(),
-            Self::Undo(_) => "undo",
+            Self::Recover(_) => Subcommand::Recover,
+            Self::Truncate { .. } => Subcommand::Truncate,
+            Self::Salvage(..) => Subcommand::Salvage,
+            Self::Fix => Subcommand::Preflight,
+            Self::RebuildIndexes(..) => Subcommand::Verify,
+            Self::AcceptLoss => Subcommand::AcceptLoss,
+            Self::Cleanup { .. } => Subcommand::Cleanup,
+            Self::Move { .. } => Subcommand::Move,
+            Self::Balance { .. } => Subcommand::Balance,
+            Self::Evacuate(_) => Subcommand::Evacuate,
+            Self::Metadata(action, _) => action.method().subcommand(),
+            Self::Undo(_) => Subcommand::Undo,
         }
     }
 
@@ -200,125 +205,145 @@ impl Request {
 
     /// Checks whether the command takes `--quarantine`.
     pub(crate) fn takes_quarantine(&self) -> bool {
-        !matches!(self, Self::Move { .. } | Self::Balance { .. } | Self::Undo(_))
+        self.kind_of_command().takes_quarantine()
     }
 
-    /// Returns the arguments after `krescue` that make the same plan again, without `--apply`.
+    /// Returns the arguments of [`Self::command_line`].
     pub(crate) fn arguments(&self, context: &Context) -> Vec<String> {
-        let mut words = global_arguments(context);
-        words.extend(self.subcommand());
-        words.extend(self.choices());
+        self.command_line(context).arguments()
+    }
+
+    /// Returns the command that makes the same plan again, without `--apply`.
+    pub(crate) fn command_line(&self, context: &Context) -> CommandLine {
+        let line = self.with_choices().with(&planning_options(context));
         let is_said = matches!(self, Self::Cleanup { request, .. } if request.copies == Copies::None);
         let quarantine = flag(context.settings.quarantine.as_ref());
-        match quarantine.filter(|_| self.takes_quarantine() && !is_said) {
-            Some(Quarantine::Dir(dir)) => words.extend(option("--quarantine", dir.display())),
-            Some(Quarantine::None) => words.extend(option("--quarantine", "none")),
-            None => {}
-        }
-        words
+        let place = quarantine.filter(|_| self.takes_quarantine() && !is_said).map(quarantine_word);
+        place.into_iter().fold(line, CommandLine::quarantine)
     }
 
     /// Returns the subcommand with the arguments that say what it works on. With these, it accepts the hash of its plan.
-    pub(crate) fn subcommand(&self) -> Vec<String> {
-        let mut words: Vec<String> = self.command().split(' ').map(str::to_owned).collect();
+    pub(crate) fn subcommand(&self) -> CommandLine {
         match self {
-            Self::Recover(recovery) => {
-                words.extend(switch("--distrust-marker", recovery.distrusts_marker));
-                words.extend(selection(&recovery.partitions));
-            }
-            Self::Truncate { partition, target, .. } => {
-                words.push(partition.to_string());
-                words.extend(truncation_option(*target).split(' ').map(str::to_owned));
-            }
-            Self::Salvage(partition, _) => words.push(partition.to_string()),
-            Self::Fix | Self::RebuildIndexes(..) => words.push("--fix".to_owned()),
+            Self::Recover(recovery) => recovery.subcommand().build(),
+            Self::Truncate { partition, target, .. } => truncation(partition, *target).build(),
+            Self::Salvage(partition, _) => CommandLine::salvage().partition(partition).build(),
+            Self::Fix => CommandLine::preflight().fix().build(),
+            Self::RebuildIndexes(..) => CommandLine::verify().fix().build(),
             Self::Cleanup { request, choices, beside_broker } => {
                 let mut choices = choices.clone();
                 if let Some(name) = lists::name_of(&self.listed()) {
                     choices.rows = vec![RowName::Move(name)];
                 }
-                words = arguments_with_choices(request, &choices);
-                words.extend(switch("--while-running", *beside_broker));
+                cleanup_command(request, &choices).when(*beside_broker, Builder::<Cleanup>::while_running).build()
             }
-            Self::Move { partition, to } => {
-                words.push(partition.to_string());
-                words.extend(option("--to", to));
-            }
-            Self::Evacuate(request) => words = request.words(),
-            Self::Undo(plan) => words.push(short_hash(plan).to_owned()),
-            Self::AcceptLoss | Self::Balance { .. } | Self::Metadata(..) => {}
+            Self::Move { partition, to } => CommandLine::move_replica().partition(partition).to(to).build(),
+            Self::Evacuate(request) => request.subcommand().build(),
+            Self::Undo(plan) => CommandLine::undo().plan(short_hash(plan)).build(),
+            Self::AcceptLoss | Self::Balance { .. } | Self::Metadata(..) => self.kind_of_command().into(),
         }
-        words
     }
 
-    /// Returns the arguments that only planning needs.
-    fn choices(&self) -> Vec<String> {
-        let hand_over = |mode: Option<HandOver>| {
-            let mode = mode.into_iter();
-            mode.flat_map(|it| option("--hand-over", hand_over_word(it)))
-        };
-        let mut words = Vec::new();
+    /// Returns [`Self::subcommand`] with the options that shape the plan.
+    fn with_choices(&self) -> CommandLine {
         match self {
-            Self::Recover(recovery) => {
-                words.extend(hand_over(recovery.hand_over));
-                words.extend(switch("--like-kafka", recovery.like_kafka));
-                words.extend(recovery.from.iter().flat_map(|it| option("--from", it.display())));
-                for value in recovery.decision_values() {
-                    words.extend(option("--decide", value));
-                }
-            }
-            Self::Truncate { hand_over: mode, .. } => words.extend(hand_over(*mode)),
-            Self::Salvage(_, choices) => {
-                words.extend(choices.from.iter().flat_map(|it| option("--from", it.display())));
-                words.extend(switch("--no-other-copy", choices.no_other_copy));
-                words.extend(switch("--accept-large-correction", choices.accepts_large_correction));
-                words.extend(switch("--keep-ambiguous", choices.keeps_ambiguous));
-                words.extend(switch("--drop-ambiguous", choices.drops_ambiguous));
-                for (first, outcome) in &choices.transactions {
-                    let outcome = match outcome {
-                        TransactionOutcome::Commit => "commit",
-                        TransactionOutcome::Abort => "abort",
-                    };
-                    words.extend(option("--transaction", format!("{first}={outcome}")));
-                }
-            }
-            Self::Evacuate(request) => {
-                words.extend(request.from.iter().flat_map(|it| option("--from", it.display())));
-                words.extend(switch("--no-other-copy", request.no_other_copy));
-            }
-            Self::RebuildIndexes(partitions, _) => words.extend(selection(partitions)),
+            Self::Recover(recovery) => recovery
+                .subcommand()
+                .each(recovery.hand_over, |line, mode| line.hand_over(hand_over_word(mode)))
+                .when(recovery.like_kafka, Builder::<Recover>::like_kafka)
+                .each(&recovery.from, |line, dir| line.from(dir.display()))
+                .each(recovery.decision_values(), Builder::<Recover>::decide)
+                .build(),
+            Self::Truncate { partition, target, hand_over } => truncation(partition, *target)
+                .each(*hand_over, |line, mode| line.hand_over(hand_over_word(mode)))
+                .build(),
+            Self::Salvage(partition, choices) => salvage_command(partition, choices),
+            Self::Evacuate(request) => request
+                .subcommand()
+                .each(&request.from, |line, dir| line.from(dir.display()))
+                .when(request.no_other_copy, Builder::<Evacuate>::no_other_copy)
+                .build(),
+            Self::RebuildIndexes(partitions, _) => verifying(CommandLine::verify().fix(), partitions).build(),
             Self::Balance { tolerance } if *tolerance != DEFAULT_TOLERANCE => {
-                words.extend(option("--tolerance", tolerance));
+                CommandLine::balance().tolerance(tolerance.to_string()).build()
             }
-            Self::Metadata(action, sources) => {
-                words.extend(switch("--refetch", *action == MetadataAction::Repair { refetch: true }));
-                words.extend(sources.from.iter().flat_map(|it| option("--from", it.display())));
-                words.extend(sources.facts.iter().flat_map(|it| option("--facts", it.display())));
-                words.extend(sources.backup.iter().flat_map(|it| option("--backup", it.display())));
-                for (name, level) in &sources.features {
-                    words.extend(option("--feature", format!("{name}={level}")));
-                }
-                words.extend(switch("--allow-missing", sources.allow_missing));
-                words.extend(switch("--assume-stopped", sources.assume_stopped));
-                words.extend(switch("--trust-settings", sources.trust_settings));
-            }
-            _ => {}
+            Self::Metadata(action, sources) => metadata_command(*action, sources),
+            _ => self.subcommand(),
         }
-        words
     }
 }
 
-fn switch(name: &str, is_on: bool) -> Option<String> {
-    is_on.then(|| name.to_owned())
+impl Recovery {
+    fn subcommand(&self) -> Builder<Recover> {
+        let (names, list) = selection(&self.partitions);
+        CommandLine::recover()
+            .when(self.distrusts_marker, Builder::<Recover>::distrust_marker)
+            .each(names, Builder::<Recover>::name)
+            .each(list, Builder::<Recover>::partition)
+    }
 }
 
-fn selection(partitions: &[TopicPartition]) -> Vec<String> {
+/// Returns the command that continues a stopped verification of `partitions`.
+pub(crate) fn resume_verification(context: &Context, partitions: &[TopicPartition]) -> CommandLine {
+    let line = verifying(CommandLine::verify(), partitions);
+    let place = flag(context.settings.quarantine.as_ref()).map(quarantine_word);
+    line.each(place, Builder::<Verify>::quarantine).resume().with(&planning_options(context))
+}
+
+fn verifying(line: Builder<Verify>, partitions: &[TopicPartition]) -> Builder<Verify> {
+    let (names, list) = selection(partitions);
+    line.each(names, Builder::<Verify>::name).each(list, Builder::<Verify>::partition)
+}
+
+fn salvage_command(partition: &TopicPartition, choices: &SalvageChoices) -> CommandLine {
+    let decisions = choices.transactions.iter().map(|(first, outcome)| match outcome {
+        TransactionOutcome::Commit => format!("{first}=commit"),
+        TransactionOutcome::Abort => format!("{first}=abort"),
+    });
+    CommandLine::salvage()
+        .partition(partition)
+        .each(&choices.from, |line, dir| line.from(dir.display()))
+        .when(choices.no_other_copy, Builder::<Salvage>::no_other_copy)
+        .when(choices.accepts_large_correction, Builder::<Salvage>::accept_large_correction)
+        .when(choices.keeps_ambiguous, Builder::<Salvage>::keep_ambiguous)
+        .when(choices.drops_ambiguous, Builder::<Salvage>::drop_ambiguous)
+        .each(decisions, Builder::<Salvage>::transaction)
+        .build()
+}
+
+fn metadata_command(action: MetadataAction, sources: &Sources) -> CommandLine {
+    let line = match action.method() {
+        _ if action == (MetadataAction::Repair { refetch: true }) => CommandLine::metadata_repair().refetch(),
+        MetadataMethod::Rebuild => CommandLine::metadata_rebuild(),
+        MetadataMethod::SingleVoter => CommandLine::metadata_quorum(),
+        _ => CommandLine::metadata_repair(),
+    };
+    line.each(&sources.from, |line, dir| line.from(dir.display()))
+        .each(&sources.facts, |line, file| line.facts(file.display()))
+        .each(&sources.backup, |line, file| line.backup(file.display()))
+        .each(&sources.features, |line, (name, level)| line.feature(format!("{name}={level}")))
+        .when(sources.allow_missing, Builder::<MetadataPlan>::allow_missing)
+        .when(sources.assume_stopped, Builder::<MetadataPlan>::assume_stopped)
+        .when(sources.trust_settings, Builder::<MetadataPlan>::trust_settings)
+        .build()
+}
+
+fn quarantine_word(place: &Quarantine) -> String {
+    match place {
+        Quarantine::Dir(dir) => dir.display().to_string(),
+        Quarantine::None => "none".to_owned(),
+    }
+}
+
+/// Returns the positional names that select `partitions`, or else the value of `--partition`.
+fn selection(partitions: &[TopicPartition]) -> (Vec<String>, Option<String>) {
     if partitions.is_empty() {
-        return Vec::new();
+        return (Vec::new(), None);
     }
-    if let Some(name) = lists::name_of(&partitions.iter().cloned().collect()) {
-        return vec![name];
+    let saved = lists::name_of(&partitions.iter().cloned().collect());
+    if let Some(names) = saved.map(|name| vec![name]).or_else(|| topic_arguments(partitions)) {
+        return (names, None);
     }
     let names: Vec<String> = partitions.iter().map(ToString::to_string).collect();
-    topic_arguments(partitions).unwrap_or_else(|| option("--partition", names.join(",")))
+    (Vec::new(), Some(names.join(",")))
 }

@@ -13,7 +13,7 @@ use crate::log::{Finding, FindingCode};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{PartitionPlan, RecoveryPlan};
-use crate::terms::{Offset, Order, TopicPartition, Uuid, shell};
+use crate::terms::{CommandLine, Offset, Order, TopicPartition, Uuid, shell};
 
 /// Returns the options that every salvage has: the assigned replicas, and those of `--bootstrap` as donors.
 pub(super) fn salvage_spec(context: &Context, host: &Host) -> SalvageSpec {
@@ -97,7 +97,7 @@ impl Donor for LiveDonor {
 pub(crate) fn check_salvageable(partition: &TopicPartition) -> Result<(), OpError> {
     if DirName::parse(&partition.to_string()).is_cluster_metadata() {
         return Err(OpError::refused("krescue never salvages the metadata log")
-            .hint("`krescue metadata check` names the repair for it."));
+            .hint(format!("`{}` names the repair for it.", CommandLine::metadata_check())));
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use crate::host::Host;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{FixInputs, Problem, StartupFacts, plan_fixes};
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 /// The operator's choices for a recovery or a truncation.
 #[derive(Debug, Clone, Default)]
@@ -68,7 +68,10 @@ pub(crate) fn truncation_hand_over(
             "cannot use --hand-over clean: the log dir of {partition} was not stopped cleanly"
         ))
         .hint("Kafka would skip the recovery of the other partitions in that log dir.")
-        .hint("Leave the option out, or recover them first with `krescue recover --hand-over clean`.")),
+        .hint(format!(
+            "Leave the option out, or recover them first with `{}`.",
+            CommandLine::recover().hand_over("clean")
+        ))),
     }
 }
 
@@ -76,7 +79,7 @@ pub(crate) fn truncation_hand_over(
 pub(crate) fn check_truncatable(partition: &TopicPartition) -> Result<(), OpError> {
     if DirName::parse(&partition.to_string()).is_cluster_metadata() {
         return Err(OpError::refused("krescue never truncates the metadata log")
-            .hint("`krescue metadata check` names the repair for it."));
+            .hint(format!("`{}` names the repair for it.", CommandLine::metadata_check())));
     }
     Ok(())
 }

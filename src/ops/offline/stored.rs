@@ -19,12 +19,12 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::salvage::TransactionOutcome;
 use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
-use crate::present::command_line::subcommand_of;
+use crate::present::command_line::command_of;
 use crate::present::command_line::{hand_over_word, short_hash};
 use crate::present::loss::decision;
 use crate::present::offline::decision::option_name;
 use crate::settings::{BrokerConfig, Source, Sourced};
-use crate::terms::{Offset, TopicPartition, shell};
+use crate::terms::{CommandLine, Offset, TopicPartition, shell};
 
 /// Inspects the broker that `plan` is for. If none was named and the search finds another, inspects just the plan's dirs.
 pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Result<Host, OpError> {
@@ -83,10 +83,7 @@ pub(super) fn log_dirs_of(plan: &RecoveryPlan) -> Vec<PathBuf> {
 /// Refuses a stored plan that `request` would not have made.
 pub(crate) fn check_stored(context: &Context, request: &Request, stored: &StoredPlan) -> Result<(), OpError> {
     let plan = &stored.plan;
-    let check = |matches: bool| {
-        let words = shell::join(request.subcommand());
-        matches.then_some(()).ok_or_else(|| wrong_plan(context, stored, &words))
-    };
+    let check = |matches: bool| matches.then_some(()).ok_or_else(|| wrong_plan(context, stored, request.subcommand()));
     match request {
         Request::Recover(recovery) => {
             check_act(stored, PlanKind::Recover)?;
@@ -119,7 +116,7 @@ pub(crate) fn check_stored(context: &Context, request: &Request, stored: &Stored
         Request::Evacuate(request) => check(request.has_made(plan))?,
         Request::Metadata(..) => {
             check(plan.undoes.is_none())?;
-            let is_own = matches!(plan.act, PlanKind::Metadata(its) if its.command() == request.command());
+            let is_own = matches!(plan.act, PlanKind::Metadata(its) if its.subcommand().name() == request.command());
             check_act(stored, request.kind().filter(|_| !is_own).unwrap_or(plan.act))?;
         }
         Request::Undo(undone) => check(is_undo(plan, undone))
@@ -144,7 +141,7 @@ fn check_act(stored: &StoredPlan, act: PlanKind) -> Result<(), OpError> {
     let hash = short_hash(&stored.hash);
     Err(OpError::usage(format!("plan {hash} is {kind}, which this command cannot apply"))
         .code(ErrorCode::PlanMismatch)
-        .hint(format!("Give the hash to `krescue {}` instead.", subcommand_of(&stored.plan))))
+        .hint(format!("Give the hash to `{}` instead.", command_of(&stored.plan))))
 }
 
 /// Checks whether `plan` truncates `partition` to `target`.
@@ -177,12 +174,12 @@ fn is_undo(plan: &RecoveryPlan, prefix: &str) -> bool {
     plan.undoes.as_ref().is_some_and(|undone| undone.starts_with(&prefix))
 }
 
-/// Returns the error for a hash that does not belong to the command `words`.
-fn wrong_plan(context: &Context, stored: &StoredPlan, words: &str) -> OpError {
-    let (hash, options) = (short_hash(&stored.hash), planning_options(context));
+/// Returns the error for a hash that does not belong to `command`.
+fn wrong_plan(context: &Context, stored: &StoredPlan, command: CommandLine) -> OpError {
+    let (hash, words) = (short_hash(&stored.hash), command.arguments_text());
     OpError::usage(format!("plan {hash} was not made by `{words}`"))
         .code(ErrorCode::PlanMismatch)
-        .hint(format!("Show the right plan and its hash: krescue{options} {words}"))
+        .hint(format!("Show the right plan and its hash: {}", command.with(&planning_options(context))))
 }
 
 /// Checks `--decide` and `--like-kafka` against a stored recovery.

@@ -10,6 +10,7 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, topic_list};
+use crate::terms::CommandLine;
 
 pub(super) fn problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let path = host.candidate.broker.path.as_ref()?.display();
@@ -24,7 +25,7 @@ pub(super) fn problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
             return Some(
                 warning(text.to_owned())
                     .severity(Severity::Routine)
-                    .next("Run krescue preflight before the next start."),
+                    .next(format!("Run {} before the next start.", CommandLine::preflight())),
             );
         }
         ConfigEdits::Compared { edits, in_effect } => (edits, in_effect),

@@ -22,6 +22,7 @@ use crate::plan::preflight::{
     METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in, check_startup_with,
     evacuated,
 };
+use crate::terms::CommandLine;
 
 /// Returns the problems of the preflight rules. For a running broker, they apply to its next startup.
 pub(crate) fn startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
@@ -78,8 +79,8 @@ fn defer_epoch_repairs(context: &Context, problems: &mut [Problem]) {
             && finding.file.as_deref() == Some(LEADER_EPOCH_CHECKPOINT)
         {
             finding.next = format!(
-                "Run krescue{} preflight --fix to rebuild the file from the batches.",
-                repeated_options(context)
+                "Run {} to rebuild the file from the batches.",
+                CommandLine::preflight().fix().with(&repeated_options(context))
             );
         }
     }
@@ -87,7 +88,10 @@ fn defer_epoch_repairs(context: &Context, problems: &mut [Problem]) {
 
 fn second_broker(how: &str) -> Problem {
     let text = format!("A second broker cannot start on these log dirs: {how}.");
-    let next = "Run krescue preflight --stop to check a shutdown. The other findings apply to the next startup.";
+    let next = format!(
+        "Run {} to check a shutdown. The other findings apply to the next startup.",
+        CommandLine::preflight().stop()
+    );
     Problem::new(FindingCode::LockHeld, StartupEffect::Exits, text).severity(Severity::Warning).next(next)
 }
 

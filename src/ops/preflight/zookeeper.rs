@@ -5,6 +5,7 @@ use crate::host::Host;
 use crate::host::zookeeper::ZooKeeperOutcome;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
+use crate::terms::CommandLine;
 
 /// The default of `zookeeper.session.timeout.ms`.
 const SESSION_TIMEOUT_MS: u64 = 18_000;
@@ -62,7 +63,8 @@ fn still_registered(host: &Host, id: i32) -> Problem {
          partitions before that session expires, it exits with NodeExistsException."
     );
     Problem::new(FindingCode::ZookeeperSession, StartupEffect::Exits, text).severity(Severity::Warning).next(format!(
-        "Wait {seconds} s (zookeeper.session.timeout.ms), then run krescue preflight again. If the \
-             session is still there, another broker uses this broker.id."
+        "Wait {seconds} s (zookeeper.session.timeout.ms), then run {} again. If the \
+             session is still there, another broker uses this broker.id.",
+        CommandLine::preflight()
     ))
 }

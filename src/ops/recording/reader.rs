@@ -7,9 +7,14 @@ use std::path::Path;
 use crate::ops::{ErrorCode, OpError};
 use crate::present::recording::{Fact, Header, Recorded};
 use crate::present::text;
-use crate::terms::limits;
+use crate::terms::{CommandLine, Placeholder, limits};
 
-const HINT: &str = "Pass a file that was written by `krescue watch --record FILE`, or by :record in the dashboard.";
+fn recording_hint() -> String {
+    format!(
+        "Pass a file that was written by `{}`, or by :record in the dashboard.",
+        CommandLine::watch().record(Placeholder::File)
+    )
+}
 
 /// A recording that was read.
 #[derive(Debug)]
@@ -32,7 +37,7 @@ impl Recording {
             OpError::usage(format!("cannot open the recording {name}"))
                 .code(ErrorCode::FileUnreadable)
                 .because(&error)
-                .hint(HINT)
+                .hint(recording_hint())
         })?;
         Self::read(file, &name)
     }
@@ -44,7 +49,9 @@ impl Recording {
     /// The source cannot be read or is not a recording.
     pub fn read(source: impl Read, name: &str) -> Result<Self, OpError> {
         let wrong = |line: usize, why: &str| {
-            OpError::usage(format!("cannot replay {name}, line {line}: {why}")).code(ErrorCode::FileInvalid).hint(HINT)
+            OpError::usage(format!("cannot replay {name}, line {line}: {why}"))
+                .code(ErrorCode::FileInvalid)
+                .hint(recording_hint())
         };
         let mut source = BufReader::new(source);
         let mut line = Vec::new();

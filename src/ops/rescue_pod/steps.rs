@@ -8,14 +8,14 @@ use serde::Serialize;
 use super::SCRATCH;
 use super::pod::BrokerPod;
 use super::vendor::{CONFLUENT_TYPE, Vendor};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// One step of the rescue.
 #[derive(Debug, Serialize)]
 pub(crate) struct Step {
     /// `hold_down`, `start`, `repair` or `bring_back`.
     pub(crate) phase: &'static str,
-    pub(crate) text: &'static str,
+    pub(crate) text: String,
     pub(crate) commands: Vec<String>,
 }
 
@@ -111,7 +111,7 @@ pub(super) fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) ->
         let copy = kubectl(pod, &["exec", "-i", &name, "--", "sh", "-c", &script]);
         start.push(format!("{copy} < \"$(command -v krescue)\""));
     }
-    let step = |phase, text, commands| Step { phase, text, commands };
+    let step = |phase, text: &str, commands| Step { phase, text: text.to_owned(), commands };
     vec![
         step(
             "hold_down",
@@ -121,7 +121,7 @@ pub(super) fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) ->
         step("start", "Start the rescue pod from this manifest, saved as rescue-pod.yaml.", start),
         step(
             "repair",
-            "Open a shell in it, and start with: krescue preflight",
+            &format!("Open a shell in it, and start with: {}", CommandLine::preflight()),
             vec![kubectl(pod, &["exec", "-it", &name, "--", "sh"])],
         ),
         step(

@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::EffectiveConfig;
 use crate::client::{Client, ClusterMetadata};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::admin::workflow::{kafka_options, krescue_command};
+use crate::ops::admin::workflow::kafka_options;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::cluster::transactions::transactions_of;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, clock};
 use crate::plan::retention::{HostRetention, LogRole, OpenTransaction};
-use crate::plan::{abort_arguments, kafka_abort_command};
+use crate::plan::{abort_command, kafka_abort_command};
 use crate::present::transactions::{TransactionState, hanging_text};
 use crate::terms::{Offset, Timestamp, TopicPartition, shell};
 
@@ -53,7 +54,7 @@ pub(super) fn report_hanging(
         let next = format!(
             "While the partition has a leader, check it with its coordinator and plan the abort with `{}`. \
              That needs Kafka 3.0 or later. Kafka's own tool does not check: `{}`",
-            krescue_command(context, &abort_arguments(partition, start)),
+            abort_command(partition, start).with(&planning_options(context)),
             kafka_abort_command(&options, partition, start)
         );
         let finding = Finding::new(FindingCode::HangingTransaction, Severity::Warning, text);

@@ -7,10 +7,14 @@ use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::observe::UnitCommands;
 use crate::present::service::{ServiceAction, ServiceCommand};
+use crate::terms::CommandLine;
 
 /// The seconds after which Docker kills a broker that is shutting down. Its default of 10 is too short for Kafka.
 const DOCKER_STOP_SECONDS: &str = "600";
-const SAVE_FIRST: &str = "a stop deletes its data, so save that as krescue preflight --stop shows";
+
+fn save_first() -> String {
+    format!("a stop deletes its data, so save that as {} shows", CommandLine::preflight().stop())
+}
 
 /// Returns the command for `action`, if the broker's service is known and the command costs the broker no log dir. A stop
 /// also ends the manager's restarts.
@@ -39,7 +43,7 @@ pub(crate) fn command_line(host: &Host, action: ServiceAction) -> Option<String>
 
 /// Returns the line that stops the broker, or else the advice not to stop it unprepared.
 pub(crate) fn stop_line(host: &Host) -> Option<String> {
-    let advice = removal::obstacle(host, ServiceAction::Stop).map(|_| SAVE_FIRST.to_owned());
+    let advice = removal::obstacle(host, ServiceAction::Stop).map(|_| save_first());
     advice.or_else(|| command_line(host, ServiceAction::Stop))
 }
 

@@ -9,7 +9,7 @@ use crate::host::{Candidate, Host};
 use crate::observe::FirstPass;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::terms::Order;
+use crate::terms::{CommandLine, Order};
 
 use crate::ops::{Context, OpError, clock};
 
@@ -40,7 +40,8 @@ impl FirstPassWatch {
                 // The error is not logged, because it may quote a broker setting.
                 tracing::warn!(
                     target: "startup",
-                    "krescue cannot forecast what the first retention pass will delete. Run `krescue segments` to see why."
+                    "krescue cannot forecast what the first retention pass will delete. Run `{}` to see why.",
+                    CommandLine::segments()
                 );
             }
             // The receiver is gone once the startup has ended.

@@ -12,8 +12,8 @@ use crate::plan::{ColdStartPlan, DownHost, plan_cold_start};
 use crate::present::status::cold_start::differing;
 use crate::present::status::fleet::{self, Host};
 use crate::settings::input::read_input_text;
-use crate::terms::Order;
 use crate::terms::limits;
+use crate::terms::{CommandLine, Order};
 
 /// The merged status lines.
 #[derive(Debug)]
@@ -64,7 +64,7 @@ impl Fleet {
                 _ => OpError::failed(message).code(ErrorCode::FileUnreadable),
             }
             .because(&error)
-            .hint("Name a file with the output of `krescue status --json` from each host.")
+            .hint(format!("Name a file with the output of `{}` from each host.", CommandLine::status().json()))
         })?;
         let output = host_output(&text, "status");
         let mut gaps: Vec<String> =
@@ -79,9 +79,11 @@ impl Fleet {
         }
         if hosts.is_empty() {
             let error = OpError::failed("the input has no status line").code(ErrorCode::FileInvalid);
-            return Err(gaps.into_iter().fold(error, OpError::hint).hint(
-                "Run `krescue status --json` on each host, and pass all the lines to `krescue status --merge -`.",
-            ));
+            return Err(gaps.into_iter().fold(error, OpError::hint).hint(format!(
+                "Run `{}` on each host, and pass all the lines to `{}`.",
+                CommandLine::status().json(),
+                CommandLine::status().merge("-")
+            )));
         }
         hosts.order_by_key(|host| (Reverse(host.urgency()), host.name.clone()));
         Ok(Self {

@@ -36,7 +36,7 @@ use crate::present::status::{
     KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata, segment_bytes,
 };
 use crate::present::{account, admin, startup};
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Timestamp};
 
 /// Whether the end of each partition is read. Only `status --merge` needs it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -146,7 +146,7 @@ fn alarm(host: &Host, checked: &Checked) -> Option<String> {
     let danger = reason.map(|it| format!("{}: {it}", checked.report.assessment.verdict.label()));
     match (&host.presence, danger) {
         (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,
-        (_, Some(danger)) => Some(format!("{danger}. Choose a repair with krescue recover.")),
+        (_, Some(danger)) => Some(format!("{danger}. Choose a repair with {}.", CommandLine::recover())),
         (Presence::Down, None) => failure(&checked.by_rules, &checked.report.problems),
     }
 }
@@ -233,7 +233,10 @@ fn not_checked(context: &Context, host: &Host, facts: &StartupFacts, read_ends: 
         lines.push(format!("It is unknown whether the broker is running: {why}."));
     }
     if host.topics().is_zookeeper {
-        lines.push("ZooKeeper and the other replicas were not checked. krescue preflight checks them.".to_owned());
+        lines.push(format!(
+            "ZooKeeper and the other replicas were not checked. {} checks them.",
+            CommandLine::preflight()
+        ));
     } else if host.presence.is_running() {
         lines.push("The other replicas are unknown: the cluster was not asked.".to_owned());
     } else if facts.image.is_none() {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::{AdminRequest, ClusterPlan, ClusterRequest, LivePlan};
 use crate::plan::Class;
 use crate::plan::loss::LossAccount;
+use crate::terms::CommandLine;
 
 /// The format in which a plan is stored. Each has its own folder in the state dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,12 +43,17 @@ impl ChangeRequest {
         }
     }
 
-    /// Returns the subcommand and the arguments of this request, unquoted.
-    pub(crate) fn arguments(&self) -> Vec<String> {
+    /// Returns the command that plans the change.
+    pub(crate) fn command_line(&self) -> CommandLine {
         match self {
-            Self::Live(request) => request.arguments(),
-            Self::Cluster(request) => request.arguments(),
+            Self::Live(request) => request.command_line(),
+            Self::Cluster(request) => request.command_line(),
         }
+    }
+
+    /// Returns the arguments of [`Self::command_line`].
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        self.command_line().arguments()
     }
 
     /// Checks whether a stored plan does what was requested.

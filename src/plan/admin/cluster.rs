@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::GroupPosition;
 use crate::plan::election::RankedReplica;
 use crate::plan::{Class, sha256};
-use crate::terms::{TopicPartition, shell};
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::{Groups, Quota, Replicas};
+use crate::terms::{CommandLine, TopicPartition, shell};
 
 /// A requested change. An empty list selects everything that needs the change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,36 +59,31 @@ impl ClusterRequest {
         }
     }
 
-    /// Returns the subcommand and the arguments of this request, unquoted.
+    /// Returns the arguments of [`Self::command_line`].
     pub(crate) fn arguments(&self) -> Vec<String> {
-        let named = |it: &TopicPartition| shell::name_argument(&it.to_string());
-        let (command, words): (&str, Vec<String>) = match self {
-            Self::Elect(partitions) => ("elect", partitions.iter().map(named).collect()),
-            Self::ElectBroker(broker, partitions) => {
-                let option = ["--broker".to_owned(), broker.to_string()];
-                ("elect", partitions.iter().map(named).chain(option).collect())
-            }
-            Self::ResetGroups(groups) => {
-                let groups = groups.iter().flat_map(|it| shell::option("--group", it));
-                ("groups", groups.chain(["--reset".to_owned()]).collect())
-            }
-            Self::ResetCommits { groups, only } => {
-                let groups = groups.iter().flat_map(|it| shell::option("--group", it));
-                let words = groups.chain(["--reset".to_owned()]);
-                let only = only.iter().map(|it| shell::name_argument(it));
-                ("groups", only.chain(words).collect())
-            }
-            Self::KeepConfigs(topic) => ("retention", vec![shell::name_argument(topic), "--keep".to_owned()]),
-            Self::KeepQuota(client) => {
-                let client = client.iter().flat_map(|id| shell::option("--client-id", id));
-                ("quota", client.chain(["--keep".to_owned()]).collect())
-            }
-            Self::CancelReassignments(partitions) => {
-                let option = |it| shell::option("--cancel-reassignment", it);
-                ("replicas", partitions.iter().flat_map(option).collect())
-            }
+        self.command_line().arguments()
+    }
+
+    /// Returns the command that plans the change.
+    pub(crate) fn command_line(&self) -> CommandLine {
+        let elect = |partitions: &[TopicPartition]| {
+            CommandLine::elect().each(partitions, |line, it| line.partition(shell::name_argument(&it.to_string())))
         };
-        [vec![command.to_owned()], words].concat()
+        match self {
+            Self::Elect(partitions) => elect(partitions).build(),
+            Self::ElectBroker(broker, partitions) => elect(partitions).broker(*broker).build(),
+            Self::ResetGroups(groups) => CommandLine::groups().each(groups, Builder::<Groups>::group).reset().build(),
+            Self::ResetCommits { groups, only } => CommandLine::groups()
+                .each(only, |line, name| line.name(shell::name_argument(name)))
+                .each(groups, Builder::<Groups>::group)
+                .reset()
+                .build(),
+            Self::KeepConfigs(topic) => CommandLine::retention().topic(shell::name_argument(topic)).keep().build(),
+            Self::KeepQuota(client) => CommandLine::quota().each(client, Builder::<Quota>::client_id).keep().build(),
+            Self::CancelReassignments(partitions) => {
+                CommandLine::replicas().each(partitions, Builder::<Replicas>::cancel_reassignment).build()
+            }
+        }
     }
 }
 

@@ -23,4 +23,4 @@ pub use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, L
 pub use request::{AdminRequest, QuotaLimit, RecordsTo, parse_topic_setting};
 pub(crate) use results::{BrokerResult, DeletionTimes, NothingFreed};
 pub use transaction::TransactionAbort;
-pub(crate) use transaction::{abort_arguments, kafka_abort_command};
+pub(crate) use transaction::{abort_command, kafka_abort_command};

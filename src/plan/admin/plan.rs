@@ -11,7 +11,7 @@ use super::moves::ReplicaMoves;
 use super::request::RecordsTo;
 use super::transaction::{TransactionAbort, kafka_abort_command};
 use crate::plan::{Class, sha256};
-use crate::terms::{Offset, TopicPartition, shell};
+use crate::terms::{CommandLine, Offset, TopicPartition, shell};
 
 /// A topic retention time below this many ms is treated as a likely mistake.
 const MIN_RETENTION_MS: i64 = 60_000;
@@ -365,8 +365,8 @@ impl LivePlan {
             }
             LiveAction::GroupPositions(positions) => format!(
                 "kafka-consumer-groups.sh {options} --group GROUP --reset-offsets --from-file positions/GROUP.csv --execute, for each \
-                 group (files: krescue mirror failover {} --csv positions)",
-                shell::quote_display(&positions.flow)
+                 group (files: {})",
+                CommandLine::mirror_failover().flow(&positions.flow).csv("positions")
             ),
         }
     }

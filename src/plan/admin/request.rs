@@ -1,12 +1,13 @@
 //! A requested change to a running cluster, before planning. The commands and the dashboard share it.
 
 use std::collections::BTreeSet;
-use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 
 use super::plan::{LiveAction, LivePlan};
-use crate::terms::{Offset, Timestamp, TopicPartition, shell};
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::{Cordon, Quota, Retention};
+use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition, shell};
 
 /// A requested change. Planning it requires querying the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -139,55 +140,57 @@ impl AdminRequest {
 
     /// Returns the krescue subcommand and arguments for this request.
     pub fn command_text(&self) -> String {
-        shell::join(self.arguments())
+        self.command_line().arguments_text()
     }
 
-    /// Returns the subcommand and the arguments of this request, unquoted.
+    /// Returns the arguments of [`Self::command_line`].
     pub(crate) fn arguments(&self) -> Vec<String> {
-        let on = |command: &str, object: &dyn Display| vec![command.to_owned(), object.to_string()];
-        let switch = |name: &str| vec![name.to_owned()];
-        let option = |name: &str, value: &dyn Display| shell::option(name, value);
-        let parts = match self {
-            Self::Configs { topic, set, reset } => {
-                let set = set.iter().flat_map(|(key, value)| option("--set", &format!("{key}={value}")));
-                let reset = reset.iter().flat_map(|key| option("--reset", key));
-                vec![on("retention", &shell::name_argument(topic)), set.chain(reset).collect()]
-            }
-            Self::Restore { topic } => vec![on("retention", &shell::name_argument(topic)), switch("--restore")],
+        self.command_line().arguments()
+    }
+
+    /// Returns the command that plans the change.
+    pub(crate) fn command_line(&self) -> CommandLine {
+        let retention = |topic| CommandLine::retention().topic(shell::name_argument(topic));
+        match self {
+            Self::Configs { topic, set, reset } => retention(topic)
+                .each(set, |line, (key, value)| line.set(format!("{key}={value}")))
+                .each(reset, Builder::<Retention>::reset)
+                .build(),
+            Self::Restore { topic } => retention(topic).restore().build(),
             Self::DeleteRecords { partition, to } => {
-                let to = match to {
-                    RecordsTo::Offset(offset) => option("--delete-before", offset),
-                    RecordsTo::Time(time) => option("--delete-before-time", &time.0),
-                    RecordsTo::Free(bytes) => option("--free", bytes),
-                };
-                vec![on("delete-records", partition), to]
+                let line = CommandLine::delete_records().partition(partition);
+                match to {
+                    RecordsTo::Offset(offset) => line.delete_before(*offset).build(),
+                    RecordsTo::Time(time) => line.delete_before_time(time.0).build(),
+                    RecordsTo::Free(bytes) => line.free(*bytes).build(),
+                }
             }
             Self::Move { partition, broker, to } => {
-                let to = to.as_ref();
-                let to = to.map_or_else(|| switch("--cancel"), |dir| option("--to", dir));
-                vec![on("move", partition), to, option("--broker", broker)]
+                let line = CommandLine::move_replica().partition(partition);
+                let line = match to {
+                    Some(dir) => line.to(dir),
+                    None => line.cancel(),
+                };
+                line.broker(*broker).build()
             }
             Self::Quota { client_id, cap } => {
-                let limit = match cap {
-                    QuotaLimit::Rate(rate) => option("--producer-rate", rate),
-                    QuotaLimit::None => switch("--none"),
-                    QuotaLimit::Restore => switch("--restore"),
+                let line = match cap {
+                    QuotaLimit::Rate(rate) => CommandLine::quota().producer_rate(*rate),
+                    QuotaLimit::None => CommandLine::quota().none(),
+                    QuotaLimit::Restore => CommandLine::quota().restore(),
                 };
-                let client = client_id.iter().flat_map(|id| option("--client-id", id));
-                vec![switch("quota"), limit, client.collect()]
+                line.each(client_id, Builder::<Quota>::client_id).build()
             }
             Self::AbortTransaction { partition, start_offset } => {
-                vec![switch("transactions"), option("--abort", partition), option("--start-offset", start_offset)]
+                CommandLine::transactions().abort(partition).start_offset(*start_offset).build()
             }
             Self::Balance { broker, tolerance } => {
-                vec![switch("balance"), option("--broker", broker), option("--tolerance", tolerance)]
+                CommandLine::balance().broker(*broker).tolerance(tolerance.to_string()).build()
             }
-            Self::Cordon { broker, dir, on: is_on } => {
-                let lift = if *is_on { Vec::new() } else { switch("--lift") };
-                vec![on("cordon", dir), option("--broker", broker), lift]
+            Self::Cordon { broker, dir, on } => {
+                CommandLine::cordon().dir(dir).broker(*broker).when(!on, Builder::<Cordon>::lift).build()
             }
-        };
-        parts.concat()
+        }
     }
 }
 

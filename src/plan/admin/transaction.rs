@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::request::AdminRequest;
-use crate::terms::{Offset, ProducerEpoch, ProducerId, TopicPartition, shell};
+use crate::terms::{CommandLine, Offset, ProducerEpoch, ProducerId, TopicPartition, shell};
 
 /// An abort marker to write for a transaction that its coordinator will never end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,10 +28,9 @@ impl TransactionAbort {
     }
 }
 
-/// Returns the krescue subcommand that plans the abort of the transaction at `start_offset`.
-pub(crate) fn abort_arguments(partition: &TopicPartition, start_offset: Offset) -> String {
-    let request = AdminRequest::AbortTransaction { partition: partition.clone(), start_offset };
-    request.command_text()
+/// Returns the command that plans the abort of a transaction.
+pub(crate) fn abort_command(partition: &TopicPartition, start_offset: Offset) -> CommandLine {
+    AdminRequest::AbortTransaction { partition: partition.clone(), start_offset }.command_line()
 }
 
 /// Returns the command with which Kafka's own tools abort it. `options` are the connection options.

@@ -21,7 +21,9 @@ pub(crate) use self::placement::{Arrival, Space, place};
 use super::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict, sha256};
 use crate::format::file_name::PartitionFile;
 use crate::log::FindingCode;
-use crate::terms::shell;
+use crate::terms::CommandLine;
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::Evacuate;
 
 /// What the name of a map adds to the name of its file.
 pub(crate) const MAP_SUFFIX: &str = ".krescue-unread";
@@ -76,12 +78,9 @@ pub(crate) fn unsalvaged(files: &[FileStamp]) -> impl Iterator<Item = &FileStamp
     })
 }
 
-/// Returns the arguments after `krescue` that evacuate `source`.
-pub(crate) fn command_words<'a>(source: &Path, targets: impl IntoIterator<Item = &'a Path>) -> Vec<String> {
-    let mut words = vec!["evacuate".to_owned(), source.display().to_string()];
-    let targets = targets.into_iter();
-    words.extend(targets.flat_map(|it| shell::option("--to", it.display())));
-    words
+/// Returns the command that copies `source` to `targets`.
+pub(crate) fn evacuation_command<'a>(source: &Path, targets: impl IntoIterator<Item = &'a Path>) -> Builder<Evacuate> {
+    CommandLine::evacuate().dir(source.display()).each(targets, |line, dir| line.to(dir.display()))
 }
 
 /// The parts of a plan that evacuates a log dir.

@@ -19,7 +19,7 @@ use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::record_batch::UncheckedBatch;
 use crate::plan::sha256;
-use crate::terms::{Offset, Timestamp};
+use crate::terms::{CommandLine, Offset, Timestamp};
 
 const KIND: &str = "metadata_backup";
 const SCHEMA: u32 = 1;
@@ -196,7 +196,10 @@ impl Backup {
         };
         Err(RefusalKind::Conflict
             .because(cause)
-            .hint("This node lags, or the cluster has lost its metadata. No backup was written or deleted. Run: krescue metadata check")
+            .hint(format!(
+                "This node lags, or the cluster has lost its metadata. No backup was written or deleted. Run: {}",
+                CommandLine::metadata_check()
+            ))
             .hint("If the metadata is right, move the old backups away, or name another directory with --to."))
     }
 

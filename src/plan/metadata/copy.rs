@@ -18,7 +18,7 @@ use crate::cluster::release_support::{METADATA_VERSION, is_vendor_feature};
 use crate::format::file_name::QUORUM_STATE;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Role;
-use crate::terms::{Timestamp, shell};
+use crate::terms::{CommandLine, Placeholder, Timestamp};
 
 /// A copy that ends this long before the last write to a partition is an old backup.
 const MAX_AGE_MS: i64 = 3_600_000;
@@ -74,10 +74,16 @@ impl LogCopy {
     fn check_current(&self, node: &LocalNode, others: &[NodeFacts], known: &Assignment) -> Result<(), Refusal> {
         let path = self.path.display();
         let refused = |kind: RefusalKind, text: String| {
-            Err(kind.because(text).hint("Take the copy from the node with the newest intact log. To compare the nodes: krescue metadata quorum --facts FILE...").hint(format!(
-                "If there is none, add the rest from the partition dirs: krescue metadata rebuild --from {}",
-                shell::quote_path(&self.path)
-            )))
+            Err(kind
+                .because(text)
+                .hint(format!(
+                    "Take the copy from the node with the newest intact log. To compare the nodes: {}",
+                    CommandLine::metadata_quorum().facts(Placeholder::Files)
+                ))
+                .hint(format!(
+                    "If there is none, add the rest from the partition dirs: {}",
+                    CommandLine::metadata_rebuild().from(&self.path)
+                )))
         };
         if !self.is_complete || self.records.image.feature(METADATA_VERSION).is_none() {
             return refused(RefusalKind::Incomplete, format!("the metadata log in {path} is damaged or empty"));
@@ -132,8 +138,8 @@ impl LogCopy {
                     written.rfc3339()
                 ))
                 .hint(format!(
-                    "To use it with retention turned off: krescue metadata rebuild --from {}",
-                    shell::quote_path(&self.path)
+                    "To use it with retention turned off: {}",
+                    CommandLine::metadata_rebuild().from(&self.path)
                 )))
         })
     }

@@ -19,7 +19,7 @@ use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::file_name::{META_PROPERTIES, metadata_snapshot_name};
 use crate::format::metadata_record::{Voter, encode};
 use crate::plan::preflight::{LogRemedy, Role};
-use crate::terms::{LeaderEpoch, Offset, ProducerId, Timestamp};
+use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder, ProducerId, Timestamp};
 
 /// A new snapshot ends this far after the longest known log.
 const OFFSET_MARGIN: i64 = 1_000_000;
@@ -108,8 +108,8 @@ pub(crate) fn plan_merge<'a>(
     if node.diagnosis.role == Role::Observer {
         return Err(RefusalKind::NotApplicable
             .because("this node is not a voter, so the cluster does not take its metadata from here")
-            .hint("To fetch the log from the quorum again: krescue metadata repair")
-            .hint("If the controllers lost their log too, run krescue metadata export > FILE here, and rebuild on a controller with --facts FILE."));
+            .hint(format!("To fetch the log from the quorum again: {}", CommandLine::metadata_repair()))
+            .hint(format!("If the controllers lost their log too, run {} > FILE here, and rebuild on a controller with --facts FILE.", CommandLine::metadata_export())));
     }
     let local = inputs.records(node)?;
     let records = local.fullest();
@@ -138,7 +138,7 @@ pub(crate) fn plan_merge<'a>(
             .because(
                 "the metadata log has lost no record and knows every partition, so a rebuild would only lose settings",
             )
-            .hint("See whether it needs another repair: krescue metadata check"));
+            .hint(format!("See whether it needs another repair: {}", CommandLine::metadata_check())));
     }
     let has_fault = node
         .inspection()
@@ -197,7 +197,7 @@ fn check_no_copy(inputs: &MergeInputs<'_>) -> Result<(), Refusal> {
     match best.filter(|it| inputs.copy.is_none_or(|copy| it.log.last_change > copy.records.end)) {
         Some(other) => Err(RefusalKind::NotApplicable
             .because(format!("node {} on {} has an intact copy of the metadata log", other.node_id, other.host))
-            .hint("Copy its __cluster_metadata-0 and the meta.properties beside it into a folder DIR on this host, then run: krescue metadata repair --from DIR")),
+            .hint(format!("Copy its __cluster_metadata-0 and the meta.properties beside it into a folder DIR on this host, then run: {}", CommandLine::metadata_repair().from(Placeholder::Dir)))),
         None => Ok(()),
     }
 }

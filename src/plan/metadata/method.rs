@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Class;
+use crate::terms::command_line::Subcommand;
 
 /// The file that keeps Kafka from starting while `__cluster_metadata-0` is being changed.
 ///
@@ -43,11 +44,11 @@ impl MetadataMethod {
     }
 
     /// Returns the subcommand that makes and applies such a plan.
-    pub(crate) fn command(self) -> &'static str {
+    pub(crate) fn subcommand(self) -> Subcommand {
         match self {
-            Self::Rebuild => "metadata rebuild",
-            Self::SingleVoter => "metadata quorum",
-            _ => "metadata repair",
+            Self::Rebuild => Subcommand::MetadataRebuild,
+            Self::SingleVoter => Subcommand::MetadataQuorum,
+            _ => Subcommand::MetadataRepair,
         }
     }
 }

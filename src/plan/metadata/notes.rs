@@ -11,10 +11,15 @@ use crate::cluster::inspection::{AccessKind, LogEnd, ReadableRecords};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{METADATA_LOG_DIR, Role};
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Placeholder, Timestamp};
 
-pub(super) const PREFER_COPY: &str =
-    "If another node has an intact metadata log, its copy loses nothing: krescue metadata repair --from DIR";
+pub(super) fn prefer_copy() -> String {
+    format!(
+        "If another node has an intact metadata log, its copy loses nothing: {}",
+        CommandLine::metadata_repair().from(Placeholder::Dir)
+    )
+}
+
 const ADD_CONTROLLERS: &str = "The other controllers start as observers. Once one has caught up, make it a voter with kafka-metadata-quorum.sh add-controller.";
 
 fn warning(code: FindingCode, text: impl Into<String>) -> Finding {
@@ -69,7 +74,7 @@ pub(super) fn created_twice(records: &ReadableRecords, inputs: &MergeInputs<'_>)
             return warning(FindingCode::MetadataLost, text);
         }
         let text = format!("{text} Directories with the first id still exist, and Kafka renames them to -stray.");
-        Finding::new(FindingCode::MetadataLost, Severity::Loss, text).next("Read their records with krescue export.")
+        Finding::new(FindingCode::MetadataLost, Severity::Loss, text).next(format!("Read their records with {}.", CommandLine::export()))
     });
     findings.collect()
 }
@@ -129,8 +134,10 @@ pub(super) fn end_of_copy(end: Timestamp, sees_partitions: bool) -> Finding {
             " The copy was not compared with any partition. Pass the brokers' facts with --facts to do that.",
         );
     }
-    warning(FindingCode::ManualStep, text)
-        .next("If the cluster ran after that time, use krescue metadata rebuild --from, which turns retention off.")
+    warning(FindingCode::ManualStep, text).next(format!(
+        "If the cluster ran after that time, use {}, which turns retention off.",
+        CommandLine::metadata_rebuild().from(Placeholder::Omitted)
+    ))
 }
 
 /// Says that this node's newer records give way to a copy.
@@ -150,8 +157,14 @@ pub(super) fn unused_settings(topics: &[&String]) -> Option<Finding> {
 }
 
 pub(super) fn restart_brokers() -> Finding {
-    warning(FindingCode::ManualStep, "Stop all brokers before you start this controller. They fetch the new log when they start.")
-        .next("On a broker with -stray dirs or a damaged log, run krescue metadata repair once the controller is up, before you start the broker.")
+    warning(
+        FindingCode::ManualStep,
+        "Stop all brokers before you start this controller. They fetch the new log when they start.",
+    )
+    .next(format!(
+        "On a broker with -stray dirs or a damaged log, run {} once the controller is up, before you start the broker.",
+        CommandLine::metadata_repair()
+    ))
 }
 
 /// Returns the step that gives the new log to the other nodes.
@@ -161,7 +174,8 @@ fn distribute(node: &LocalNode) -> Finding {
         "Every other node needs the new log before it starts. After the apply, and before you start this node, copy \
          {METADATA_LOG_DIR} and meta.properties from {home} into a folder DIR on each of them, outside its log dirs."
     );
-    warning(FindingCode::ManualStep, text).next("On each of them, run: krescue metadata repair --from DIR")
+    warning(FindingCode::ManualStep, text)
+        .next(format!("On each of them, run: {}", CommandLine::metadata_repair().from(Placeholder::Dir)))
 }
 
 /// Returns the steps for the other nodes after a rebuild.
@@ -196,8 +210,10 @@ pub(super) fn single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynami
     let mut findings = vec![configure];
     if !is_dynamic && node.list("config.providers").any(|it| it.starts_with("strimzi")) {
         let text = "Strimzi generates controller.quorum.voters from the node pools, and overwrites any edit.";
-        let next =
-            "Keep the voters instead, and give each of them the new log with krescue metadata repair --from DIR.";
+        let next = format!(
+            "Keep the voters instead, and give each of them the new log with {}.",
+            CommandLine::metadata_repair().from(Placeholder::Dir)
+        );
         findings.push(warning(FindingCode::ManualStep, text).next(next));
     }
     findings.extend((!inputs.others.is_empty()).then(|| distribute(node)));
@@ -206,7 +222,10 @@ pub(super) fn single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynami
             FindingCode::ManualStep,
             "Never start a lost voter on its old metadata log: the old voters could elect a second leader.",
         )
-        .next("If one comes back, configure it as above, and run there: krescue metadata repair --refetch"),
+        .next(format!(
+            "If one comes back, configure it as above, and run there: {}",
+            CommandLine::metadata_repair().refetch()
+        )),
     );
     findings
 }

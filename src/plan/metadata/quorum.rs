@@ -16,7 +16,7 @@ use super::refusal::{Refusal, RefusalKind, nodes_text};
 use crate::cluster::inspection::ReadableRecords;
 use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::metadata_record::Voter;
-use crate::terms::Order;
+use crate::terms::{CommandLine, Order, Placeholder};
 
 /// Sorts nodes by their metadata logs, the newest first. Among equals, intact logs and then controllers come first.
 pub(crate) fn newest_first<'a>(nodes: impl Iterator<Item = &'a NodeFacts>) -> Vec<&'a NodeFacts> {
@@ -82,7 +82,10 @@ fn check_majority_lost(
     if records.image.feature(METADATA_VERSION).is_none() {
         return Err(RefusalKind::NotApplicable
             .because("no node has a metadata log that a quorum could start from")
-            .hint("Write a new one from the partition dirs: krescue metadata rebuild --facts FILE..."));
+            .hint(format!(
+                "Write a new one from the partition dirs: {}",
+                CommandLine::metadata_rebuild().facts(Placeholder::Files)
+            )));
     }
     let mut voters: BTreeSet<i32> = node.voters().into_iter().collect();
     if let Some(recorded) = &records.voters {

@@ -20,7 +20,7 @@ use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::metadata_record::{PartitionRecord, Transition, encode};
 use crate::log::Finding;
 use crate::plan::preflight::Role;
-use crate::terms::ProducerId;
+use crate::terms::{CommandLine, ProducerId};
 
 /// Producer ids continue this far above the highest known one. Ids that wrote nothing recent leave no trace on disk.
 const PRODUCER_ID_MARGIN: i64 = 1_000_000_000;
@@ -67,7 +67,7 @@ pub(super) fn producer_ids_after<'a>(
     let next = highest.checked_add(PRODUCER_ID_MARGIN.saturating_add(more)).ok_or_else(|| {
         RefusalKind::Conflict
             .because(format!("no producer ids are left after {highest}"))
-            .hint("Find the partition with that id: krescue verify")
+            .hint(format!("Find the partition with that id: {}", CommandLine::verify()))
     })?;
     Ok(encode::producer_ids(ProducerId(next)))
 }
@@ -154,8 +154,10 @@ impl Rebuild<'_> {
         topics: &BTreeMap<&str, Topic<'_>>,
         brokers: &BTreeSet<i32>,
     ) -> Result<Vec<Finding>, Refusal> {
-        let export =
-            "Run krescue metadata export > FILE on every other node, stopped, and pass the files with --facts.";
+        let export = format!(
+            "Run {} > FILE on every other node, stopped, and pass the files with --facts.",
+            CommandLine::metadata_export()
+        );
         let mut nodes: BTreeSet<i32> = self.inputs.nodes().flat_map(|it| it.log.brokers.iter().copied()).collect();
         nodes.extend(self.node.voters());
         nodes.extend(self.records.voters.iter().flatten().map(|it| it.id));
@@ -178,7 +180,7 @@ impl Rebuild<'_> {
         }
         if brokers.is_empty() {
             let text = gaps.pop().unwrap_or_else(|| "there are no facts of any broker".to_owned());
-            return Err(RefusalKind::Incomplete.because(text).hint(export).hint(notes::PREFER_COPY));
+            return Err(RefusalKind::Incomplete.because(text).hint(&export).hint(notes::prefer_copy()));
         }
         let missing = topics.iter().flat_map(|(name, topic)| {
             let is_missing =
@@ -207,9 +209,9 @@ impl Rebuild<'_> {
             }
             return Ok(findings);
         }
-        let mut refusal = RefusalKind::Incomplete.because(gaps.join(", and ")).hint(export);
+        let mut refusal = RefusalKind::Incomplete.because(gaps.join(", and ")).hint(&export);
         if self.authority == Authority::Dirs {
-            refusal = refusal.hint(notes::PREFER_COPY);
+            refusal = refusal.hint(notes::prefer_copy());
         }
         if missing.iter().any(|name| name.starts_with("__")) {
             refusal = refusal.hint("If an internal topic was created with fewer partitions, put that number into server.properties, such as offsets.topic.num.partitions.");

@@ -15,7 +15,7 @@ use crate::format::file_name::QUORUM_STATE;
 use crate::format::quorum_state::QuorumState;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{LogRemedy, Role};
-use crate::terms::LeaderEpoch;
+use crate::terms::{CommandLine, LeaderEpoch};
 
 /// The recommended repair. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -102,14 +102,17 @@ pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Resu
             "the metadata log does not know these partitions, so the brokers would rename them to -stray: {}",
             listed(lacking)
         ))
-        .hint(super::notes::PREFER_COPY)
-        .hint("Otherwise run krescue metadata rebuild with the same --facts."))
+        .hint(super::notes::prefer_copy())
+        .hint(format!("Otherwise run {} with the same --facts.", CommandLine::metadata_rebuild())))
 }
 
 /// Refuses a quorum leader that has lost records, because this node's copy may then be the last one. `committed` is
 /// the leader's epoch and high watermark, and `known` is what its metadata holds.
 pub(crate) fn check_leader(node: &LocalNode, committed: LogEnd, known: &Assignment) -> Result<(), Refusal> {
-    let restore = "If the controllers lost their log, stop them and keep this copy. Then run on a controller: krescue metadata check";
+    let restore = format!(
+        "If the controllers lost their log, stop them and keep this copy. Then run on a controller: {}",
+        CommandLine::metadata_check()
+    );
     let lacking = known.lacking(node);
     if !lacking.is_empty() {
         return Err(RefusalKind::Quorum
@@ -117,7 +120,7 @@ pub(crate) fn check_leader(node: &LocalNode, committed: LogEnd, known: &Assignme
                 "the quorum leader does not know these partitions, so the node would rename them to -stray: {}",
                 listed(lacking)
             ))
-            .hint(restore)
+            .hint(&restore)
             .hint("If their topics were deleted, move the directories out of the log dirs."));
     }
     // A snapshot holds only committed records.
@@ -128,7 +131,7 @@ pub(crate) fn check_leader(node: &LocalNode, committed: LogEnd, known: &Assignme
                 "the quorum leader has lost records: it is at offset {} in epoch {}, but this node has the snapshot {}",
                 committed.offset, committed.epoch, snapshot.name
             ))
-            .hint(restore)),
+            .hint(&restore)),
         None => Ok(()),
     }
 }

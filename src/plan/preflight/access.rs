@@ -9,7 +9,7 @@ use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
 use crate::plan::{EntryKind, FileOwner, Quarantine, Repair, Step, StepAction};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 const READ: u32 = 4;
 const WRITE: u32 = 2;
@@ -188,7 +188,7 @@ fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_boot: StartupEf
 fn next_step(user: &StartupUser, dir: &Path, refused: &[Denied<'_>], is_log_dir: bool) -> String {
     let command = chown_command(Some(user), dir, refused);
     if is_log_dir {
-        format!("Run krescue preflight --fix to change the owner, or run: {command}")
+        format!("Run {} to change the owner, or run: {command}", CommandLine::preflight().fix())
     } else {
         format!("The log dir has no {META_PROPERTIES}. If it really is Kafka's, run: {command}")
     }

@@ -13,7 +13,7 @@ use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::quantity::size_text;
 use crate::log::{FindingCode, Severity};
 use crate::plan::Repair;
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 /// Reports each checkpoint that Kafka cannot read.
 pub(super) fn checkpoints(facts: &StartupFacts) -> Vec<Problem> {
@@ -123,7 +123,8 @@ pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], pro
         _ => "",
     };
     problem.finding.next = format!(
-        "Run krescue preflight --fix to rewrite the file from what can be read ({} of {} partitions).{effect}",
+        "Run {} to rewrite the file from what can be read ({} of {} partitions).{effect}",
+        CommandLine::preflight().fix(),
         salvaged.entries.len(),
         here.len()
     );
@@ -148,8 +149,9 @@ fn malformed(
     let path = dir.path.join(checkpoint.name).display().to_string();
     let from = if salvaged.from_tmp { "its intact .tmp copy" } else { "its valid lines" };
     let next = format!(
-        "Run krescue preflight --fix to rewrite the file from {from} ({} of {} partitions). \
+        "Run {} to rewrite the file from {from} ({} of {} partitions). \
          {absent}.",
+        CommandLine::preflight().fix(),
         salvaged.entries.len(),
         here.len()
     );

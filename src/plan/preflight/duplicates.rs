@@ -10,7 +10,7 @@ use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::size_text;
 use crate::log::FindingCode;
 use crate::plan::Repair;
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{CommandLine, Offset, TopicPartition};
 
 type Copy<'a> = (&'a LogDirFacts, &'a PartitionFacts);
 
@@ -51,18 +51,22 @@ fn problem(facts: &StartupFacts, partition: &TopicPartition, copies: &[Copy<'_>]
     let mut next = match full.as_slice() {
         [(dir, _)] => format!(
             "Keep the copy in {}. The other one is empty: Kafka creates such a copy when a log \
-             dir fails. Run krescue preflight --fix to rename the empty one to {suffix}.",
-            dir.path.display()
+             dir fails. Run {} to rename the empty one to {suffix}.",
+            dir.path.display(),
+            CommandLine::preflight().fix()
         ),
         _ => match newest(copies) {
             Some((dir, _)) => format!(
-                "The copy in {} has later offsets. Compare both with krescue dump before \
+                "The copy in {} has later offsets. Compare both with {} before \
                  you move one out of log.dirs. Do not decide by which dir failed last.",
-                dir.path.display()
+                dir.path.display(),
+                CommandLine::dump()
             ),
-            None => "Neither copy has later offsets. Compare both with krescue dump before you \
-                 move one out of log.dirs."
-                .to_owned(),
+            None => format!(
+                "Neither copy has later offsets. Compare both with {} before you \
+                 move one out of log.dirs.",
+                CommandLine::dump()
+            ),
         },
     };
     if let Some(dir) = assigned(facts, partition, copies) {

@@ -12,9 +12,9 @@ use crate::format::file_name::DirName;
 use crate::format::quantity::counted;
 use crate::log::{FindingCode, Severity};
 use crate::plan::FileStamp;
-use crate::plan::evacuation::{MAP_SUFFIX, command_words, is_copy, marker_name, unsalvaged};
+use crate::plan::evacuation::{MAP_SUFFIX, evacuation_command, is_copy, marker_name, unsalvaged};
 use crate::plan::preflight::ProblemKind;
-use crate::terms::shell;
+use crate::terms::CommandLine;
 
 /// A log dir that is still in use although some of its partitions were evacuated.
 pub(crate) struct Evacuated<'a> {
@@ -87,7 +87,7 @@ pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
         let has_map = |log: &&PartitionFacts| log.entries.iter().any(|it| it.name.ends_with(MAP_SUFFIX));
         let logs = dir.logs().filter(|it| matches!(it.parsed, DirName::Normal(_)));
         for log in logs.filter(has_map) {
-            let next = format!("Run krescue salvage {}.", shell::quote(&log.dir_name));
+            let next = format!("Run {}.", CommandLine::salvage().partition(&log.dir_name));
             problems.extend(unsalvaged(&stamps(log)).map(|file| {
                 let text = "This copy has zeros where the old disk could not be read. Kafka would truncate the \
                             partition there, or consumers would stop there.";
@@ -122,8 +122,8 @@ fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) 
                 counted(found.left.len(), "other")
             ),
             format!(
-                "Run krescue {} to copy the rest, or to see why that fails. To give the rest up: {change}",
-                shell::join(command_words(source, found.targets.iter().copied()))
+                "Run {} to copy the rest, or to see why that fails. To give the rest up: {change}",
+                evacuation_command(source, found.targets.iter().copied())
             ),
         ),
     };

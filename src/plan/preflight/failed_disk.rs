@@ -12,7 +12,7 @@ use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{FindingCode, Severity};
-use crate::terms::{KafkaVersion, TopicPartition, Uuid, shell};
+use crate::terms::{CommandLine, KafkaVersion, Placeholder, TopicPartition, Uuid, shell};
 
 /// The assumed rate at which replicas are refetched, in bytes per second.
 const FETCH_RATE: u64 = 100_000_000;
@@ -167,8 +167,8 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
             .dir(&failed.path)
             .partition(&lost.partition.to_string())
             .next(format!(
-                "Copy it off the disk before you try anything else: krescue evacuate {} --to DIR",
-                shell::quote(&failed.path)
+                "Copy it off the disk before you try anything else: {}",
+                CommandLine::evacuate().dir(&failed.path).to(Placeholder::Dir)
             )),
         );
     }
@@ -299,8 +299,7 @@ fn recreated_partitions(facts: &StartupFacts, failed: &LogDirFacts, lost: Option
             .severity(Severity::Warning)
             .dir(&failed.path)
             .next(
-                "Keep the copy on the old disk if nothing was written to the new one. krescue \
-                 preflight shows which copy is empty, and --fix renames it to -stray.",
+                format!("Keep the copy on the old disk if nothing was written to the new one. {} shows which copy is empty, and --fix renames it to -stray.", CommandLine::preflight()),
             ),
     )
 }

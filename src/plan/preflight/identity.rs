@@ -10,7 +10,7 @@ use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesError, MetaPropertiesVersion};
 use crate::log::FindingCode;
 use crate::plan::Repair;
-use crate::terms::{KafkaVersion, Uuid, shell};
+use crate::terms::{CommandLine, KafkaVersion, Uuid, shell};
 
 /// Kafka reserves the directory ids below this number.
 const RESERVED_DIRECTORY_IDS: u128 = 100;
@@ -52,9 +52,11 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
         let holds_logs = dir.logs().next().is_some();
         let fix = if dir.meta == SmallFile::Missing && !holds_logs { None } else { write_meta(facts, dir) };
         let next = match (&fix, &dir.meta) {
-            (Some(_), _) => "Run krescue preflight --fix to write the file with the ids from the other log \
-                 dirs and the cluster metadata."
-                .to_owned(),
+            (Some(_), _) => format!(
+                "Run {} to write the file with the ids from the other log \
+                 dirs and the cluster metadata.",
+                CommandLine::preflight().fix()
+            ),
             (None, _) if !facts.config.is_kraft() => {
                 "Make sure that broker.id is set in server.properties, then move the file out of the log dir. \
                  A broker in ZooKeeper mode writes a new one at startup."

@@ -9,7 +9,7 @@ use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
 use crate::plan::{Content, Quarantine, Step, StepAction};
-use crate::terms::IoFailure;
+use crate::terms::{CommandLine, IoFailure};
 
 /// A warning against the common workaround.
 const NOT_EMPTIED: &str = "Do not just empty the file: the broker would start, but without its epochs the replica may \
@@ -91,14 +91,16 @@ fn malformed(
 fn with_rebuild(problem: Problem, log: &PartitionFacts, (bytes, len): (&[u8], u64), why: &str) -> Problem {
     match &log.epochs_in_log {
         None => problem.next(format!(
-            "krescue preflight --fix rebuilds the file if it can read the partition's batches. \
-             {NOT_EMPTIED}"
+            "{} rebuilds the file if it can read the partition's batches. \
+             {NOT_EMPTIED}",
+            CommandLine::preflight().fix()
         )),
         Some(in_log) => {
             let entries = merge(&salvaged(bytes), in_log);
             let next = format!(
-                "Run krescue preflight --fix to rebuild the file from the batches ({}). \
+                "Run {} to rebuild the file from the batches ({}). \
                  {NOT_EMPTIED}",
+                CommandLine::preflight().fix(),
                 counted(entries.len(), "epoch")
             );
             problem.next(next).fix([Fix::Log(Step {

@@ -9,6 +9,7 @@ use crate::format::file_name::{
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
 use crate::plan::{EntryKind, FileOwner, Repair};
+use crate::terms::CommandLine;
 
 /// Reports entries that Kafka opens as files but that are not regular files.
 pub(super) fn not_a_file(facts: &StartupFacts) -> Vec<Problem> {
@@ -90,7 +91,7 @@ fn foreign(dir: &LogDirFacts, entry: &EntryFacts) -> Problem {
         None => String::new(),
     };
     let mut next = match (is_fsck, is_empty) {
-        (true, true) => "Run krescue preflight --fix to remove the empty directory.".to_owned(),
+        (true, true) => format!("Run {} to remove the empty directory.", CommandLine::preflight().fix()),
         (true, false) => "The directory contains files that fsck recovered. Review them, then move it out of \
              the log dir."
             .to_owned(),

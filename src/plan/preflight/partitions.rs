@@ -8,7 +8,7 @@ use crate::format::partition_metadata::{PartitionMetadata, PartitionMetadataErro
 use crate::format::quantity::{counted, size_text};
 use crate::log::FindingCode;
 use crate::plan::{Content, Quarantine, Step, StepAction};
-use crate::terms::Uuid;
+use crate::terms::{CommandLine, Uuid};
 
 /// The largest `.log` that Kafka opens.
 const MAX_SEGMENT: u64 = 2_147_483_647;
@@ -39,10 +39,11 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
             });
             let fix = write_metadata(facts, log);
             let next = match &fix {
-                Some(_) => {
-                    "Run krescue preflight --fix to write the file from the cluster metadata on \
-                     this host."
-                }
+                Some(_) => &format!(
+                    "Run {} to write the file from the cluster metadata on \
+                     this host.",
+                    CommandLine::preflight().fix()
+                ),
                 None => {
                     "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe."
                 }
@@ -186,8 +187,11 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
         );
         problems.push(
             Problem::new(FindingCode::IndexMissing, StartupEffect::TakesLonger, text).dir(&dir.path).file(first).next(
-                "After an unclean shutdown, krescue recover rebuilds the indexes that Kafka \
+                format!(
+                    "After an unclean shutdown, {} rebuilds the indexes that Kafka \
                      would, using all cores.",
+                    CommandLine::recover()
+                ),
             ),
         );
     }

@@ -12,7 +12,7 @@ use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::quantity::size_text;
 use crate::log::FindingCode;
-use crate::terms::{KafkaVersion, TopicPartition, Uuid};
+use crate::terms::{CommandLine, KafkaVersion, TopicPartition, Uuid};
 
 /// From this release, a log without a topic id is marked as stray and no longer fails the startup.
 pub(crate) const MISSING_ID_IS_STRAY: KafkaVersion = KafkaVersion::new(3, 7, 1);
@@ -94,8 +94,11 @@ pub(super) fn stray_except(
                 _ => format!("Kafka will rename the directory ({}) to -stray", size_text(log.bytes())),
             };
             let next = if fix.is_some() {
-                "Run krescue preflight --fix to write the file with the topic id from the cluster \
-                 metadata."
+                &format!(
+                    "Run {} to write the file with the topic id from the cluster \
+                 metadata.",
+                    CommandLine::preflight().fix()
+                )
             } else if is_missing {
                 "To keep the data, write the file with the topic id from kafka-topics.sh \
                  --describe."

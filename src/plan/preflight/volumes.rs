@@ -7,7 +7,7 @@ use super::identity::format_command;
 use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::LOCK;
 use crate::log::FindingCode;
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// Reports a `.lock` that is held, and notes that one that is not held is harmless.
 pub(super) fn lock(facts: &StartupFacts) -> Vec<Problem> {
@@ -170,8 +170,9 @@ pub(super) fn read_only(facts: &StartupFacts) -> Vec<Problem> {
         let text = format!("{mount} is mounted read-only. {}.", effect_text(at_boot));
         problems.push(Problem::new(FindingCode::ReadOnlyVolume, at_boot, text).dir(&dir.path).next(format!(
             "Check for a disk error with dmesg | grep -i 'remount\\|error'. If there is \
-                     one, copy the partitions to another disk with krescue evacuate before you run fsck. \
+                     one, copy the partitions to another disk with {} before you run fsck. \
                      Otherwise run: mount -o remount,rw {mount}",
+            CommandLine::evacuate(),
             mount = shell::quote(&volume.mount_point)
         )));
     }

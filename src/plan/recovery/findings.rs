@@ -4,7 +4,7 @@ use crate::format::file_name::FileKind;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Piece, ScanStop, Searched, SegmentScan, Severity, TailReport};
 use crate::plan::LogConfig;
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset};
 
 use super::state::name_of;
 
@@ -25,10 +25,11 @@ pub(super) fn zeros_under_marker(scan: &SegmentScan, file: &str) -> Option<Findi
         )
         .file(file)
         .at(scan.valid_up_to)
-        .next(
-            "Run krescue recover --distrust-marker --hand-over clean --apply to check the log dir as \
+        .next(format!(
+            "Run {} to check the log dir as \
              after a crash and trim the zeros. No record is lost.",
-        ),
+            CommandLine::recover().distrust_marker().hand_over("clean").build().apply()
+        )),
     )
 }
 
@@ -88,7 +89,7 @@ pub(super) fn cut(scan: &SegmentScan, file: &str, config: &LogConfig) -> Finding
         _ => finding.loses(bytes, records),
     };
     if tail.may_hold_good_batches() {
-        finding.next("Run krescue recover to list the repairs, each with its command.")
+        finding.next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()))
     } else {
         finding
     }
@@ -120,7 +121,7 @@ pub(super) fn end_not_found(target: Offset, base: Offset, len: u64, file: &str) 
     .file(file)
     .offset(base)
     .loses(len, None)
-    .next("Run krescue recover to list the repairs, each with its command.")
+    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()))
 }
 
 /// Returns the finding for a deleted later segment, with its valid bytes and records.
@@ -150,7 +151,7 @@ pub(super) fn segment_dropped(
     .file(name_of(base, FileKind::Log))
     .offset(base)
     .loses(bytes, records)
-    .next("Run krescue recover to list the repairs, each with its command.");
+    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()));
     (finding, bytes, records)
 }
 
@@ -172,7 +173,7 @@ pub(super) fn offsets_go_back(scan: &SegmentScan, file: &str) -> (Finding, u64, 
     .at(scan.valid_up_to)
     .offset(scan.base_offset)
     .loses(bytes, records)
-    .next("Run krescue recover to list the repairs, each with its command.");
+    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()));
     (finding, bytes, records)
 }
 
@@ -218,7 +219,7 @@ pub(super) fn replaced_by_piece(file: &str, base: Offset, len: u64) -> Finding {
     .file(file)
     .offset(base)
     .loses(len, None)
-    .next("Run krescue recover to list the repairs, each with its command.")
+    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()))
 }
 
 /// Returns the finding for segments that are kept after a truncated one.

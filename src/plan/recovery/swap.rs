@@ -11,7 +11,7 @@ use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity, WalkUntil};
 use crate::plan::LossReason;
 use crate::plan::virtual_dir::VirtualFile;
-use crate::terms::{Offset, Position};
+use crate::terms::{CommandLine, Offset, Position};
 
 impl Recovery {
     /// Removes temporary files and completes interrupted swaps.
@@ -140,7 +140,7 @@ impl Recovery {
                     .at(scan.valid_up_to)
                     .offset(scan.next_offset)
                     .loses(originals, None)
-                    .next("Run krescue recover to list the repairs, each with its command."),
+                    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover())),
                 );
                 state.loss.add(LossReason::SwapIncomplete, originals, None);
             }

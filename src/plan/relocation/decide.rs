@@ -6,7 +6,7 @@ use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::replicas::UNKNOWN_ISR;
 use crate::plan::{Quarantine, Step, StepAction, StopState, Verdict};
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset};
 
 /// Plans the move of one partition to another log dir.
 pub fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
@@ -60,8 +60,9 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
     if let Some(dir) = &inputs.future_in {
         return Some(format!(
             "the broker is already moving it (a -future dir in {}) and will resume at startup; \
-             krescue cleanup --stale-files cancels that move",
-            dir.display()
+             {} cancels that move",
+            dir.display(),
+            CommandLine::cleanup().stale_files()
         ));
     }
     let mut files = inputs.files.iter();
@@ -79,8 +80,8 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
     }
     if inputs.target == TargetCopy::Other {
         return Some(format!(
-            "{to} already has a {partition} that differs from the one in {from}: run krescue \
-             preflight to compare them"
+            "{to} already has a {partition} that differs from the one in {from}: run {} to compare them",
+            CommandLine::preflight()
         ));
     }
     if inputs.replicas.is_none() {

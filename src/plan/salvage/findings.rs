@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::{RangeRepair, RestoredMarker, Salvage, SalvagedRange, TransactionOutcome, count};
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Correction, Finding, FindingCode, Severity};
-use crate::terms::{Offset, Position};
+use crate::terms::{CommandLine, Offset, Position};
 
 /// How many runs of offsets a sentence names.
 const MAX_RUNS: usize = 8;
@@ -37,9 +37,10 @@ pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding>
             "The disk cannot read {} of this segment. No backup can be complete, so the original file is kept.",
             size_text(bytes)
         );
-        findings.push(effect(text).file(&rewrite.file).next(
-            "Check the kernel log, and replace the disk. krescue evacuate copies its partitions to another one.",
-        ));
+        findings.push(effect(text).file(&rewrite.file).next(format!(
+            "Check the kernel log, and replace the disk. {} copies its partitions to another one.",
+            CommandLine::evacuate()
+        )));
     }
     let is_unproven = |it: &SalvagedRange| matches!(it.repair, RangeRepair::Copy { is_proven: false, .. });
     if effects.is_compacted && salvage.ranges.iter().any(is_unproven) {

@@ -6,15 +6,25 @@ use crate::format::compression::Compression;
 use crate::format::quantity::size_text;
 use crate::log::{Corrected, Correction, DamagedRange, Defect, Finding, SegmentSource, valid_at};
 use crate::plan::RecoveryInputs;
-use crate::terms::{Offset, Position, ProducerId, shell};
+use crate::terms::{CommandLine, Offset, Position, ProducerId};
 
 /// Above this size, other damage looks like one flipped bit too often: 0.2 percent of the time, and more.
 const LARGE_BATCH: u64 = 1 << 20;
 const USE_DONOR: &str = "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
 const USE_BACKUP: &str = "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
-const KEEP_AMBIGUOUS: &str = "To keep these batches as they are, run krescue salvage with --keep-ambiguous.";
-const DROP_AMBIGUOUS: &str = "To give these batches up, save them with krescue export --keep-ambiguous, and run \
-                              krescue salvage with --drop-ambiguous.";
+
+fn keep_ambiguous() -> String {
+    format!("To keep these batches as they are, run {} with --keep-ambiguous.", CommandLine::salvage())
+}
+
+fn drop_ambiguous() -> String {
+    format!(
+        "To give these batches up, save them with {}, and run \
+                              {} with --drop-ambiguous.",
+        CommandLine::export().keep_ambiguous(),
+        CommandLine::salvage()
+    )
+}
 
 /// One reason why a partition is not salvaged.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,8 +53,9 @@ impl Refusal {
 
     /// Returns a refusal that only another kind of repair gets around.
     pub(crate) fn beyond_repair(cause: String) -> Self {
-        let next = "Refetch the replica from the leader, or choose another repair in krescue recover.";
-        Self::new(cause, next).if_sole("Choose another repair in krescue recover.")
+        let next =
+            format!("Refetch the replica from the leader, or choose another repair in {}.", CommandLine::recover());
+        Self::new(cause, next).if_sole(format!("Choose another repair in {}.", CommandLine::recover()))
     }
 
     fn about(self, range: &DamagedRange) -> Self {
@@ -70,8 +81,9 @@ impl Refusal {
             "the transaction of producer {id} from offset {first} may have ended in the damaged bytes, and no file shows how"
         );
         let or = format!(
-            "Or decide with krescue salvage: --transaction {first}=commit delivers its records to \
-             read_committed consumers, and --transaction {first}=abort hides them."
+            "Or decide with {}: --transaction {first}=commit delivers its records to \
+             read_committed consumers, and --transaction {first}=abort hides them.",
+            CommandLine::salvage()
         );
         Self { transaction: Some(first), ..Self::without_donor(cause, &or) }
     }
@@ -104,8 +116,8 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
             size_text(header.size()),
             super::findings::chance_text(header.size())
         );
-        let or = "To accept the risk, run krescue salvage with --accept-large-correction.";
-        Refusal::without_donor(cause, or)
+        let or = format!("To accept the risk, run {} with --accept-large-correction.", CommandLine::salvage());
+        Refusal::without_donor(cause, &or)
     })
 }
 
@@ -119,11 +131,11 @@ pub(crate) fn check_ambiguous(
     if let Some(doubt) = range.doubt {
         let cause = format!("near byte {} of {file}, {}", range.position, doubt.readings());
         let keep = if would_keep {
-            "These batches cannot stay, because their offsets overlap others."
+            "These batches cannot stay, because their offsets overlap others.".to_owned()
         } else {
-            KEEP_AMBIGUOUS
+            keep_ambiguous()
         };
-        let or = format!("{keep} {DROP_AMBIGUOUS}");
+        let or = format!("{keep} {}", drop_ambiguous());
         return Some(Refusal::without_donor(cause, &or).about(range));
     }
     check_overlap(source, range, file).or_else(|| check_misplaced(source, range, file))
@@ -147,7 +159,7 @@ fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: 
          leader epoch {}, and no file shows the right values",
         header.base_offset, header.partition_leader_epoch
     );
-    Some(Refusal::without_donor(cause, DROP_AMBIGUOUS).about(range))
+    Some(Refusal::without_donor(cause, &drop_ambiguous()).about(range))
 }
 
 /// Refuses to drop batches for which there is no room, because their neighbor may be the wrong one.
@@ -169,7 +181,7 @@ fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &s
             range.position
         );
         Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
-            .if_sole(format!("{USE_BACKUP} {DROP_AMBIGUOUS}"))
+            .if_sole(format!("{USE_BACKUP} {}", drop_ambiguous()))
             .about(range)
     })
 }
@@ -187,13 +199,19 @@ pub(crate) fn check_drop(lost: &[[Offset; 2]], others: Option<&[i32]>, inputs: &
          leads, consumers skip them. {holders}",
         runs_text(lost)
     );
-    let name = shell::quote(inputs.topic_partition.to_string());
+    let name = inputs.topic_partition.to_string();
     let replicas = inputs.replicas.as_ref();
     let refetch = if replicas.is_some_and(|it| it.forbids_set_aside(inputs.now).is_none()) {
-        format!(" Or let this broker fetch them again: krescue truncate {name} --delete-from {first}.")
+        format!(
+            " Or let this broker fetch them again: {}.",
+            CommandLine::truncate().partition(&name).delete_from(*first)
+        )
     } else {
         String::new()
     };
-    let next = format!("{USE_DONOR}{refetch} If no replica has them, run krescue salvage {name} --no-other-copy.");
+    let next = format!(
+        "{USE_DONOR}{refetch} If no replica has them, run {}.",
+        CommandLine::salvage().partition(&name).no_other_copy()
+    );
     Some(Refusal::new(cause, next))
 }

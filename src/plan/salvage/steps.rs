@@ -11,7 +11,7 @@ use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::log::Correction;
 use crate::plan::{Content, Quarantine, Step, StepAction};
-use crate::terms::{LeaderEpoch, Order};
+use crate::terms::{CommandLine, LeaderEpoch, Order};
 
 /// An index or the epoch checkpoint, with its new contents.
 #[derive(Debug, Clone)]
@@ -99,7 +99,10 @@ pub(crate) fn append_recovery(steps: &mut Vec<Step>, recovery: Vec<Step>) -> Res
             }
             _ => {
                 let cause = format!("the recovery also has to change {}", step.file);
-                return Err(Refusal::new(cause, "Run krescue salvage first, then krescue recover."));
+                return Err(Refusal::new(
+                    cause,
+                    format!("Run {} first, then {}.", CommandLine::salvage(), CommandLine::recover()),
+                ));
             }
         }
     }

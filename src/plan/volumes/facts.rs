@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, Usage, UsageByKind, UsageKind};
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Timestamp};
 
 /// The bytes appended to a log recently, estimated from segment modification times. Deletions are not included.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -207,8 +207,12 @@ pub struct OpenDeletedFiles {
 
 impl OpenDeletedFiles {
     /// The advice for files that may have the last copy of their records.
-    pub(crate) const SAVE_FIRST: &str =
-        "A restart frees the space and destroys the records. Save them first: krescue quarantine save";
+    pub(crate) fn save_first() -> String {
+        format!(
+            "A restart frees the space and destroys the records. Save them first: {}",
+            CommandLine::quarantine_save()
+        )
+    }
 
     /// Checks whether the largest file is a segment that Kafka has not deleted itself.
     pub(crate) fn has_segment(&self) -> bool {

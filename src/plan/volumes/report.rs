@@ -8,7 +8,7 @@ use super::{DirProblem, DirState, Growth, OpenDeletedFiles, UsedSample, VolumeFa
 
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
-use crate::terms::{IoFailure, rights};
+use crate::terms::{CommandLine, IoFailure, Placeholder, rights};
 use crate::terms::{Timestamp, shell};
 
 /// The tables of a file system take at most 1/N of its size, and its journal at most this many bytes.
@@ -45,7 +45,10 @@ impl VolumeRow {
     pub(crate) fn full_finding(&self) -> Option<Finding> {
         let space = self.facts.space.filter(|_| self.is_exhausted())?;
         let text = format!("The volume is full: the broker has {} free.", size_text(space.free));
-        let next = "Run krescue cleanup --free SIZE --on DIR to list the ways to free space, least loss first.";
+        let next = format!(
+            "Run {} to list the ways to free space, least loss first.",
+            CommandLine::cleanup().free(Placeholder::Size).on(Placeholder::Dir)
+        );
         Some(Finding::new(FindingCode::Volume, Severity::Fatal, text).next(next))
     }
 
@@ -185,9 +188,9 @@ impl VolumeReport {
                     ),
                 )
                 .next(if held.has_segment() {
-                    OpenDeletedFiles::SAVE_FIRST
+                    OpenDeletedFiles::save_first()
                 } else {
-                    "The space is freed when that process closes the files or exits."
+                    "The space is freed when that process closes the files or exits.".to_owned()
                 }),
             );
         }
@@ -394,10 +397,11 @@ fn problem(problem: &DirProblem) -> Finding {
              if it holds the metadata log."
                 .to_owned(),
         )
-        .next(
-            "If dmesg shows disk errors, first stop the broker and copy the partitions off with krescue evacuate. \
+        .next(format!(
+            "If dmesg shows disk errors, first stop the broker and copy the partitions off with {}. \
              Then repair the file system, and mount it read-write.",
-        ),
+            CommandLine::evacuate()
+        )),
         DirProblem::Failing { errors, last } => dir(
             Severity::Loss,
             format!("The kernel reports {} on this device. Latest: {last}", counted(errors, "I/O error")),

@@ -7,6 +7,7 @@ use crate::format::quantity::short_list;
 use crate::plan::loss::{AffectedGroup, Copies, GroupEffect, LossAccount, LossEntry};
 use crate::present::loss::MAX_NAMES;
 use crate::present::plan_line::{PlanLine, Tone, line};
+use crate::terms::CommandLine;
 
 pub(super) fn groups_line(account: &LossAccount) -> Option<PlanLine> {
     let entries: Vec<_> = weighed(account).filter(|it| it.other_copies != Copies::Proved).collect();
@@ -39,8 +40,12 @@ pub(super) fn groups_text(entries: &[&LossEntry]) -> Option<String> {
     let in_doubt =
         names(&groups(GroupEffect::Unread, false) - &unread).map(|it| format!("Possibly not read yet by {it}."));
     let unread = names(unread).map(|it| format!("Not read yet by {it}."));
-    let beyond = names(groups(GroupEffect::BeyondEnd, true))
-        .map(|it| format!("Committed beyond the new end, and can skip new records: {it}. Once the partition has a leader, run krescue groups --reset."));
+    let beyond = names(groups(GroupEffect::BeyondEnd, true)).map(|it| {
+        format!(
+            "Committed beyond the new end, and can skip new records: {it}. Once the partition has a leader, run {}.",
+            CommandLine::groups().reset()
+        )
+    });
     let sentences: Vec<_> = [unread, in_doubt, beyond].into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }

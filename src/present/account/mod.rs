@@ -13,7 +13,7 @@ use super::loss::{MAX_NAMES, names_text};
 use super::plan_line::{PlanLine, Tone, line};
 use super::text::{self, capitalized, plural};
 use crate::plan::loss::{Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
-use crate::terms::Order;
+use crate::terms::{CommandLine, Order};
 
 const NO_HIGH_WATERMARK: &str = "Whether the partitions without a checkpointed high watermark have lost their ends.";
 
@@ -158,8 +158,9 @@ fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = Vec::new();
     lines.extend(may_hang(account).map(|what| {
         let text = format!(
-            "{}, if its marker is lost. Ending it discards its records too. {when}, run krescue transactions.",
-            capitalized(&what)
+            "{}, if its marker is lost. Ending it discards its records too. {when}, run {}.",
+            capitalized(&what),
+            CommandLine::transactions()
         );
         line("Also", Tone::Warn, text)
     }));
@@ -259,10 +260,12 @@ pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
     lines.collect()
 }
 
-fn unchecked_text(unchecked: Unchecked) -> &'static str {
-    match unchecked {
+fn unchecked_text(unchecked: Unchecked) -> String {
+    let text = match unchecked {
         Unchecked::Batches => "What startup cuts from partitions that were not read.",
-        Unchecked::FlushedBatches => "Damage in the segments that startup skips. krescue verify reads them.",
+        Unchecked::FlushedBatches => {
+            &format!("Damage in the segments that startup skips. {} reads them.", CommandLine::verify())
+        }
         Unchecked::LogEnds => NO_HIGH_WATERMARK,
         Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
         Unchecked::Transactions => "Whether a transaction loses its marker and hangs.",
@@ -272,7 +275,8 @@ fn unchecked_text(unchecked: Unchecked) -> &'static str {
         Unchecked::RecordSizes => {
             "The exact offsets. Kafka deletes more records if the oldest are smaller than average."
         }
-    }
+    };
+    text.to_owned()
 }
 
 /// Returns one line for each entry, and one for each kind of loss that was not checked.

@@ -18,7 +18,9 @@ use crate::plan::{BrokerFreed, BrokerResult, Class, LiveAction, LiveMirrors, Liv
 use crate::present::admin::freeing::Freeing;
 use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, date_time, offset, plural};
-use crate::terms::{Timestamp, shell};
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::Quota;
+use crate::terms::{CommandLine, Timestamp, shell};
 
 /// What a restore of topic settings cannot do.
 pub(crate) const NOT_RESTORED: &str = "Records that Kafka has deleted do not come back.";
@@ -37,8 +39,8 @@ pub fn plan_lines(hash: &str, plan: &LivePlan) -> Vec<String> {
     let loss = account::admin_lines(&LossAccount::of_admin_plan(plan));
     let mut rows: Vec<_> = loss.into_iter().map(|it| (it.label, it.text)).collect();
     rows.extend(report::plan_effects(plan));
-    if plan.can_be_restored() {
-        let text = format!("the old value is saved: krescue {}", restore_arguments(plan));
+    if let Some(restore) = restoring_saved(plan) {
+        let text = format!("the old value is saved: {restore}");
         rows.push(("Undo", text));
     }
     for (label, text) in rows {
@@ -150,6 +152,11 @@ pub(crate) fn warnings(plan: &LivePlan) -> Vec<String> {
 
 /// Returns the command that previews the plan's retention limits on the topic's first partition, if it sets any.
 pub fn what_if_arguments(plan: &LivePlan) -> Option<String> {
+    what_if_command(plan).map(|it| it.arguments_text())
+}
+
+/// Returns the command that shows which segments the new limits of `plan` delete.
+pub(crate) fn what_if_command(plan: &LivePlan) -> Option<CommandLine> {
     let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
         return None;
     };
@@ -158,7 +165,8 @@ pub fn what_if_arguments(plan: &LivePlan) -> Option<String> {
         .filter(|change| matches!(change.key.as_str(), "retention.ms" | "retention.bytes"))
         .filter_map(|change| Some(format!("{}={}", change.key, change.value.as_ref()?)))
         .collect();
-    (!limits.is_empty()).then(|| shell::join(["segments", &format!("{topic}-0"), "--what-if", &limits.join(",")]))
+    (!limits.is_empty())
+        .then(|| CommandLine::segments().partition(format!("{topic}-0")).what_if(limits.join(",")).build())
 }
 
 /// Returns the risk of a plan as a short label.
@@ -194,27 +202,32 @@ pub fn loss_phrase(plan: &LivePlan) -> String {
 
 /// Returns the arguments of the command that restores the old values.
 pub fn restore_arguments(plan: &LivePlan) -> String {
+    restoring(plan).map(|it| it.arguments_text()).unwrap_or_default()
+}
+
+/// Returns the command that plans to restore the values that `plan` has replaced, if its kind has one.
+pub(crate) fn restoring(plan: &LivePlan) -> Option<CommandLine> {
     match &plan.act {
         LiveAction::TopicConfigs { topic, .. } => {
-            format!("retention {topic} --restore", topic = shell::quote(shell::name_argument(topic)))
+            Some(CommandLine::retention().topic(shell::name_argument(topic)).restore().build())
         }
         LiveAction::ProducerQuota { client_id, .. } => {
-            let client = client_id
-                .as_ref()
-                .map_or_else(String::new, |id| format!(" {}", shell::quote_option("--client-id", id)));
-            format!("quota --restore{client}")
+            Some(CommandLine::quota().restore().each(client_id, Builder::<Quota>::client_id).build())
         }
-        LiveAction::GroupPositions(positions) => format!(
-            "mirror failover {} --restore {}",
-            shell::quote_display(&positions.flow),
-            shell::quote_option("--cluster", &positions.target)
-        ),
+        LiveAction::GroupPositions(positions) => {
+            Some(CommandLine::mirror_failover().flow(&positions.flow).restore().cluster(&positions.target).build())
+        }
         LiveAction::DeleteRecords { .. }
         | LiveAction::MoveReplica { .. }
         | LiveAction::AbortTransaction(_)
         | LiveAction::Balance(_)
-        | LiveAction::Cordon { .. } => String::new(),
+        | LiveAction::Cordon { .. } => None,
     }
+}
+
+/// Works like [`restoring`], for a plan that has saved values to restore.
+pub(crate) fn restoring_saved(plan: &LivePlan) -> Option<CommandLine> {
+    restoring(plan).filter(|_| plan.can_be_restored())
 }
 
 /// Returns which brokers confirm a change, and which do not.
@@ -308,22 +321,18 @@ pub(crate) fn result_lines(
         let stays = freeing.stays.iter().flatten();
         lines.extend(stays.map(|text| (OutcomeKind::Stays, "Remains", text.clone())));
     }
-    if plan.can_be_restored() {
-        let text = format!("krescue {} --apply", restore_arguments(plan));
-        lines.push((OutcomeKind::Next, "Restore", text));
+    if let Some(restore) = restoring_saved(plan) {
+        lines.push((OutcomeKind::Next, "Restore", restore.apply().to_string()));
     }
     lines
 }
 
 /// Returns the reminder of a temporary change that is still in effect.
 pub fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
-    let (verb, arguments) = match plan.keep_request().filter(|_| plan.limits_size()) {
-        Some(keep) => ("keep it", shell::join(keep.arguments())),
-        None => ("restore", restore_arguments(plan)),
+    let (verb, command) = match plan.keep_request().filter(|_| plan.limits_size()) {
+        Some(keep) => ("keep it", Some(keep.command_line())),
+        None => ("restore", restoring(plan)),
     };
-    format!(
-        "Temporary change, set {}: {}. To {verb}: krescue {arguments} --apply",
-        age(since, now),
-        report::readable_description(plan),
-    )
+    let step = command.map(|it| format!(" To {verb}: {}", it.apply())).unwrap_or_default();
+    format!("Temporary change, set {}: {}.{step}", age(since, now), report::readable_description(plan))
 }

@@ -154,7 +154,6 @@ fn title(plan: &LivePlan) -> String {
 }
 
 fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
-    let command = admin::restore_arguments(plan);
     let (tone, text) = match &plan.act {
         LiveAction::DeleteRecords { .. } | LiveAction::AbortTransaction(_) => {
             (Tone::Danger, "Not possible. There is no backup.".to_owned())
@@ -165,10 +164,10 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
         _ if plan.can_be_restored() && plan.restore_request().is_some() => {
             (Tone::Plain, "U restores the old values.".to_owned())
         }
-        _ if plan.can_be_restored() => {
-            (Tone::Plain, format!("krescue saves the old values. To restore them: krescue {command}"))
-        }
-        _ => (Tone::Plain, "Only with another change.".to_owned()),
+        _ => match admin::restoring_saved(plan) {
+            Some(command) => (Tone::Plain, format!("krescue saves the old values. To restore them: {command}")),
+            None => (Tone::Plain, "Only with another change.".to_owned()),
+        },
     };
     line("Undo", tone, text)
 }
@@ -180,9 +179,8 @@ fn live_details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine
     let offsets = admin::offset_changes(plan).into_iter();
     let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
     let mut lines = vec![line("Plan", Tone::Plain, format!("{} for cluster {cluster}", short_hash(hash)))];
-    if plan.can_be_restored() {
-        let command = format!("krescue {} --apply", admin::restore_arguments(plan));
-        lines.push(line("Restore", Tone::Plain, command));
+    if let Some(restore) = admin::restoring_saved(plan) {
+        lines.push(line("Restore", Tone::Plain, restore.apply().to_string()));
     }
     let notes = admin::deletion_notes(plan).into_iter();
     lines.extend(notes.map(|text| line("Note", Tone::Plain, text)));

@@ -13,12 +13,14 @@ use crate::log::UsageKind;
 use crate::plan::Class;
 use crate::plan::cleanup::{Alternative, AlternativeAction, Choices, DeletionCost, RowName, groups_text};
 use crate::plan::retention::parse_retention_bytes;
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::Cleanup;
 
 use super::confirm::class_word;
 use crate::present::cleanup::offer::{FreeLine, FreeOffer};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeWhat};
 use crate::present::text::{self, finding_sentence, sentence};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// The form lists at most this many of the stale dirs that it keeps.
 const MAX_KEPT_NOTES: usize = 20;
@@ -139,19 +141,16 @@ pub fn way(way: &Alternative) -> (String, String) {
             let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
             (
                 format!("shorten the retention of {topic} to {}", text::duration(ms / 1000)),
-                format!(
-                    "krescue cleanup --past-retention {topic} --what-if {limits}",
-                    topic = shell::quote(shell::name_argument(topic))
-                ),
+                CommandLine::cleanup()
+                    .past_retention()
+                    .name(shell::name_argument(topic))
+                    .what_if(limits.to_string())
+                    .to_string(),
             )
         }
         AlternativeAction::Move { partition, to } => (
             format!("move {partition} to {}", to.display()),
-            format!(
-                "krescue move {partition} --to {}",
-                shell::quote(to.as_os_str()),
-                partition = shell::quote_display(&partition)
-            ),
+            CommandLine::move_replica().partition(partition).to(to).to_string(),
         ),
     }
 }
@@ -229,7 +228,7 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     });
     let more = (offer.kept.len() > MAX_KEPT_NOTES).then(|| {
         let text = format!("{} more dirs are kept.", offer.kept.len() - MAX_KEPT_NOTES);
-        note("Kept", text, Some("krescue cleanup --stale-files".to_owned()))
+        note("Kept", text, Some(CommandLine::cleanup().stale_files().to_string()))
     });
     let startup = note(Note::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
     let all = warnings.chain(costless).chain(ways).chain(kept).chain(more);
@@ -238,52 +237,43 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
 
 /// Returns the arguments of `krescue` for the same plan. A manual selection has no arguments, so only its size is given.
 pub fn command_arguments(request: &CleanupRequest, freed: u64) -> Vec<String> {
-    let mut words = vec!["cleanup".to_owned()];
-    match &request.ask {
-        CleanupAsk::Leftovers => words.push("--stale-files".to_owned()),
-        CleanupAsk::Strays => words.push("--strays".to_owned()),
-        CleanupAsk::PastRetention(topics) => {
-            words.push("--past-retention".to_owned());
-            words.extend(topics.iter().map(|name| shell::name_argument(name)));
-        }
-        CleanupAsk::Shorten(of) => {
-            words.push("--past-retention".to_owned());
-            words.extend(of.names.iter().map(|name| shell::name_argument(name)));
-            words.extend(["--what-if".to_owned(), of.limits.to_string()]);
-        }
-        CleanupAsk::Free(bytes) => words.extend(["--free".to_owned(), bytes.to_string()]),
-        CleanupAsk::Marked(_) => words.extend(["--free".to_owned(), freed.to_string()]),
-    }
-    if let Some(on) = &request.on {
-        words.extend(shell::option("--on", on.display()));
-    }
-    if request.copies == Copies::None {
-        words.extend(["--quarantine".to_owned(), "none".to_owned()]);
-    }
-    words
+    base_command(request, Some(freed)).build().arguments()
+}
+
+/// Returns the command without the choices. Marked rows become `--free`, if it is given how much they free.
+fn base_command(request: &CleanupRequest, freed: Option<u64>) -> Builder<Cleanup> {
+    let line = CommandLine::cleanup();
+    let past_retention = |names: &[String]| {
+        CommandLine::cleanup().past_retention().each(names, |line, name| line.name(shell::name_argument(name)))
+    };
+    let line = match &request.ask {
+        CleanupAsk::Leftovers => line.stale_files(),
+        CleanupAsk::Strays => line.strays(),
+        CleanupAsk::PastRetention(topics) => past_retention(topics),
+        CleanupAsk::Shorten(of) => past_retention(&of.names).what_if(of.limits.to_string()),
+        CleanupAsk::Free(bytes) => line.free(*bytes),
+        CleanupAsk::Marked(_) => line.each(freed, Builder::<Cleanup>::free),
+    };
+    line.each(&request.on, |line, dir| line.on(dir.display()))
+        .when(request.copies == Copies::None, |line| line.quarantine("none"))
 }
 
 /// Returns the arguments of `krescue` for the same plan, with the rows that were selected by hand.
-pub(crate) fn arguments_with_choices(request: &CleanupRequest, choices: &Choices) -> Vec<String> {
-    let mut words = command_arguments(request, 0);
+pub(crate) fn cleanup_command(request: &CleanupRequest, choices: &Choices) -> Builder<Cleanup> {
     let mut rows = choices.rows.clone();
     if let CleanupAsk::Marked(marked) = &request.ask {
-        // The rows take the place of `--free 0`.
-        words.drain(1..3);
         rows.extend(marked.iter().map(|it| match it.what {
             FreeWhat::Leftover(_) => RowName::Stale(it.dir_name.clone()),
             FreeWhat::Segments(count) => RowName::Segments(it.dir_name.clone(), count),
         }));
     }
-    if !choices.also.is_empty() {
-        let kinds: Vec<_> = choices.also.iter().map(|it| it.name()).collect();
-        words.extend(shell::option("--also", kinds.join(",")));
-    }
-    words.extend(choices.is_lossless.then(|| "--lossless".to_owned()));
-    words.extend(choices.topic.iter().flat_map(|it| shell::option("--from-topic", it)));
     rows.dedup();
-    words.extend(rows.iter().flat_map(|row| shell::option("--select", row)));
-    words
+    let kinds: Vec<_> = choices.also.iter().map(|it| it.name()).collect();
+    base_command(request, None)
+        .when(!kinds.is_empty(), |line| line.also(kinds.join(",")))
+        .when(choices.is_lossless, Builder::<Cleanup>::lossless)
+        .each(&choices.topic, Builder::<Cleanup>::from_topic)
+        .each(rows, |line, row| line.select(row.to_string()))
 }
 
 #[cfg(test)]

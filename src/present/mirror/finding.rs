@@ -3,7 +3,8 @@
 use serde::Serialize;
 
 use crate::mirror::{ClusterFacts, Facts, Flow, Lint, LintSeverity, MissingPartition};
-use crate::terms::shell;
+use crate::terms::command_line::Word;
+use crate::terms::{CommandLine, Placeholder, shell};
 
 /// The severity of a finding, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
@@ -109,7 +110,7 @@ fn missing_partition(alias: &str, cluster: &ClusterFacts, missing: &MissingParti
     MirrorFinding::warning("partition_missing", text)
         .at(format!("{alias} {}-{}", missing.topic, missing.partition))
         .with_next(format!(
-            "on that broker, run `krescue mirror facts --cluster {}=DIR,DIR > HOST.json` with all its log dirs. Then add --facts HOST.json here",
-            shell::quote(alias)
+            "on that broker, run `{} > HOST.json` with all its log dirs. Then add --facts HOST.json here",
+            CommandLine::mirror_facts().cluster(Word::pair(alias, Placeholder::Dirs))
         ))
 }

@@ -7,6 +7,7 @@ use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::names_text;
 use crate::present::text::{self, bytes, plural, with_period};
+use crate::terms::CommandLine;
 
 /// Returns what a plan would do, or why it does nothing.
 pub(crate) fn headline(plan: &RecoveryPlan, hash: &str) -> String {
@@ -123,7 +124,10 @@ pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
         PlanKind::Salvage if super::salvage::loses_records(plan) => {
             "Records are missing, and this salvage cannot bring them back."
         }
-        PlanKind::Salvage => "Nothing to salvage: no damaged range was found. A torn tail is left to krescue recover.",
+        PlanKind::Salvage => &format!(
+            "Nothing to salvage: no damaged range was found. A torn tail is left to {}.",
+            CommandLine::recover()
+        ),
         PlanKind::Truncate => "Nothing to truncate.",
         PlanKind::Move if plan.evacuation().is_some() => "Nothing to copy: every partition has its copy.",
         PlanKind::Move => "Nothing to move: the partition is already in that log dir.",

@@ -11,7 +11,7 @@ use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};
 use crate::plan::TruncationCause;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::text::{self, age, bytes, count, duration, offset, plural, rate};
-use crate::terms::{Timestamp, shell};
+use crate::terms::{CommandLine, Timestamp};
 
 pub(crate) const UNKNOWN: &str = "unknown";
 
@@ -323,7 +323,10 @@ pub fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(Stri
 pub(crate) fn leader_repair(row: &ReplicaRow) -> Option<[String; 2]> {
     let mut causes = row.causes.iter();
     causes.any(|it| matches!(it, Cause::LeaderCorrupt { .. })).then(|| {
-        let partition = shell::quote_display(&row.partition);
-        [format!("krescue verify --partition {partition}"), format!("krescue salvage {partition}")]
+        let partition = &row.partition;
+        [
+            CommandLine::verify().partition(partition).to_string(),
+            CommandLine::salvage().partition(partition).to_string(),
+        ]
     })
 }

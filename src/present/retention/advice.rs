@@ -8,7 +8,7 @@ use crate::plan::retention::surprise::{LateWrite, Surprise};
 use crate::plan::retention::{LogRetention, RetainedLog};
 use crate::plan::{AdminRequest, RecordsTo};
 use crate::present::text;
-use crate::terms::{Offset, Timestamp, shell};
+use crate::terms::{GlobalOptions, Offset, Timestamp, shell};
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
@@ -40,10 +40,10 @@ pub(crate) enum Change {
 }
 
 impl Step {
-    /// Returns the command. `krescue` is the program with its global options, and `client` has the options of Kafka's tools.
-    pub(crate) fn command(&self, krescue: &str, client: &str) -> Option<String> {
+    /// Returns the command. `options` is the program with its global options, and `client` has the options of Kafka's tools.
+    pub(crate) fn command(&self, options: &GlobalOptions, client: &str) -> Option<String> {
         match &self.change {
-            Change::Plan(request) => Some(format!("{krescue} {}", request.command_text())),
+            Change::Plan(request) => Some(request.command_line().with(options).to_string()),
             Change::Setting { topic, assignment } => Some(format!(
                 "kafka-configs.sh {client} --alter {} --add-config {}",
                 shell::quote_option("--topic", topic),

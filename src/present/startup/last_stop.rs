@@ -12,8 +12,8 @@ use crate::observe::server_log::{CauseKind, LastRun, RunEnd};
 use crate::observe::{TimedPhase, UnitTimeout};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::present::text::{bytes, date_time, sentence};
-use crate::terms::Timestamp;
 use crate::terms::rights;
+use crate::terms::{CommandLine, Placeholder, Timestamp};
 
 /// The characters of Kafka's error that a verdict quotes.
 const MAX_BRIEF_CHARS: usize = 160;
@@ -138,10 +138,10 @@ impl LastStop {
             at: None,
             outcome: "unknown",
             source: None,
-            text:
-                "Why the broker stopped is unknown, because krescue found no server log. To explain one, run: krescue \
-                   watch --log FILE"
-                    .to_owned(),
+            text: format!(
+                "Why the broker stopped is unknown, because krescue found no server log. To explain one, run: {}",
+                CommandLine::watch().log(Placeholder::File)
+            ),
             next: None,
             problem: None,
             brief: None,

@@ -6,6 +6,7 @@ use crate::observe::KernelKill;
 use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, LineTime, is_hang};
 use crate::plan::preflight::Problem;
 use crate::present::text::plural;
+use crate::terms::CommandLine;
 
 /// What happened to a broker after it started.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -149,14 +150,14 @@ impl Outcome {
     }
 
     /// Returns a general next step with its command, for an outcome without a specific remedy.
-    pub(crate) fn general_advice(&self) -> Option<(&'static str, &'static str)> {
+    pub(crate) fn general_advice(&self) -> Option<(&'static str, CommandLine)> {
         match (&self.end, &self.after) {
-            (_, AfterStart::Serving) => Some(("Check the broker on its host:", "krescue status")),
+            (_, AfterStart::Serving) => Some(("Check the broker on its host:", CommandLine::status().build())),
             (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) if self.losses == 0 => None,
             (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded | AfterStart::SyncUnknown) => {
-                Some(("Check the replicas in the running cluster:", "krescue replicas"))
+                Some(("Check the replicas in the running cluster:", CommandLine::replicas().build()))
             }
-            _ => Some(("Check the broker before you start it again:", "krescue preflight")),
+            _ => Some(("Check the broker before you start it again:", CommandLine::preflight().build())),
         }
     }
 }

@@ -4,7 +4,7 @@ use crate::plan::refill::{Refill, StartMethod};
 use crate::plan::{ColdStartPlan, NewestLog, QuorumOutlook, StartupSlot};
 use crate::present::metadata_check::ids_text;
 use crate::present::text::{count, offset, plural};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// How many of the partitions that a broker endangers are named.
 const MAX_NAMED: usize = 3;
@@ -90,9 +90,14 @@ pub(crate) fn quorum_lines(quorum: &QuorumOutlook) -> Vec<String> {
 }
 
 /// What comes before the copies of a cold start.
-pub(crate) const REFILL_FIRST: &str = "No start order protects all records, so refill the short replicas before you start any \
-    broker. Run krescue recover on the hosts that you copy from, and merge again if it truncates anything. Then run each \
-    command on the named host, as root or as the broker's user. It replaces that host's replica:";
+pub(crate) fn refill_first() -> String {
+    format!(
+        "No start order protects all records, so refill the short replicas before you start any \
+    broker. Run {} on the hosts that you copy from, and merge again if it truncates anything. Then run each \
+    command on the named host, as root or as the broker's user. It replaces that host's replica:",
+        CommandLine::recover()
+    )
+}
 
 /// Returns the command that refills a replica, for its own host.
 pub(crate) fn refill_command(refill: &Refill) -> String {
@@ -101,15 +106,18 @@ pub(crate) fn refill_command(refill: &Refill) -> String {
 }
 
 /// Returns the instruction that comes before the list of brokers.
-pub(crate) fn start_text(method: StartMethod) -> &'static str {
+pub(crate) fn start_text(method: StartMethod) -> String {
     match method {
-        StartMethod::Order => "Start the brokers in this order, and wait until each is up:",
-        StartMethod::Refill => "Run krescue preflight on each host, and start the brokers:",
+        StartMethod::Order => "Start the brokers in this order, and wait until each is up:".to_owned(),
+        StartMethod::Refill => format!("Run {} on each host, and start the brokers:", CommandLine::preflight()),
         StartMethod::HoldBack => {
-            "Kafka 4 elects the broker that its controller fences last, whatever the start order. Start the controllers \
-             alone, and wait for broker.session.timeout.ms. Then run krescue preflight on each host before you start its \
+            format!(
+                "Kafka 4 elects the broker that its controller fences last, whatever the start order. Start the controllers \
+             alone, and wait for broker.session.timeout.ms. Then run {} on each host before you start its \
              broker. It holds back the broker that would lead, and offers an election where another replica is better. \
-             The brokers:"
+             The brokers:",
+                CommandLine::preflight()
+            )
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::plan::version_source::is_guessed;
 use crate::plan::{DownHost, HostVote, ReplicaEnd};
 use crate::present::findings::printable;
 use crate::present::text::{bytes, count, plural};
-use crate::terms::KafkaVersion;
+use crate::terms::{CommandLine, KafkaVersion};
 
 const UNKNOWN: &str = "unknown";
 
@@ -145,8 +145,9 @@ pub(crate) fn error_lines_text(lines: &[usize]) -> Option<String> {
 /// Says that some lines of the input were neither a status nor an error.
 pub(crate) fn other_lines_text(lines: &[usize]) -> Option<String> {
     Some(format!(
-        "Skipped {} that krescue status --json did not print (the first is line {}).",
+        "Skipped {} that {} did not print (the first is line {}).",
         plural(lines.len() as u64, "line", "lines"),
+        CommandLine::status().json(),
         lines.first()?
     ))
 }

@@ -20,6 +20,7 @@ use crate::ops::context::{demo_folder, story};
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::Flags;
+use crate::terms::CommandLine;
 
 /// The capacity of a simulated volume in the scenarios that are not about space.
 const LARGE_VOLUME: u64 = 100 << 30;
@@ -37,9 +38,8 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     let scenario = args.scenario;
     demo_folder::disable_network();
     if args.scenario != Scenario::Large && args.size.is_some() {
-        return Err(
-            OpError::usage("--size applies only to the scenario \"large\"").hint("krescue demo large --size 8GiB")
-        );
+        return Err(OpError::usage("--size applies only to the scenario \"large\"")
+            .hint(CommandLine::demo().scenario("large").size("8GiB").to_string()));
     }
     if !has_terminal() {
         return Err(OpError::usage("the demo needs a terminal").code(ErrorCode::NoTerminal));

@@ -8,7 +8,7 @@ use crate::cli::output;
 use crate::engine::{ExportCounts, ExportSource, SkipReason, Skipped};
 use crate::ops::Exit;
 use crate::present::text::{bytes, count, plural};
-use crate::terms::{TopicPartition, shell};
+use crate::terms::{CommandLine, GlobalOptions, TopicPartition};
 
 /// How many skipped ranges are listed as text without `--verbose`.
 const MAX_LISTED: u64 = 20;
@@ -43,7 +43,7 @@ enum Line<'a> {
 pub(super) struct Report {
     is_json: bool,
     /// The options with which another command finds the same broker.
-    location: String,
+    location: GlobalOptions,
     exit: Exit,
     partitions: u64,
     skipped: u64,
@@ -55,7 +55,7 @@ pub(super) struct Report {
 }
 
 impl Report {
-    pub(super) fn new(is_json: bool, location: String, exit: Exit) -> Self {
+    pub(super) fn new(is_json: bool, location: GlobalOptions, exit: Exit) -> Self {
         Self {
             is_json,
             location,
@@ -161,10 +161,9 @@ impl Report {
             ));
         }
         if let Some(partition) = &self.corrupt {
-            let partition = shell::quote_display(partition);
             lines.push(format!(
-                "In a log dir, corrupt batches can often be repaired: krescue{} salvage {partition}",
-                self.location
+                "In a log dir, corrupt batches can often be repaired: {}",
+                CommandLine::salvage().partition(partition).with(&self.location)
             ));
         }
         lines

@@ -62,8 +62,8 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     if let Err(error) = &found {
         output::paragraph(out, 0, output::warning(sentence(&error.message)))?;
     }
-    if let Some((text, words)) = advice_step(&node, advice, backup) {
-        write_next(out, context, text, &words)?;
+    if let Some((text, command)) = advice_step(&node, advice, backup) {
+        write_next(out, context, text, command)?;
     }
     Ok(exit)
 }
@@ -89,6 +89,6 @@ fn log_line(node: &LocalNode, advice: Advice, backup: Option<&Path>, is_interrup
         "startup": node.diagnosis.startup,
         "interrupted": is_interrupted,
         "repair": advice,
-        "command": advice_step(node, advice, backup).map(|(_, words)| format!("krescue {words}")),
+        "command": advice_step(node, advice, backup).map(|(_, command)| command.to_string()),
     })
 }

@@ -15,6 +15,7 @@ use crate::cli::args::{MetadataArgs, MetadataCommand};
 use crate::ops::metadata::{Sources, export};
 use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::{Context, Exit, OpError};
+use crate::terms::{CommandLine, Placeholder};
 
 pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let json = args.json;
@@ -37,9 +38,8 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         MetadataCommand::Quorum(plan) => (MetadataAction::SingleVoter, plan),
     };
     if plan.backup.is_some() && action != MetadataAction::Rebuild {
-        return Err(
-            OpError::usage("only a rebuild restores a backup").hint("Run: krescue metadata rebuild --backup FILE")
-        );
+        return Err(OpError::usage("only a rebuild restores a backup")
+            .hint(format!("Run: {}", CommandLine::metadata_rebuild().backup(Placeholder::File))));
     }
     let sources = Sources {
         from: plan.from.clone(),

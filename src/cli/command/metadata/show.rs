@@ -16,6 +16,7 @@ use crate::ops::{Context, Exit, OpError};
 use crate::plan::metadata::LocalNode;
 use crate::present::metadata_check::{ids_text, shown_configs};
 use crate::present::text::{self, plural};
+use crate::terms::CommandLine;
 
 pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     let host = inspect(context)?;
@@ -23,7 +24,7 @@ pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result
     let records = &node.records;
     if records.applied == 0 {
         return Err(OpError::failed("the metadata log is missing, empty or unreadable")
-            .hint("See why, and what repairs it: krescue metadata check"));
+            .hint(format!("See why, and what repairs it: {}", CommandLine::metadata_check())));
     }
     let is_complete = records.losses.is_empty() && records.unknown_record.is_none();
     let exit = if is_complete { Exit::Ok } else { Exit::Findings };
@@ -41,7 +42,10 @@ pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result
     );
     output::paragraph(out, 0, output::heading(answer))?;
     if !is_complete {
-        let text = "Some records are lost or unknown, so this is incomplete. For details, run krescue metadata check.";
+        let text = format!(
+            "Some records are lost or unknown, so this is incomplete. For details, run {}.",
+            CommandLine::metadata_check()
+        );
         output::paragraph(out, 0, output::warning(text))?;
     }
     writeln!(out)?;

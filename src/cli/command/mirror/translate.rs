@@ -11,6 +11,7 @@ use crate::ops::mirror::translate as ops;
 use crate::ops::{Exit, OpError};
 use crate::present::mirror::summary::{self, UNKNOWN};
 use crate::present::text::{count, offset, plural};
+use crate::terms::CommandLine;
 
 pub(super) fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> Result<Exit, OpError> {
     let result = ops::translate(report.known, args.flow.as_ref(), args.group.as_deref())?;
@@ -82,15 +83,17 @@ fn table(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Translation]) -> io:
         }
     }
     table.write(report.out)?;
+    let failover = format!(
+        "Where RESUME AT is none, {} may still find an offset. Otherwise, reset the group on the target by time.",
+        CommandLine::mirror_failover()
+    );
     let legend = [
         Some("REPLAYED is how many records the group reads a second time."),
         all.iter().any(|it| it.read_again.is_none()).then_some(summary::REPLAYED_UNKNOWN),
         (translated > 0).then_some(
             "Clients that ask MirrorMaker 2 (RemoteClusterUtils) get the translated offsets once it writes its next checkpoint.",
         ),
-        (translated < all.len()).then_some(
-            "Where RESUME AT is none, krescue mirror failover may still find an offset. Otherwise, reset the group on the target by time.",
-        ),
+        (translated < all.len()).then_some(&failover),
     ];
     legend.into_iter().flatten().try_for_each(|line| output::paragraph(report.out, 2, dim(line)))
 }

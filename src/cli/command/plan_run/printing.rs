@@ -21,6 +21,7 @@ use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::offline::has_work;
 use crate::present::start_verdict::skipped_text;
 use crate::settings::state_dir_warning;
+use crate::terms::CommandLine;
 
 impl PlanRun<'_> {
     /// Prints the `run` line for a plan that exists already.
@@ -75,7 +76,7 @@ impl PlanRun<'_> {
         if let Some(text) = skipped_text(bytes, "run:").filter(|_| !self.json) {
             writeln!(self.out)?;
             output::paragraph(self.out, 0, text.as_str())?;
-            let scan = format!("krescue{} scan", repeated_options(self.context));
+            let scan = CommandLine::scan().with(&repeated_options(self.context)).to_string();
             writeln!(self.out, "  {}", output::command(scan))?;
         }
         Ok(())

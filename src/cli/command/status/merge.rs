@@ -134,7 +134,7 @@ fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write)
     }
     if !steps.refills.is_empty() {
         writeln!(out)?;
-        output::next(out, cold_start::REFILL_FIRST)?;
+        output::next(out, cold_start::refill_first())?;
     }
     for (host, refills) in output::group_by(&steps.refills, |it| it.host.clone()) {
         writeln!(out, "  On {}:", printable(&host))?;

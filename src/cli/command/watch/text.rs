@@ -12,7 +12,7 @@ use crate::cli::report::{Report as _, TextReport};
 use crate::observe::server_log::{BootPhase, BootProblem};
 use crate::observe::{BootReport, History};
 use crate::ops::Exit;
-use crate::ops::startup::follow::{PIPE_HINT, Update};
+use crate::ops::startup::follow::{Update, pipe_hint};
 use crate::present::findings::printable;
 use crate::present::startup::kill_risks::kill_risks;
 use crate::present::startup::outcome::Outcome;
@@ -78,7 +78,7 @@ impl StartupText {
                      which do not show truncations or errors."
                 );
                 labelled(out, output::warning("Warning"), text)?;
-                labelled(out, "Next", PIPE_HINT)
+                labelled(out, "Next", pipe_hint())
             }
             Update::Polled(report) => {
                 self.risks(out, report)?;

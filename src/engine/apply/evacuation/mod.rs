@@ -28,8 +28,8 @@ use crate::format::file_name::{DirName, PartitionFile};
 use crate::format::quantity::{counted, size_text};
 use crate::plan::evacuation::{Evacuation, GapState, marker_name};
 use crate::plan::{PartitionPlan, Verdict};
-use crate::terms::Order;
 use crate::terms::limits;
+use crate::terms::{CommandLine, Order};
 
 /// The copies are made durable after this many bytes. That is the most that a kill wastes, apart from one file.
 const BATCH_BYTES: u64 = 512 << 20;
@@ -278,7 +278,7 @@ impl<'a> Job<'a> {
                 lacks_records = true;
                 "The copy has zeros there until it is repaired."
             } else {
-                "The copy has zeros there. krescue preflight names the repair."
+                &format!("The copy has zeros there. {} names the repair.", CommandLine::preflight())
             };
             let (size, path) = (size_text(file.map.bytes()), file.source.display());
             let text = format!("{size} of {path} cannot be read. {effect}");

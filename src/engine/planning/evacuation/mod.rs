@@ -24,7 +24,7 @@ use crate::plan::{
     FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair, Step, StepAction,
     Verdict,
 };
-use crate::terms::{KafkaVersion, Order, Timestamp, TopicPartition};
+use crate::terms::{CommandLine, KafkaVersion, Order, Timestamp, TopicPartition};
 
 /// The parameters of an evacuation.
 pub(crate) struct EvacuationSpec {
@@ -254,8 +254,9 @@ impl<'a> Survey<'a> {
             }
             if segments_of(&copy).iter().any(|it| it.bytes > 0) {
                 return refused(format!(
-                    "{} has other records. Compare both copies with krescue preflight, and move one out of the log dirs",
-                    there.display()
+                    "{} has other records. Compare both copies with {}, and move one out of the log dirs",
+                    there.display(),
+                    CommandLine::preflight()
                 ));
             }
             dir.renames.push(Repair::RenameDir {
@@ -279,9 +280,10 @@ impl<'a> Survey<'a> {
             None => targets.map(|(it, _)| it).filter(|it| Some(*it) != future).collect(),
         };
         if log.arrival.allowed.is_empty() {
-            return refused(
-                "the only target has a -future dir of it. Delete that with krescue cleanup --stale-files".to_owned(),
-            );
+            return refused(format!(
+                "the only target has a -future dir of it. Delete that with {}",
+                CommandLine::cleanup().stale_files()
+            ));
         }
         self.resume(log);
         Ok(())

@@ -12,7 +12,7 @@ use crate::engine::planning::salvage::{AssessedRange, assess, missing_start_find
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::log::{Damage, DamageCause, DamagedPlace, Defect, Finding, FindingCode, OffsetGap, Severity};
 use crate::plan::PartitionPlan;
-use crate::terms::{Offset, Position};
+use crate::terms::{CommandLine, Offset, Position};
 
 impl ScannedDamage {
     /// Assesses the log if its scans found a reason, and adds what they could not see.
@@ -149,5 +149,5 @@ fn txn_index_finding(base: Offset) -> Finding {
                 read_committed get aborted records, or miss committed ones. Kafka does not check this at startup.";
     Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text)
         .file(segment_file_name(base, FileKind::TxnIndex))
-        .next("Stop the broker and run krescue verify --fix to rebuild it.")
+        .next(format!("Stop the broker and run {} to rebuild it.", CommandLine::verify().fix()))
 }

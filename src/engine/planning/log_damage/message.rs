@@ -1,11 +1,19 @@
 //! The findings for damaged places.
 
 use crate::log::{Damage, DamageCause, DamagedPlace, Finding, FindingCode, Severity};
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset};
 
-const NEXT: &str = "Stop the broker and run krescue preflight, which names the repair. Until then, move \
-     consumers past the damage.";
-const NEXT_IF_TRUNCATED: &str = "Run krescue recover to see what would be lost and choose a repair.";
+fn next_repair() -> String {
+    format!(
+        "Stop the broker and run {}, which names the repair. Until then, move \
+     consumers past the damage.",
+        CommandLine::preflight()
+    )
+}
+
+fn next_if_truncated() -> String {
+    format!("Run {} to see what would be lost and choose a repair.", CommandLine::recover())
+}
 
 /// What startup does with a corrupt batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,8 +53,8 @@ pub(super) fn finding(place: &DamagedPlace, file: &str, fate: Fate, known: Optio
     };
     let mut finding = known.unwrap_or_else(|| {
         let next = match fate {
-            Fate::Truncated => NEXT_IF_TRUNCATED,
-            Fate::Unread | Fate::NotReached => NEXT,
+            Fate::Truncated => next_if_truncated(),
+            Fate::Unread | Fate::NotReached => next_repair(),
         };
         located(code, place, file).loses(place.len, None).next(next)
     });
@@ -75,7 +83,7 @@ pub(super) fn finding(place: &DamagedPlace, file: &str, fate: Fate, known: Optio
     finding.text = format!("Corrupt batch at {offsets} ({cause}).{outcome} {resume}");
     finding.damage = Some(damage);
     if fate == Fate::Unread {
-        NEXT.clone_into(&mut finding.next);
+        finding.next = next_repair();
     }
     finding
 }
@@ -86,7 +94,7 @@ fn intact_finding(code: FindingCode, place: &DamagedPlace, file: &str, problem: 
     Finding {
         text: format!("The data at {offsets} {problem} Kafka does not notice this at startup."),
         damage: Some(place.damage),
-        ..located(code, place, file).loses(place.len, None).next(NEXT)
+        ..located(code, place, file).loses(place.len, None).next(next_repair())
     }
 }
 
@@ -98,7 +106,7 @@ fn base_offset_finding(place: &DamagedPlace, file: &str, stored: Offset) -> Find
         }
         _ => "Kafka may take a wrong log end offset from it.".to_owned(),
     };
-    let mut finding = located(FindingCode::BaseOffsetCorrupt, place, file).loses(0, None).next(NEXT);
+    let mut finding = located(FindingCode::BaseOffsetCorrupt, place, file).loses(0, None).next(next_repair());
     finding.text = format!("The batch at {} has the corrupt base offset {stored}. {outcome}", damage.offsets_text());
     finding.damage = Some(damage);
     finding

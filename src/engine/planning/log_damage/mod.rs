@@ -20,7 +20,7 @@ use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_na
 use crate::log::{Damage, DamageCause, DamagedPlace, Finding, FindingCode, SegmentScan, Severity, Surroundings};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::{FileStamp, PartitionPlan};
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset};
 
 /// How many bytes of a damaged place identify it.
 const MAX_CHECKSUMMED: u64 = 16 << 20;
@@ -310,7 +310,7 @@ pub(super) fn not_recorded_finding(error: &DiskError) -> Finding {
         error.message()
     );
     Finding::new(FindingCode::NotLookedAt, Severity::Warning, text)
-        .next("Name a writable directory with --state-dir and run krescue verify.")
+        .next(format!("Name a writable directory with --state-dir and run {}.", CommandLine::verify()))
 }
 
 fn log_name(base: Offset) -> String {

@@ -4,7 +4,7 @@ use crate::engine::planning::log_target::LogTarget;
 use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
-use crate::terms::shell;
+use crate::terms::CommandLine;
 
 pub(super) fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan, bad_sectors: &[Option<String>]) {
     if !matches!(target.parsed, DirName::Normal(_)) || plan.findings.iter().any(Finding::refuses_salvage) {
@@ -24,7 +24,10 @@ pub(super) fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan, bad_se
         _ => false,
     };
     for finding in plan.findings.iter_mut().filter(is_repairable) {
-        let name = shell::quote(&target.dir_name);
-        finding.next = format!("With the broker stopped, run krescue salvage {name} to repair only the damage.");
+        let name = &target.dir_name;
+        finding.next = format!(
+            "With the broker stopped, run {} to repair only the damage.",
+            CommandLine::salvage().partition(name)
+        );
     }
 }

@@ -31,7 +31,7 @@ use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_na
 use crate::log::{Finding, FindingCode};
 use crate::plan::salvage::{Part, Refusal, Salvage, append_recovery, steps};
 use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict};
-use crate::terms::{Offset, Order};
+use crate::terms::{CommandLine, Offset, Order};
 
 /// An offset in the last segment of any log.
 const LAST_SEGMENT: Offset = Offset(i64::MAX);
@@ -188,7 +188,9 @@ fn salvage(
     let mut names = target.entries.iter().map(|it| &it.stamp.name);
     if let Some(name) = names.find(|it| matches!(PartitionFile::parse(it), PartitionFile::Swap { .. })) {
         let cause = format!("Kafka would replace segments with {name} at startup");
-        return Err(Refusal::new(cause, "Finish that compaction with krescue recover first.").into());
+        return Err(
+            Refusal::new(cause, format!("Finish that compaction with {} first.", CommandLine::recover())).into()
+        );
     }
     let (dir, unknown, abandoned) = (target.path(), AtomicU64::new(0), AtomicBool::new(false));
     let counters = reader.context.dir(target.dir_index);

@@ -18,7 +18,7 @@ use crate::plan::salvage::{
     Effects, Evidence, Gap, Part, RangeRepair, Refusal, RestoredMarker, Rewrite, Salvage, SideFile, check_drop,
     filling, findings, offsets_text, repaired_epochs,
 };
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset};
 
 type Markers = BTreeMap<Offset, RestoredMarker>;
 
@@ -190,8 +190,10 @@ impl<'a> Planner<'a> {
                 format!("No segment has the records from offset {end}, but an index shows that this replica had some.")
             }
         };
-        let next =
-            "Copy them with --from PARTITION_DIR or --bootstrap HOST:PORT, or run krescue preflight for the next step.";
+        let next = format!(
+            "Copy them with --from PARTITION_DIR or --bootstrap HOST:PORT, or run {} for the next step.",
+            CommandLine::preflight()
+        );
         Some(Finding::new(FindingCode::SegmentMissing, Severity::Warning, text).offset(end).next(next))
     }
 
@@ -275,7 +277,7 @@ impl<'a> Planner<'a> {
         if let Some(why) = why {
             let cause =
                 format!("Kafka would not accept the repaired {} at byte {}: {why}", rewrite.file, scan.valid_up_to);
-            return Err(Refusal::new(cause, "Choose another repair in krescue recover.").into());
+            return Err(Refusal::new(cause, format!("Choose another repair in {}.", CommandLine::recover())).into());
         }
         if !segment.needs_indexes && scan.index_fault.is_none() {
             return Ok(Vec::new());

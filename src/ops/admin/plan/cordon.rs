@@ -6,6 +6,7 @@ use super::moves::known_dir;
 use crate::client::{Client, ClientError, ConfigResource, KafkaError, Recipient};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::{CORDONED_LOG_DIRS, LiveAction, LivePlan};
+use crate::terms::{CommandLine, Placeholder};
 
 /// Plans to cordon a log dir, or to uncordon it if `on` is false.
 pub(super) async fn plan(client: &Client, broker: i32, dir: &str, on: bool) -> Result<LivePlan, OpError> {
@@ -57,7 +58,10 @@ pub(crate) async fn cordoned(client: &Client, broker: i32) -> Result<Option<Stri
              newer"
         ))
         .code(ErrorCode::VersionUnsupported)
-        .hint("Move replicas off the dir instead: krescue move PARTITION --to DIR")
+        .hint(format!(
+            "Move replicas off the dir instead: {}",
+            CommandLine::move_replica().partition(Placeholder::Partition).to(Placeholder::Dir)
+        ))
     })?;
     Ok(entry.value.clone().filter(|value| !value.is_empty()))
 }

@@ -22,7 +22,7 @@ use crate::observe::read_text;
 use crate::ops::admin::route::Route;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::{BrokerListener, jvm_properties, read_client_properties};
-use crate::terms::shell;
+use crate::terms::{CommandLine, shell};
 
 /// How long a listener on this host may take to accept a connection.
 const LISTENER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -292,9 +292,10 @@ fn config_error(error: &ClientError, file: Option<&PathBuf>) -> OpError {
 impl From<ClientError> for OpError {
     fn from(error: ClientError) -> Self {
         let hint = match &error {
-            ClientError::Connect { .. } | ClientError::NoBroker { .. } | ClientError::TimedOut { .. } => {
-                "Check that the broker is running and listens on this address. To inspect a stopped broker, run krescue status on its host."
-            }
+            ClientError::Connect { .. } | ClientError::NoBroker { .. } | ClientError::TimedOut { .. } => &format!(
+                "Check that the broker is running and listens on this address. To inspect a stopped broker, run {} on its host.",
+                CommandLine::status()
+            ),
             ClientError::Unsupported { what: "Metadata", .. } => {
                 "This may be a controller listener. Pass a broker listener with --bootstrap HOST:PORT."
             }
@@ -319,9 +320,10 @@ impl From<ClientError> for OpError {
             ClientError::OtherCluster { .. } => {
                 "Nothing was read or changed. Name a broker of this host's cluster with --bootstrap HOST:PORT, or run the command on a host of the other cluster."
             }
-            ClientError::Refused { code, .. } if *code == KafkaError::UNKNOWN_TOPIC_OR_PARTITION => {
-                "Check the name: it must be whole. On a broker's host, krescue segments lists the topics."
-            }
+            ClientError::Refused { code, .. } if *code == KafkaError::UNKNOWN_TOPIC_OR_PARTITION => &format!(
+                "Check the name: it must be whole. On a broker's host, {} lists the topics.",
+                CommandLine::segments()
+            ),
             _ => "",
         };
         let exit = match &error {

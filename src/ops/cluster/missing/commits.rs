@@ -15,7 +15,7 @@ use crate::ops::offline::cluster_losses;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{ACCEPTED_LOSSES, Cause, Count, LossEntry, RecordState, is_dense};
 use crate::plan::preflight::{Problem, StartupEffect};
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset};
 
 pub(super) fn report(
     broker: &Holder<'_>,
@@ -93,7 +93,10 @@ fn problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Offset) -
     let mut problem = Problem::new(FindingCode::EndBelowHighWatermark, StartupEffect::Nothing, text)
         .dir(&replica.dir.path)
         .partition(&replica.log.dir_name)
-        .next("Restore a newer copy if there is one. Otherwise run krescue groups after the start.");
+        .next(format!(
+            "Restore a newer copy if there is one. Otherwise run {} after the start.",
+            CommandLine::groups()
+        ));
     problem.finding = problem.finding.offset(end).loses(0, None);
     problem.rule = "commit_beyond_end";
     problem

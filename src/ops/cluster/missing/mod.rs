@@ -25,7 +25,7 @@ use crate::plan::loss::LossEntry;
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
 use crate::present::leaders::brokers;
 use crate::present::startup::last_stop::LastStop;
-use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+use crate::terms::{CommandLine, LeaderEpoch, Offset, TopicPartition};
 
 /// The time for all requests of one kind.
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -221,18 +221,23 @@ impl<'a> Holder<'a> {
         let (options, partition) = (repeated_options(self.context), replica.partition);
         match self.host.cluster() {
             _ if self.host.presence.is_running() => {
-                format!("Stop the broker before it becomes leader, then run krescue{options} preflight.")
+                format!(
+                    "Stop the broker before it becomes leader, then run {}.",
+                    CommandLine::preflight().with(&options)
+                )
             }
             Some(it) if it.proof(partition).is_some() => format!(
-                "Refetch the replica: krescue{options} recover --hand-over clean --decide {partition}=set-aside"
+                "Refetch the replica: {}",
+                CommandLine::recover().hand_over("clean").decide(format!("{partition}=set-aside")).with(&options)
             ),
             Some(it) if it.leaders.contains_key(partition) => {
                 "Check again once this broker is out of the ISR, or copy the missing segments from another replica."
                     .to_owned()
             }
             _ => format!(
-                "Start {} first, then check with krescue{options} preflight whether the leader has the missing records.",
-                brokers(replica.assigned.iter().copied().filter(|id| *id != self.id))
+                "Start {} first, then check with {} whether the leader has the missing records.",
+                brokers(replica.assigned.iter().copied().filter(|id| *id != self.id)),
+                CommandLine::preflight().with(&options)
             ),
         }
     }

@@ -17,7 +17,7 @@ use crate::ops::cluster::missing::Holder;
 use crate::ops::metadata::committed_image;
 use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupEffect};
 use crate::present::startup::last_stop::LastStop;
-use crate::terms::Timestamp;
+use crate::terms::{CommandLine, Timestamp};
 
 /// How late a running broker may write its high watermarks, in ms.
 const CHECKPOINT_DELAY_MS: i64 = 60_000;
@@ -132,8 +132,11 @@ fn problem(broker: &Holder<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: A
     } else {
         (
             "Newer records are lost unless another replica has them",
-            "Mount the newer disk or snapshot if there is one. Otherwise start the other brokers first, then this one, \
-             and run krescue groups before producers write again.",
+            &*format!(
+                "Mount the newer disk or snapshot if there is one. Otherwise start the other brokers first, then this one, \
+             and run {} before producers write again.",
+                CommandLine::groups()
+            ),
         )
     };
     let text = format!(

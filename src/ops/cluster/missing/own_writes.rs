@@ -15,6 +15,7 @@ use crate::ops::cluster::missing::Holder;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
 use crate::present::leaders::names;
+use crate::terms::CommandLine;
 
 /// How long after its last metadata record a broker may have written, in ms. A later change is a repair.
 const LAST_WRITE_MS: i64 = 2_000;
@@ -78,6 +79,7 @@ pub(super) fn problem(
     );
     let mut problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
     problem.rule = "own_writes";
-    let next = "Restore a newer copy if there is one. Otherwise run krescue groups after the start.";
+    let next =
+        format!("Restore a newer copy if there is one. Otherwise run {} after the start.", CommandLine::groups());
     Some(problem.severity(Severity::Warning).dir(&dir.path).next(next))
 }

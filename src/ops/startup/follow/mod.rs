@@ -6,6 +6,7 @@ mod verdict;
 use self::verdict::VerdictWatch;
 use crate::ops::startup::broker::Broker;
 use crate::present::start_verdict::start_headline;
+use crate::terms::{CommandLine, Placeholder};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -35,8 +36,14 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How to watch a broker whose server log is not a local file.
-pub(crate) const PIPE_HINT: &str = "Pipe the server log in: `journalctl -fu UNIT | krescue watch --log -` or \
-     `kubectl logs -f POD | krescue watch --log -`.";
+pub(crate) fn pipe_hint() -> String {
+    format!(
+        "Pipe the server log in: `journalctl -fu UNIT | {}` or \
+     `kubectl logs -f POD | {}`.",
+        CommandLine::watch().log("-"),
+        CommandLine::watch().log("-")
+    )
+}
 
 /// The inputs and options of a watch.
 #[derive(Debug, Clone, Copy)]
@@ -184,9 +191,9 @@ fn cannot_watch(why: CannotWatch) -> OpError {
             "cannot watch the startup, because neither the broker's server log nor a client port is known",
         )
         .because(&no_log)
-        .hint(PIPE_HINT),
+        .hint(pipe_hint()),
         CannotWatch::NoProcess => OpError::failed("the broker exited before krescue could watch its startup")
-            .hint("Find the cause in its server log: krescue watch --log FILE"),
+            .hint(format!("Find the cause in its server log: {}", CommandLine::watch().log(Placeholder::File))),
     }
 }
 

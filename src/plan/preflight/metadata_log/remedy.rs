@@ -8,8 +8,8 @@ use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection};
 use crate::cluster::release_support::{METADATA_VERSION, is_newer_than_known};
 use crate::format::file_name::{FileKind, QUORUM_STATE, segment_file_name};
 use crate::plan::metadata::GUARD_FILE;
-use crate::terms::rights;
 use crate::terms::shell;
+use crate::terms::{CommandLine, Placeholder, rights};
 
 const BACK_UP: &str = "With the node stopped, back up __cluster_metadata-0.";
 const OTHER_VOTERS_UP: &str = "all other voters are up and have a leader";
@@ -26,7 +26,7 @@ pub(super) fn next_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String 
         return format!("{BACK_UP} {NO_VENDOR_REPAIR}");
     }
     let steps = [
-        command_step(node, prediction).to_owned(),
+        command_step(node, prediction),
         cause_step(node, prediction),
         match prediction.outcome {
             Outcome::DependsOnRelease => String::new(),
@@ -38,18 +38,24 @@ pub(super) fn next_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String 
 }
 
 /// Names the command that plans the repair. The manual steps follow it.
-fn command_step(node: &Node<'_>, prediction: &Prediction<'_>) -> &'static str {
+fn command_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
     match prediction.repair {
-        _ if prediction.outcome == Outcome::DependsOnRelease => "",
-        ManualRepair::None | ManualRepair::RemoveFile(BOOTSTRAP_FILE) => "",
-        ManualRepair::RestoreCopy if is_newer_than_known(node.facts.version) => "",
+        _ if prediction.outcome == Outcome::DependsOnRelease => String::new(),
+        ManualRepair::None | ManualRepair::RemoveFile(BOOTSTRAP_FILE) => String::new(),
+        ManualRepair::RestoreCopy if is_newer_than_known(node.facts.version) => String::new(),
         // The repair also skips the epochs in which the node may have voted. Removing the file does not.
-        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => "Run krescue metadata repair.",
-        ManualRepair::RestoreCopy if node.serves_other_brokers() => {
-            "Run krescue metadata repair --from DIR with a broker's copy, or else krescue metadata rebuild. By hand:"
+        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => {
+            format!("Run {}.", CommandLine::metadata_repair())
         }
-        ManualRepair::RestoreCopy if !can_merge(node) => "Run krescue metadata rebuild. By hand:",
-        _ => "Run krescue metadata repair. By hand:",
+        ManualRepair::RestoreCopy if node.serves_other_brokers() => {
+            format!(
+                "Run {} with a broker's copy, or else {}. By hand:",
+                CommandLine::metadata_repair().from(Placeholder::Dir),
+                CommandLine::metadata_rebuild()
+            )
+        }
+        ManualRepair::RestoreCopy if !can_merge(node) => format!("Run {}. By hand:", CommandLine::metadata_rebuild()),
+        _ => format!("Run {}. By hand:", CommandLine::metadata_repair()),
     }
 }
 
@@ -58,11 +64,9 @@ fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
     let outcome = prediction.outcome;
     match &prediction.cause {
         Cause::NotFound => "Name the broker's server.properties with --config, or add metadata.log.dir to --log-dirs.".to_owned(),
-        Cause::Interrupted => format!(
-            "Do not remove {GUARD_FILE}. Run krescue metadata check, which prints the commands that resume or undo the repair."
-        ),
+        Cause::Interrupted => format!("Do not remove {GUARD_FILE}. Run {}, which prints the commands that resume or undo the repair.", CommandLine::metadata_check()),
         Cause::OfVendor => NO_VENDOR_REPAIR.to_owned(),
-        Cause::InUse => format!("Check it with: krescue verify --partition {METADATA_LOG_DIR}"),
+        Cause::InUse => format!("Check it with: {}", CommandLine::verify().partition(METADATA_LOG_DIR)),
         Cause::Unreadable { .. } if outcome == Outcome::Misbehaves => "Check the disk.".to_owned(),
         Cause::Unreadable { .. } => rights::access_advice().to_owned(),
         _ if outcome == Outcome::DependsOnRelease && is_newer_than_known(node.facts.version) => {

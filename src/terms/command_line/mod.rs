@@ -1,0 +1,181 @@
+//! A krescue command that is printed for the operator to run.
+//!
+//! `CommandLine::preflight().fix()` prints as `krescue preflight --fix`. Each subcommand has a [`Builder`] with only its
+//! own flags, so a misspelled or misplaced flag does not compile. [`grammar`] lists them, and a test in `cli` parses
+//! every entry with the real argument parser.
+
+pub(crate) mod grammar;
+mod word;
+
+use std::fmt::{self, Display};
+use std::marker::PhantomData;
+
+pub(crate) use grammar::Subcommand;
+pub(crate) use word::{Placeholder, Word};
+
+use super::shell;
+
+const PROGRAM: &str = "krescue";
+
+/// A whole command. It prints in the form that a shell reads back as the same words.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CommandLine {
+    options: GlobalOptions,
+    subcommand: Subcommand,
+    arguments: Vec<Word>,
+}
+
+/// The options before the subcommand, which name the broker and its cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct GlobalOptions(Vec<Word>);
+
+/// A command that can still take the arguments of its subcommand, which `S` names.
+#[derive(Debug)]
+pub(crate) struct Builder<S>(CommandLine, PhantomData<S>);
+
+impl CommandLine {
+    pub(crate) fn with(self, options: &GlobalOptions) -> Self {
+        Self { options: options.clone(), ..self }
+    }
+
+    pub(crate) fn apply(self) -> Self {
+        debug_assert!(self.subcommand.makes_plan(), "{self}");
+        self.followed_by([Word::flag("--apply")])
+    }
+
+    /// Applies the stored plan `hash` without a question.
+    pub(crate) fn apply_hash(self, hash: &str) -> Self {
+        self.apply().followed_by(Word::option("--yes", hash.into()))
+    }
+
+    pub(crate) fn quarantine(self, place: impl Into<Word>) -> Self {
+        debug_assert!(self.subcommand.takes_quarantine(), "{self}");
+        self.followed_by(Word::option("--quarantine", place.into()))
+    }
+
+    pub(crate) fn help(self) -> Self {
+        self.followed_by([Word::flag("--help")])
+    }
+
+    /// Returns the words after `krescue`, unquoted, as JSON has them.
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        self.words().map(Word::into_plain).collect()
+    }
+
+    /// Returns the words after `krescue`, quoted.
+    pub(crate) fn arguments_text(&self) -> String {
+        let words: Vec<String> = self.words().map(Word::into_quoted).collect();
+        words.join(" ")
+    }
+
+    /// Prints the command whose [`Self::arguments`] were kept as plain words.
+    pub(crate) fn text_of(arguments: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+        let quoted = arguments.into_iter().map(|word| shell::quote(word.as_ref()));
+        quoted.fold(PROGRAM.to_owned(), |line, word| line + " " + &word)
+    }
+
+    fn words(&self) -> impl Iterator<Item = Word> {
+        let name = self.subcommand.name().split_whitespace().map(Word::flag);
+        self.options.0.iter().cloned().chain(name).chain(self.arguments.iter().cloned())
+    }
+
+    fn followed_by(mut self, words: impl IntoIterator<Item = Word>) -> Self {
+        self.arguments.extend(words);
+        self
+    }
+}
+
+impl From<Subcommand> for CommandLine {
+    fn from(subcommand: Subcommand) -> Self {
+        Self { options: GlobalOptions::default(), subcommand, arguments: Vec::new() }
+    }
+}
+
+impl Display for CommandLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(PROGRAM)?;
+        self.words().try_for_each(|word| write!(f, " {}", word.into_quoted()))
+    }
+}
+
+impl GlobalOptions {
+    /// Returns the options as unquoted words.
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        self.0.iter().cloned().map(Word::into_plain).collect()
+    }
+
+    fn followed_by(mut self, words: impl IntoIterator<Item = Word>) -> Self {
+        self.0.extend(words);
+        self
+    }
+}
+
+impl<S> Builder<S> {
+    pub(crate) fn with(self, options: &GlobalOptions) -> CommandLine {
+        self.0.with(options)
+    }
+
+    pub(crate) fn build(self) -> CommandLine {
+        self.0
+    }
+
+    /// Adds a flag if `is_on`.
+    pub(crate) fn when(self, is_on: bool, add: impl FnOnce(Self) -> Self) -> Self {
+        if is_on { add(self) } else { self }
+    }
+
+    /// Adds an argument for each value of a list, or for the value of an `Option`.
+    pub(crate) fn each<T>(self, values: impl IntoIterator<Item = T>, add: impl FnMut(Self, T) -> Self) -> Self {
+        values.into_iter().fold(self, add)
+    }
+
+    /// Adds `…`, which stands for the options of the current run.
+    pub(crate) fn and_so_on(self) -> Self {
+        self.followed_by([Word::flag("…")])
+    }
+
+    fn followed_by(self, words: impl IntoIterator<Item = Word>) -> Self {
+        Self(self.0.followed_by(words), PhantomData)
+    }
+}
+
+impl<S> From<Builder<S>> for CommandLine {
+    fn from(builder: Builder<S>) -> Self {
+        builder.0
+    }
+}
+
+impl<S> Display for Builder<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn the_global_options_come_before_the_subcommand() {
+        let options = GlobalOptions::default().config("/etc/a b");
+        let line = CommandLine::preflight().fix().with(&options).apply_hash("7f3a91c2");
+        assert_eq!(line.to_string(), "krescue --config '/etc/a b' preflight --fix --apply --yes 7f3a91c2");
+        assert_eq!(line.arguments()[..3], ["--config", "/etc/a b", "preflight"]);
+        assert_eq!(CommandLine::text_of(line.arguments()), line.to_string());
+    }
+
+    #[test]
+    fn a_value_never_looks_like_an_option() {
+        assert_eq!(CommandLine::groups().group("-a b").to_string(), "krescue groups '--group=-a b'");
+        assert_eq!(CommandLine::dump().file(Path::new("-x")).to_string(), "krescue dump ./-x");
+    }
+
+    #[test]
+    fn placeholders_are_not_quoted() {
+        let line = CommandLine::mirror().cluster(Word::pair("a b", Placeholder::Address));
+        assert_eq!(line.to_string(), "krescue mirror --cluster 'a b'=HOST:PORT");
+        assert_eq!(CommandLine::status().merge(Placeholder::Omitted).to_string(), "krescue status --merge");
+    }
+}
