@@ -19,7 +19,7 @@ pub(crate) enum StepKind {
         /// The arguments after `krescue`, without `--apply`.
         arguments: Vec<String>,
         /// The request, if it changes the running cluster.
-        change: Option<ChangeRequest>,
+        change: Option<Box<ChangeRequest>>,
     },
     /// Something that krescue cannot do, in full sentences.
     Outside(String),
@@ -100,7 +100,7 @@ impl NextStep {
     /// Returns the request of a step that changes the running cluster.
     pub(crate) fn change(&self) -> Option<&ChangeRequest> {
         match &self.kind {
-            StepKind::Plan { change, .. } => change.as_ref(),
+            StepKind::Plan { change, .. } => change.as_deref(),
             _ => None,
         }
     }

@@ -13,7 +13,7 @@ mod log_dirs;
 pub(crate) mod names;
 pub(crate) mod old_listeners;
 pub(crate) mod partition_paths;
-mod permissions;
+pub(crate) mod permissions;
 mod plans;
 pub(crate) mod ports;
 pub(crate) mod presence;

@@ -48,17 +48,10 @@ impl Host {
         Denials { is_broker_user: self.candidate.runs_as_broker_user(), ..Denials::default() }
     }
 
-    /// Adds to `denials` the dirs that krescue may not list, among the `partitions` that have findings.
-    pub(crate) fn add_denials<'a>(&self, denials: &mut Denials, partitions: impl Iterator<Item = (&'a Path, &'a str)>) {
-        let paths: BTreeSet<_> =
-            partitions.filter(|_| !denials.is_broker_user).map(|(dir, name)| dir.join(name)).collect();
-        denials.partitions.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
-    }
-
     /// Returns what krescue may not read of the places that `problems` are about.
     pub(crate) fn denials(&self, problems: &[Problem]) -> Denials {
         let mut denials = self.user_denials();
-        self.add_denials(&mut denials, problems.iter().filter_map(|it| it.dir.as_deref().zip(it.partition.as_deref())));
+        add_denials(&mut denials, problems.iter().filter_map(|it| it.dir.as_deref().zip(it.partition.as_deref())));
         if !denials.is_broker_user && problems.iter().any(|it| it.finding.code == FindingCode::StrayPartition) {
             let own = self.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
             denials.metadata_log =
@@ -66,6 +59,12 @@ impl Host {
         }
         denials
     }
+}
+
+/// Adds to `denials` the dirs that krescue may not list, among the `partitions` that have findings.
+pub(crate) fn add_denials<'a>(denials: &mut Denials, partitions: impl Iterator<Item = (&'a Path, &'a str)>) {
+    let paths: BTreeSet<_> = partitions.filter(|_| !denials.is_broker_user).map(|(dir, name)| dir.join(name)).collect();
+    denials.partitions.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
 }
 
 fn read_errors(dir: &LogDirFacts) -> impl Iterator<Item = &String> {

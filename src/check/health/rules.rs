@@ -7,6 +7,7 @@ use super::startup::{is_overcome, may_recover, registration_remedy};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
 use crate::check::problems::DiskDamage;
+use crate::observe::CatchUp;
 use crate::observe::cluster::{Cause, InSyncIn};
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::{DirState, Pressure};
@@ -192,7 +193,7 @@ fn unavailable(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 
 fn catching_up(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let Some(health) = facts.answer() else {
-        return facts.catch_up.clone().filter(|seen| seen.is_behind()).map(HealthCause::CatchingUpOnDisk);
+        return facts.catch_up.clone().filter(CatchUp::is_behind).map(HealthCause::CatchingUpOnDisk);
     };
     let seconds_left = match facts.in_sync_in {
         Some(InSyncIn::Seconds(seconds)) => Some(seconds),

@@ -24,7 +24,7 @@ pub(crate) fn change_step(context: &Context, action: &str, request: impl Into<Ch
     let request = request.into();
     let arguments = request.command_line().with(&planning_options(context)).arguments();
     NextStep {
-        kind: StepKind::Plan { action: action.to_owned(), arguments, change: Some(request) },
+        kind: StepKind::Plan { action: action.to_owned(), arguments, change: Some(Box::new(request)) },
         code: Some(code.to_owned()),
     }
 }

@@ -10,6 +10,7 @@ use crate::check::verdict::is_refetched;
 use crate::check::{CheckFacts, judge_rules};
 use crate::engine::Reading;
 use crate::host::encoding::hidden_settings;
+use crate::host::permissions::add_denials;
 use crate::host::{Host, Presence, VersionBasis};
 use crate::log::{FindingCode, Severity};
 use crate::ops::cleanup::refill_problems;
@@ -82,7 +83,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     facts.skipped = skipped_checks(host, scan.reading, &facts.by_rules);
     let partitions = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
     let with_findings = partitions.filter(|(_, log)| !log.findings.is_empty());
-    host.add_denials(
+    add_denials(
         &mut facts.evidence.denials,
         with_findings.map(|(dir, log)| (dir.path.as_path(), log.dir_name.as_str())),
     );

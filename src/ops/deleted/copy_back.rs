@@ -35,11 +35,13 @@ pub(crate) fn copy_back(context: &Context, host: &Host, loss: &LossAccount) -> O
             }
         }
     }
-    commands.first_key_value()?;
-    let saved = commands.keys().map(|it| (*it).to_owned()).collect();
+    if commands.is_empty() {
+        return None;
+    }
+    let partitions = commands.keys().copied().map(str::to_owned).collect();
     let text = format!("The quarantine has removed segments of {}.", topic_list(commands.keys().copied()));
     let commands = commands.into_values().collect::<Vec<_>>().join(" && ");
     let next = format!("Copy the saved segments back, give them to the broker's user, and check again: {commands}");
     let problem = Problem::new(FindingCode::ManualStep, StartupEffect::Nothing, text);
-    Some((Problem { rule: ProblemKind::CopyBack.name(), ..problem.severity(Severity::Warning).next(next) }, saved))
+    Some((Problem { rule: ProblemKind::CopyBack.name(), ..problem.severity(Severity::Warning).next(next) }, partitions))
 }

@@ -215,8 +215,8 @@ pub(crate) fn read_logs(
     let mut findings: Vec<(Option<PathBuf>, Finding)> = topics
         .findings
         .iter()
-        .cloned()
         .filter(|finding| !has_no_overrides || finding.code == FindingCode::ConfigInvalid)
+        .cloned()
         .chain((has_no_overrides && !logs.is_empty()).then(|| unknown_overrides(topics.zookeeper.as_ref())))
         .chain(settings_refused)
         .chain(overruled)

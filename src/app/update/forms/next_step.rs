@@ -68,7 +68,7 @@ pub(in crate::app::update) fn after_refusal(
 
 pub(super) fn open_step(state: &mut State, step: &NextStep, then: Resume, effects: &mut Effects) {
     match &step.kind {
-        StepKind::Plan { change: Some(request), .. } => live::plan_change(state, request.clone(), effects),
+        StepKind::Plan { change: Some(request), .. } => live::plan_change(state, (**request).clone(), effects),
         StepKind::Plan { arguments, .. } => recover::plan(state, Submission::Step(arguments.clone()), effects),
         StepKind::NameVersion => {
             let form = VersionForm { version: Field::default(), error: None, then };

@@ -78,7 +78,7 @@ impl VerdictWatch {
             return Ok(());
         }
         self.shown = now;
-        let stop = step.text_with(&repeated_options(context)).filter(|_| step.is_stop());
-        listener(Update::Verdict { text: &health_headline(&health), stop: stop.as_deref() })
+        let command = step.text_with(&repeated_options(context)).filter(|_| step.is_stop());
+        listener(Update::Verdict { text: &health_headline(&health), stop: command.as_deref() })
     }
 }
