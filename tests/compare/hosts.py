@@ -35,6 +35,13 @@ def unpack(archive: str, folder: Path) -> Path:
     return folder
 
 
+def rewrite(path: Path, text: str) -> None:
+    """Replaces a file's text and keeps its times, which a plan's hash covers."""
+    before = path.stat()
+    path.write_text(text)
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+
 def host(name: str, folder: Path, is_running: bool = False) -> Host:
     log_dirs = sorted(path.parent for path in folder.rglob("meta.properties")) or [folder]
     version = re.search(r"\d\.\d\.\d", name)
@@ -42,9 +49,7 @@ def host(name: str, folder: Path, is_running: bool = False) -> Host:
     options = ["--kafka-version", version.group() if version else "4.4.0", "--state-dir", f"{folder}.state"]
     options += ["--now", now.read_text().strip() if now.exists() else DEMO_NOW]
     if config := next(folder.rglob("server.properties"), None):
-        before = config.stat()
-        config.write_text(re.sub(r"\bNODE(?=/)|/var/lib/kafka", str(folder), config.read_text()))
-        os.utime(config, ns=(before.st_atime_ns, before.st_mtime_ns))
+        rewrite(config, re.sub(r"\bNODE(?=/)|/var/lib/kafka", str(folder), config.read_text()))
         options += ["--config", str(config)]
     else:
         options += ["--log-dirs", ",".join(map(str, log_dirs))]
@@ -85,8 +90,8 @@ FAULTS: dict[str, Callable[[Path], object]] = {
     "no-last-segment": lambda folder: remove(folder, "data1/clicks-1/*10918.*"),
     "no-partition": lambda folder: shutil.rmtree(folder / "data1/clicks-1"),
     "duplicate": lambda folder: shutil.copytree(folder / "data1/orders-1", folder / "data2/orders-1"),
-    "bad-epochs": lambda folder: (folder / "data1/orders-1/leader-epoch-checkpoint").write_text("x"),
-    "bad-checkpoint": lambda folder: (folder / "data1/replication-offset-checkpoint").write_text("x"),
+    "bad-epochs": lambda folder: rewrite(folder / "data1/orders-1/leader-epoch-checkpoint", "x"),
+    "bad-checkpoint": lambda folder: rewrite(folder / "data1/replication-offset-checkpoint", "x"),
     "root-epochs": root_owns("data1/orders-1/leader-epoch-checkpoint", 0o644),
     "root-private-epochs": root_owns("data1/orders-1/leader-epoch-checkpoint", 0o600),
     "root-segment": root_owns("data1/clicks-1/*1089.log", 0o644),
