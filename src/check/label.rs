@@ -102,7 +102,7 @@ impl Label {
         }
     }
 
-    /// Returns the verdict while a job applies `plan`. Only a cleanup can run beside a broker.
+    /// Returns the verdict while a job applies `plan`. Only a cleanup can run while the broker is running.
     pub(crate) fn during_job(plan: Option<&RecoveryPlan>, is_broker_running: bool) -> Self {
         match plan.filter(|_| is_broker_running) {
             Some(plan) if plan.is_outside_only() => Self::DiskFilling,

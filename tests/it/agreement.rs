@@ -191,3 +191,27 @@ fn a_read_only_epoch_checkpoint_is_fatal_for_no_command() {
         assert!(!ran.kind("finding").is_empty() && !has_fatal(&ran), "{command}: {}", ran.out);
     }
 }
+
+/// Kafka exits at a folder in a log dir that is not a partition.
+#[test]
+fn every_command_that_forbids_the_start_exits_with_3() {
+    let (home, folder) = (fast_tempdir(), fast_tempdir());
+    let tree = krescue::demo::write_broker(folder.path()).unwrap();
+    let intact = &tree.log_dirs[1];
+    let options = ["--log-dirs", intact.to_str().unwrap(), "--kafka-version", "4.4.0", "--json"];
+    let json = |command| run(home.path(), &[&[command], &options[..]].concat());
+    json("verify").exits(0);
+    fs::create_dir(intact.join("lost+found")).unwrap();
+    for command in ["status", "preflight", "verify"] {
+        assert_eq!(verdict(json(command).exits(3).lines().last().unwrap()), "do_not_start", "{command}");
+    }
+}
+
+#[test]
+fn a_plan_names_a_duplicate_partition_once() {
+    let (home, folder) = (fast_tempdir(), fast_tempdir());
+    let tree = krescue::demo::write_broker(folder.path()).unwrap();
+    Fault::Duplicate.apply(&tree.log_dirs[0].join("orders-1"), &mut Random::new(0));
+    let ran = run(home.path(), &["--config", tree.config.to_str().unwrap(), "--kafka-version", "4.4.0", "recover"]);
+    assert!(ran.out.contains("Kafka cannot load orders-1, and"), "{}", ran.out);
+}

@@ -1,5 +1,7 @@
 //! Sums up an offline plan in one sentence, before and after it is applied.
 
+use std::collections::HashSet;
+
 use super::{has_steps, has_work, is_changed, metadata};
 use crate::log::FindingCode;
 use crate::plan::{PlanKind, RecoveryPlan, Verdict};
@@ -142,7 +144,9 @@ pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
 pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
     let names = |matches: fn(&Verdict) -> bool| {
         let logs = plan.partitions().filter(|log| matches(&log.verdict));
-        let names: Vec<&str> = logs.map(|log| log.dir_name.as_str()).collect();
+        // A partition can be in two log dirs.
+        let mut seen = HashSet::new();
+        let names: Vec<&str> = logs.map(|log| log.dir_name.as_str()).filter(|name| seen.insert(*name)).collect();
         (!names.is_empty()).then(|| names_text(&names))
     };
     let undecided = names(|it| matches!(it, Verdict::Ask(ask) if !ask.accepted))
