@@ -40,6 +40,7 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::Absent(_) => "The process is up, but this broker does not answer requests.",
         HealthCause::Stuck(None) => "The replicas here do not catch up.",
         HealthCause::NotAsked => "The cluster was not asked about the replicas.",
+        HealthCause::OutOfSync => "Some replicas are out of sync, which is normal during a reassignment.",
         HealthCause::Awaited => "The broker is running.",
         HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
         HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
@@ -178,7 +179,10 @@ pub(crate) fn health_step(health: &Health) -> NextStep {
             "nothing to do. Stopping this broker takes {} offline.",
             plural(*only, "partition", "partitions")
         )),
-        HealthCause::NotAsked | HealthCause::Awaited | HealthCause::InSync { only_here: None, .. } => StepKind::Nothing,
+        HealthCause::NotAsked
+        | HealthCause::OutOfSync
+        | HealthCause::Awaited
+        | HealthCause::InSync { only_here: None, .. } => StepKind::Nothing,
     };
     kind.into()
 }

@@ -135,6 +135,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
         check: world.logs.startup_check(),
         startup_losses: boot.map_or(0, Boot::losses),
         dirs: dirs.collect(),
+        is_single_answer: false,
         cluster: match health(world) {
             Some(health) => ClusterAnswer::Current(health),
             None if is_lost => ClusterAnswer::Unreachable,

@@ -114,6 +114,8 @@ pub(crate) enum HealthCause {
     },
     Damaged(DiskDamage),
     NotAsked,
+    /// A single answer shows replicas of live brokers out of sync.
+    OutOfSync,
     Awaited,
     Unreachable,
     HiddenTopics,
@@ -151,7 +153,7 @@ impl HealthCause {
             | Self::EmergencySetting { .. }
             | Self::Damaged(_) => usual(Label::Degraded),
             Self::CatchingUp { .. } | Self::CatchingUpOnDisk(_) => usual(Label::CatchingUp),
-            Self::NotAsked => usual(Label::Running),
+            Self::NotAsked | Self::OutOfSync => usual(Label::Running),
             Self::Awaited => usual(Label::Checking),
             Self::Unreachable | Self::HiddenTopics | Self::NotListed => usual(Label::Unknown),
             Self::InSync { .. } => usual(Label::Healthy),
@@ -163,6 +165,7 @@ impl HealthCause {
         !matches!(
             self,
             Self::NotAsked
+                | Self::OutOfSync
                 | Self::Awaited
                 | Self::Unreachable
                 | Self::HiddenTopics

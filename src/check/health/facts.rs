@@ -76,6 +76,8 @@ pub(crate) struct HealthFacts<'a> {
     pub(crate) startup_losses: u64,
     pub(crate) dirs: Vec<DirSample>,
     pub(crate) cluster: ClusterAnswer<'a>,
+    /// Whether the cluster was asked only once, so that a passing state cannot be told from a lasting one.
+    pub(crate) is_single_answer: bool,
     /// Whether only a cluster is known, and no broker on this host.
     pub(crate) is_remote: bool,
     pub(crate) has_hidden_topics: bool,

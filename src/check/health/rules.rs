@@ -204,7 +204,9 @@ fn catching_up(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 fn under_replicated(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let health = facts.answer().filter(|it| it.under_replicated > 0)?;
+    // A live broker's replica is also out of sync while a reassignment adds it.
+    let health = facts.answer().filter(|it| it.under_replicated > 0);
+    let health = health.filter(|it| it.dead_peer.is_some() || !facts.is_single_answer)?;
     Some(HealthCause::UnderReplicated { partitions: health.under_replicated, dead_peer: health.dead_peer })
 }
 
@@ -223,6 +225,7 @@ fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
         ClusterAnswer::NotAsked => HealthCause::NotAsked,
         ClusterAnswer::Awaited => HealthCause::Awaited,
         ClusterAnswer::Unreachable => HealthCause::Unreachable,
+        ClusterAnswer::Current(it) if it.under_replicated > 0 => HealthCause::OutOfSync,
         ClusterAnswer::Current(_) if facts.has_hidden_topics => HealthCause::HiddenTopics,
         ClusterAnswer::Current(it) if !facts.is_remote && it.membership != Membership::Active => HealthCause::NotListed,
         ClusterAnswer::Current(it) => HealthCause::InSync {
@@ -250,6 +253,16 @@ mod tests {
             with_answer(&ClusterHealth { under_replicated: 4, dead_peer: Some(2), ..ClusterHealth::default() });
         assert_eq!(health.label, Label::Degraded);
         assert_eq!(health.cause, HealthCause::UnderReplicated { partitions: 4, dead_peer: Some(2) });
+    }
+
+    #[test]
+    fn a_single_answer_shows_under_replication_only_if_a_broker_is_down() {
+        for (dead_peer, label) in [(None, Label::Running), (Some(2), Label::Degraded)] {
+            let answer = ClusterHealth { under_replicated: 1, dead_peer, ..ClusterHealth::default() };
+            let cluster = ClusterAnswer::Current(&answer);
+            let facts = HealthFacts { cluster, is_single_answer: true, ..HealthFacts::default() };
+            assert_eq!(judge_process(&facts, None).label, label);
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Plans and applies changes to the running cluster through the Kafka protocol. Each takes the [`route`].
+//! Plans and applies changes to the running cluster through the Kafka protocol. Each takes the route in `route.rs`.
 
 pub(crate) mod abort;
 pub(crate) mod account;

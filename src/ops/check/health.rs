@@ -99,6 +99,7 @@ impl ProcessSample {
             startup_losses: startup.iter().flat_map(|it| it.problems).filter(|it| it.is_loss()).count() as u64,
             dirs: self.dirs.clone(),
             cluster: self.cluster.as_ref().map_or(ClusterAnswer::NotAsked, |(_, sums)| ClusterAnswer::Current(sums)),
+            is_single_answer: true,
             replicas: self.cluster.as_ref().map(|(facts, _)| &*facts.rows).unwrap_or_default(),
             diagnoses: &self.diagnoses,
             catch_up: self.catch_up.clone(),
