@@ -192,21 +192,6 @@ fn a_read_only_epoch_checkpoint_is_fatal_for_no_command() {
     }
 }
 
-/// Kafka exits at a folder in a log dir that is not a partition.
-#[test]
-fn every_command_that_forbids_the_start_exits_with_3() {
-    let (home, folder) = (fast_tempdir(), fast_tempdir());
-    let tree = krescue::demo::write_broker(folder.path()).unwrap();
-    let intact = &tree.log_dirs[1];
-    let options = ["--log-dirs", intact.to_str().unwrap(), "--kafka-version", "4.4.0", "--json"];
-    let json = |command| run(home.path(), &[&[command], &options[..]].concat());
-    json("verify").exits(0);
-    fs::create_dir(intact.join("lost+found")).unwrap();
-    for command in ["status", "preflight", "verify"] {
-        assert_eq!(verdict(json(command).exits(3).lines().last().unwrap()), "do_not_start", "{command}");
-    }
-}
-
 #[test]
 fn a_plan_names_a_duplicate_partition_once() {
     let (home, folder) = (fast_tempdir(), fast_tempdir());

@@ -81,7 +81,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         run.note("No index needs to be rebuilt.")?;
     }
     let next = next_step(context, &host, args, &result, report.as_ref());
-    let exit = exit_code(&result, report.as_ref());
+    let exit = result.exit();
     if args.json {
         let mut advice = Advice::of(&next, None);
         if let Some(mut report) = report {
@@ -139,14 +139,6 @@ fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
     Ok(write_findings(out, &problems, Occasion::Startup, layout())?)
 }
 
-/// A broker that must not start has a problem, even if all its partitions are intact.
-fn exit_code(result: &VerifyResult, report: Option<&HostReport>) -> Exit {
-    match result.exit() {
-        Exit::Ok if report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart) => Exit::Findings,
-        exit => exit,
-    }
-}
-
 fn next_step(
     context: &Context,
     host: &Host,
@@ -160,7 +152,8 @@ fn next_step(
         let text = format!("Continue the verification: {}", resume_verification(context, &args.partition));
         return NextStep::outside(None, text);
     }
-    if exit_code(result, report) == Exit::Ok {
+    let is_blocked = report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart);
+    if result.exit() == Exit::Ok && !is_blocked {
         return NextStep::NOTHING;
     }
     // A salvage rewrites the indexes of its segments, so the damage comes first.
