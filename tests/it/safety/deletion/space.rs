@@ -110,6 +110,6 @@ fn startup_needs_no_new_blocks_for_the_files_that_it_replaces() {
         let words = ["--log-dirs", "volume/d1", "--kafka-version", "4.4.0", "scan", "--json"];
         let ran = run(&tree.path("."), &words);
         assert!(ran.lines().len() > 300, "{}", ran.err);
-        assert!(!ran.out.contains("but its volume has only"));
+        assert_eq!(ran.out.contains("but its volume has only"), is_short, "{bytes} bytes: scan");
     }
 }
