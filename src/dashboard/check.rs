@@ -124,14 +124,14 @@ impl CheckWorker {
     fn wait_for_cluster(&self, opened: &Host) -> (Host, Arc<StartupFacts>) {
         let deadline = Instant::now() + CLUSTER_TIMEOUT;
         let answer = self.ask_cluster(opened.at(&self.context, self.access));
-        let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Nobody));
+        let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Offline));
         let facts = unasked.startup();
         if opened.presence.is_down() {
             let files = facts.dirs.iter().flat_map(|it| &it.partitions).map(|it| it.entries.len()).sum();
             self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&unasked)), files));
         }
         let asked = answer.recv_timeout(deadline.saturating_duration_since(Instant::now()));
-        let host = asked.unwrap_or_else(|_| unasked.with_access(self.access.limited_to(Network::Nobody)));
+        let host = asked.unwrap_or_else(|_| unasked.with_access(self.access.limited_to(Network::Offline)));
         (host, facts)
     }
 

@@ -21,7 +21,7 @@ pub(crate) enum WhileRunning {
 /// Who may be asked over the network. Each level includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Network {
-    Nobody,
+    Offline,
     ZooKeeper,
     /// The other brokers, while this one is stopped.
     PeersIfStopped,
@@ -46,7 +46,7 @@ impl HostAccess {
     pub(crate) const FILES: Self = Self {
         batches: Batches::AsNeeded,
         metadata: WhileRunning::Skip,
-        network: Network::Nobody,
+        network: Network::Offline,
         listeners: Ports::Leave,
         controllers: Ports::Leave,
     };

@@ -59,7 +59,7 @@ pub(super) type ClusterAnswer = Result<Option<Arc<ClusterEvidence>>, Box<Finding
 pub(super) struct Answers {
     pub(super) cluster: OnceLock<ClusterAnswer>,
     pub(super) listeners: OnceLock<Vec<PortFacts>>,
-    /// These facts list every file, so they are kept only while somebody uses them.
+    /// These facts list every file, so they are kept only while they are in use.
     pub(super) startup: Mutex<Weak<StartupFacts>>,
 }
 

@@ -62,7 +62,7 @@ impl Host {
         }
     }
 
-    /// Names a file of client settings beside the broker's configuration, if none was given.
+    /// Names a file of client settings in the folder of the broker's configuration, if none was given.
     fn with_client_settings(&self, finding: Finding) -> Finding {
         let config = self.candidate.broker.path.as_ref().filter(|_| self.context.command_config.is_none());
         let Some(file) = config.and_then(|it| client_properties_beside(it, None)) else {

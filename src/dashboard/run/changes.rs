@@ -69,7 +69,7 @@ impl Dashboard {
         let id = self.newest_inspection();
         std::thread::spawn(move || {
             let begin = Instant::now();
-            let host = Host::open_in_any_state(&context, candidate, HostAccess::DASHBOARD.limited_to(Network::Nobody));
+            let host = Host::open_in_any_state(&context, candidate, HostAccess::DASHBOARD.limited_to(Network::Offline));
             let rules = host.ok().filter(|it| it.presence.is_down()).map(|it| RuleDigest::of(&it));
             let polled = Message::RulesPolled(rules.map(Box::new), begin.elapsed());
             // Sending fails only after the dashboard has closed.

@@ -14,7 +14,7 @@ use crate::plan::preflight::Problem;
 pub(super) fn causes(context: &Context, candidate: &Candidate, boot: &Boot) -> Vec<Problem> {
     let is_same_broker = names_a_log_dir(boot, &candidate.broker.log_dirs.value);
     let host = is_same_broker.then(|| {
-        Host::open_in_any_state(context, candidate.clone(), HostAccess::PREFLIGHT.limited_to(Network::Nobody))
+        Host::open_in_any_state(context, candidate.clone(), HostAccess::PREFLIGHT.limited_to(Network::Offline))
     });
     let Some(Ok(host)) = host else {
         return Vec::new();

@@ -22,7 +22,7 @@ pub(crate) const NOW: Timestamp = Timestamp(1_796_047_351_000);
 pub(super) const HASH: &str = "7f3a91c2d4e5f60718293a4b5c6d7e8f7f3a91c2d4e5f60718293a4b5c6d7e8f";
 const KIB: u64 = 1024;
 
-/// Name, log dir, segments, bytes, bytes that a boot reads.
+/// Name, log dir, segments, bytes, bytes that startup reads.
 const LOGS: [(&str, usize, u64, u64, u64); 9] = [
     ("__consumer_offsets-0", 0, 1, 88 * KIB, 88 * KIB),
     ("audit-0", 0, 3, 190 * KIB, 62 * KIB),
@@ -263,12 +263,12 @@ fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
     plan
 }
 
-/// The plan of the crash: a torn tail, an ASK, one log of each kind that stays.
+/// The plan of the crash: a torn tail, a decision, and one log of each kind that stays unchanged.
 pub(super) fn plan() -> RecoveryPlan {
     plan_of(&|log| Some(partition(log)))
 }
 
-/// A plan without an ASK or anything else that stays; it hands over cleanly.
+/// A plan that leaves no log unchanged, and marks the shutdown as clean.
 pub(super) fn plan_of_cuts() -> RecoveryPlan {
     plan_of(&|log| {
         let plan = partition(log);
@@ -281,7 +281,7 @@ pub(super) fn plan_of_indexes() -> RecoveryPlan {
     plan_of(&|log| (log.0 == "audit-0").then(|| partition(log)))
 }
 
-/// The plan that takes Kafka's way with the ASK.
+/// The plan that decides as Kafka would.
 pub(super) fn plan_like_kafka() -> RecoveryPlan {
     plan_of(&|log| {
         let mut plan = (log.0 == "payments-1").then(|| partition(log))?;
@@ -396,7 +396,7 @@ pub(super) fn bytes() -> BytesView {
     }
 }
 
-/// Two plans that were carried out: one can be taken back.
+/// Two applied plans, of which one can be undone.
 pub(super) fn kept() -> Vec<BackupFacts> {
     let fact = |plan: &str, hours: i64, partitions: &[&str], why_not: Option<&str>| BackupFacts {
         plan: plan.repeat(8),

@@ -20,7 +20,7 @@ const EXCEPTIONS: &[&str] = &[
     "present/startup/status.rs",
     // The operator typed the arguments.
     "dashboard/query.rs",
-    // These name the command that wrote a file, and ask nobody to run it.
+    // These name the command that wrote a file. They are not instructions.
     "engine/planning/evacuation/targets.rs",
     "present/status/prometheus.rs",
     // `krescue {version}` names a release.
