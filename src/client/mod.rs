@@ -38,6 +38,7 @@ mod versions;
 pub(crate) mod zookeeper;
 
 pub use address::Address;
+pub(crate) use admin::topic_names;
 pub use admin::*;
 pub use api::{Api, decode_any};
 pub use cluster::{BrokerNode, Client, Recipient};

@@ -9,11 +9,12 @@ use tokio::sync::watch;
 use crate::app::AppEvent;
 use crate::app::state::StoredReplicas;
 use crate::cluster::MetadataImage;
+use crate::disk::Snapshot;
 use crate::host::{Candidate, Host, Identity, topic_settings};
 use crate::observe::cluster::{CATCH_UP_PAUSE, HiddenTopics, ReplicaRow};
 use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::runtime;
-use crate::ops::cluster::sampler::{ClusterSampler, ReplicaScope, SampleMode, finalized_features};
+use crate::ops::cluster::sampler::{ClusterSampler, finalized_features};
 use crate::ops::{Context, DataOrigin, OpError};
 use crate::present::replicas::facts::ClusterFacts;
 
@@ -30,6 +31,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(30);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 struct Demand {
     is_watching: bool,
+    /// Whether a view shows the partitions that this host's broker does not have.
+    is_widened: bool,
     /// The number of requests for an immediate sample.
     refreshes: u64,
 }
@@ -49,16 +52,13 @@ impl ClusterWatch {
         messages: &UnboundedSender<Message>,
     ) -> Self {
         let (demand, demands) = watch::channel(Demand::default());
-        let mut sampler = Sampler {
+        let sampler = Sampler {
             context: Arc::clone(context),
             candidate,
             image: host.and_then(|it| it.topics().image.clone()),
             live: None,
-            cluster: ClusterSampler::new(ReplicaScope::default(), SampleMode::Monitor),
+            snapshot: host.filter(|it| it.presence.is_down()).map(|it| it.disk().clone()).unwrap_or_default(),
         };
-        if let Some(stopped) = host.filter(|it| it.presence.is_down()) {
-            sampler.cluster.snapshot = stopped.disk().clone();
-        }
         let messages = messages.clone();
         std::thread::spawn(move || run(sampler, &messages, demands));
         Self { demand }
@@ -69,7 +69,12 @@ impl ClusterWatch {
         self.demand.send_if_modified(|demand| std::mem::replace(&mut demand.is_watching, is_watching) != is_watching);
     }
 
-    /// Requests a sample now, with a new truncation forecast.
+    /// Adds the rest of the cluster to the samples, or leaves it out again.
+    pub(super) fn widen(&self, is_widened: bool) {
+        self.demand.send_if_modified(|demand| std::mem::replace(&mut demand.is_widened, is_widened) != is_widened);
+    }
+
+    /// Requests a sample now, with new metadata and a new truncation forecast.
     pub(super) fn at_once(&self) {
         self.demand.send_modify(|demand| demand.refreshes += 1);
     }
@@ -86,10 +91,8 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
     let send = |event: AppEvent| messages.send(Message::Event(event)).is_ok();
     let lost = |cause: String| AppEvent::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
-    let mut for_later = sampler.candidate.clone();
-    if let Some(stopped) = for_later.take_if(|candidate| candidate.pid.is_none()) {
-        spawn_stored(&sampler, stopped, messages);
-    }
+    let is_stopped = sampler.candidate.as_ref().is_some_and(|it| it.pid.is_none());
+    let mut stored = StoredExtent::Nothing;
     let runtime = match runtime() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -101,12 +104,13 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
         let (mut reported, mut refreshes) = (HiddenTopics::default(), 0);
         // A closed channel means that the dashboard has ended.
         while let Ok(demand) = demands.wait_for(|it| it.is_watching).await.map(|it| *it) {
-            if std::mem::replace(&mut refreshes, demand.refreshes) != demand.refreshes {
-                sampler.cluster.expire_forecast();
+            if is_stopped || stored > StoredExtent::Nothing {
+                stored.extend(demand, &sampler, messages);
             }
-            let (pause, event) = match sampler.sample().await {
+            let is_refresh = std::mem::replace(&mut refreshes, demand.refreshes) != demand.refreshes;
+            let (pause, event) = match sampler.sample(demand, is_refresh).await {
                 Ok((facts, hidden)) => {
-                    for_later = None;
+                    stored = StoredExtent::Replaced;
                     // This goes first, so that no frame shows the visible replicas as all in sync.
                     if hidden != reported {
                         reported = hidden.clone();
@@ -115,9 +119,7 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
                     (pause_after(&facts.rows), AppEvent::Cluster(Box::new(facts)))
                 }
                 Err(error) => {
-                    if let Some(candidate) = for_later.take() {
-                        spawn_stored(&sampler, candidate, messages);
-                    }
+                    stored.extend(demand, &sampler, messages);
                     (PAUSE, lost(error.in_one_line()))
                 }
             };
@@ -129,8 +131,30 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
     });
 }
 
+/// How much of the metadata log was sent to the screen, which shows it until a broker answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum StoredExtent {
+    Nothing,
+    Broker,
+    Cluster,
+    /// A sample has replaced it.
+    Replaced,
+}
+
+impl StoredExtent {
+    fn extend(&mut self, demand: Demand, sampler: &Sampler, messages: &UnboundedSender<Message>) {
+        let wanted = if demand.is_widened { Self::Cluster } else { Self::Broker };
+        if *self < wanted
+            && let Some(candidate) = sampler.candidate.clone()
+        {
+            *self = wanted;
+            spawn_stored(sampler, candidate, demand, messages);
+        }
+    }
+}
+
 /// Reads the leaders and ISRs from the metadata log in a thread, so that neither it nor a connection waits for the other.
-fn spawn_stored(sampler: &Sampler, candidate: Candidate, messages: &UnboundedSender<Message>) {
+fn spawn_stored(sampler: &Sampler, candidate: Candidate, demand: Demand, messages: &UnboundedSender<Message>) {
     let (context, messages) = (Arc::clone(&sampler.context), messages.clone());
     let known = sampler.image.clone();
     std::thread::spawn(move || {
@@ -139,7 +163,8 @@ fn spawn_stored(sampler: &Sampler, candidate: Candidate, messages: &UnboundedSen
         if let Some(image) = known.or_else(|| read().ok()?.image) {
             let configured = candidate.broker.node_id.as_ref().map(|id| id.value);
             let node_id = configured.or_else(|| Identity::read(log_dirs).node_id);
-            let stored = Arc::new(StoredReplicas::new(&image, node_id));
+            let focus = if demand.is_widened { None } else { node_id };
+            let stored = Arc::new(StoredReplicas::concerning(focus, &image, node_id));
             let _ = messages.send(Message::Event(AppEvent::StoredReplicas(stored)));
         }
     });
@@ -157,13 +182,14 @@ struct Sampler {
     candidate: Option<Candidate>,
     /// The metadata on disk, if the inspection has read it.
     image: Option<Arc<MetadataImage>>,
-    live: Option<LiveClient>,
-    cluster: ClusterSampler,
+    /// What the inspection has read from the log dirs of a stopped broker.
+    snapshot: Snapshot,
+    live: Option<(LiveClient, ClusterSampler)>,
 }
 
 impl Sampler {
-    async fn sample(&mut self) -> Result<(ClusterFacts, HiddenTopics), OpError> {
-        let live = if let Some(live) = &self.live {
+    async fn sample(&mut self, demand: Demand, is_refresh: bool) -> Result<(ClusterFacts, HiddenTopics), OpError> {
+        let (live, cluster) = if let Some(live) = &mut self.live {
             live
         } else {
             let none = || OpError::usage("no broker was found on this host");
@@ -172,9 +198,15 @@ impl Sampler {
                 self.candidate.clone().ok_or_else(none),
                 self.image.clone(),
             )?;
-            &*self.live.insert(live)
+            let mut cluster = ClusterSampler::of_broker(live.node_id);
+            cluster.snapshot = std::mem::take(&mut self.snapshot);
+            self.live.insert((live, cluster))
         };
-        let report = self.cluster.sample(&live.client, live.host.as_ref()).await?;
+        cluster.widen(demand.is_widened);
+        if is_refresh {
+            cluster.expire();
+        }
+        let report = cluster.sample(&live.client, live.host.as_ref()).await?;
         let features = finalized_features(&live.client, &report.sample).await;
         let found_by = match self.context.whose {
             DataOrigin::Demo => ClusterFacts::FROM_DEMO.to_owned(),

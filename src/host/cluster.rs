@@ -24,6 +24,8 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The timeout for the first answer of brokers that were found in the metadata log rather than named by the user.
 const PEER_TIMEOUT: Duration = Duration::from_secs(4);
+/// The timeout for the metadata after that answer. It leaves time to ask another broker if the first one has frozen.
+const METADATA_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The cluster's partitions and the log end offsets of the other brokers, at one point in time.
 #[derive(Debug)]
@@ -115,10 +117,12 @@ impl ClusterEvidence {
                 })
             };
             let clients = peers.iter().map(client).collect::<Result<_, _>>()?;
-            let timed_out = |_| OpError::failed(format!("no answer in {} s", PEER_TIMEOUT.as_secs()));
+            let timed_out = |limit: Duration| OpError::failed(format!("no answer in {} s", limit.as_secs()));
             runtime()?.block_on(async {
                 let first = tokio::time::timeout(PEER_TIMEOUT, first_to_answer(clients)).await;
-                let (client, metadata) = first.map_err(timed_out)??;
+                let client = first.map_err(|_| timed_out(PEER_TIMEOUT))??;
+                let metadata = tokio::time::timeout(METADATA_TIMEOUT, client.metadata(None)).await;
+                let metadata = metadata.map_err(|_| timed_out(METADATA_TIMEOUT))??;
                 Ok(query_log_ends(&Arc::new(client), metadata, by).await)
             })
         };
@@ -234,14 +238,11 @@ pub(crate) fn peers(context: &Context, image: &MetadataImage, node_id: i32) -> V
     addresses
 }
 
-/// Requests the metadata from all clients at once, so that a frozen broker does not hide a running one.
-async fn first_to_answer(clients: Vec<Client>) -> Result<(Client, ClusterMetadata), ClientError> {
+/// Requests the list of brokers from all clients at once, so that a frozen broker does not hide a running one.
+async fn first_to_answer(clients: Vec<Client>) -> Result<Client, ClientError> {
     let mut asked = JoinSet::new();
     for client in clients {
-        asked.spawn(async move {
-            let metadata = client.metadata(None).await;
-            metadata.map(|metadata| (client, metadata))
-        });
+        asked.spawn(async move { client.metadata(Some(&[])).await.map(|_| client) });
     }
     let mut errors = Vec::new();
     while let Some(Ok(answer)) = asked.join_next().await {

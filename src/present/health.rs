@@ -45,6 +45,9 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
         HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
         HealthCause::NotListed => "All replicas are in sync, but the cluster does not list this node as a broker.",
+        HealthCause::InSync { partitions: 0, only_here: Some(_) } => {
+            "The cluster answers, and this broker has no replicas."
+        }
         HealthCause::InSync { partitions: 0, .. } => "The cluster answers and has no partitions.",
         HealthCause::InSync { partitions, .. } => {
             return format!("All replicas of {} are in sync.", plural(*partitions, "partition", "partitions"));

@@ -174,6 +174,18 @@ impl<'a> Sample<'a> {
 
     /// Returns the numbers of under-replicated and unavailable partitions.
     pub(crate) fn health(self) -> Note {
+        let counts = self.counts();
+        match (self.facts.is_partial(), self.summary.sums) {
+            (false, _) => counts,
+            (true, sums) if sums.partitions == 0 && self.state.shown().cluster.hidden.is_empty() => {
+                Tone::Plain.note("This node has no replicas.")
+            }
+            (true, sums) if sums.without_leader > 0 => counts.tone.note(format!("Here or offline: {}", counts.text)),
+            (true, _) => counts.tone.note(format!("This broker: {}", counts.text)),
+        }
+    }
+
+    fn counts(self) -> Note {
         let (summary, sums) = (self.summary, &self.summary.sums);
         let under = summary.under_replicated;
         if !self.is_current() {
@@ -218,7 +230,7 @@ impl<'a> Sample<'a> {
         let (summary, mut notes) = (self.summary, Vec::new());
         let hidden = hidden_text(&self.state.shown().cluster.hidden);
         let hidden = hidden.map(|text| Tone::Warn.note(crate::present::text::sentence(&text)));
-        notes.extend(hidden.filter(|it| *it != self.health()));
+        notes.extend(hidden.filter(|it| *it != self.counts()));
         let truncation = summary.truncation;
         if truncation.records > 0 {
             let text = truncation_text(truncation.records);

@@ -15,7 +15,7 @@ const MAX_PARAGRAPH: usize = 500;
 /// Takes a new sample of the running cluster.
 pub(super) fn on_sample(state: &mut State, mut facts: ClusterFacts) {
     if state.setup.subject == Subject::Recording {
-        state.view.replicas.replayed.estimate(facts.at, &mut facts.rows);
+        state.view.replicas.replayed.estimate(facts.at, &mut facts.rows, facts.node_id);
     }
     state.world.cluster.facts = Some(facts);
     state.world.cluster.lost = None;

@@ -142,7 +142,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
             None => ClusterAnswer::Awaited,
         },
         is_remote: world.broker.is_none(),
-        has_hidden_topics: !world.cluster.hidden.is_empty(),
+        has_hidden_topics: world.cluster.hidden.affects_verdict(),
         in_sync_in: local_broker(state).map(|broker| broker.eta),
         replicas: world.cluster.facts.as_ref().map(|it| &*it.rows).unwrap_or_default(),
         diagnoses: world.logs.diagnoses(),

@@ -18,6 +18,8 @@ pub(crate) enum Membership {
 /// The sums of one sample of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ClusterHealth {
+    /// This host's broker. Only the partitions that concern it are counted.
+    pub(crate) node_id: Option<i32>,
     pub(crate) sums: ClusterTotals,
     pub(crate) membership: Membership,
     pub(crate) brokers_up: u64,
@@ -33,12 +35,14 @@ impl ClusterHealth {
         let here = || facts.rows.iter().filter(|row| Some(row.broker) == facts.node_id);
         let listed = facts.brokers.iter().find(|(id, _)| Some(*id) == facts.node_id);
         let partitions = facts.rows.chunk_by(|a, b| a.partition == b.partition);
-        let incomplete = partitions.filter(|rows| rows.iter().any(|row| !row.is_in_sync()));
+        let incomplete =
+            partitions.filter(|rows| rows.iter().any(|row| row.concerns(facts.node_id) && !row.is_in_sync()));
         let is_alive = |id: &i32| facts.brokers.iter().any(|(alive, _)| alive == id);
-        let holders = facts.rows.iter().map(|row| row.broker);
+        let holders = facts.judged_rows().map(|row| row.broker);
         Self {
             dead_peer: holders.filter(|id| Some(*id) != facts.node_id && !is_alive(id)).min(),
-            sums: facts.sums(),
+            node_id: facts.node_id,
+            sums: facts.judged_sums(),
             membership: match listed {
                 Some((_, None)) => Membership::Active,
                 Some((_, Some(_))) => Membership::Silent,

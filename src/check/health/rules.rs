@@ -169,7 +169,8 @@ fn stuck(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         Cause::Throttled { .. } | Cause::SlowerThanLeader { .. } => is_never,
         _ => false,
     };
-    let found = facts.replicas.iter().filter(|it| it.in_sync_in == InSyncIn::Never).find_map(|row| {
+    let judged = facts.replicas.iter().filter(|it| it.concerns(health.node_id));
+    let found = judged.filter(|it| it.in_sync_in == InSyncIn::Never).find_map(|row| {
         let cause = row.causes.iter().find(|it| **it != Cause::UncleanElection).filter(lasts)?;
         Some((row.broker, cause.clone()))
     });

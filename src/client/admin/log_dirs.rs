@@ -2,8 +2,11 @@
 
 use std::path::PathBuf;
 
-use kafka_protocol::messages::DescribeLogDirsRequest;
+use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
+use kafka_protocol::messages::{DescribeLogDirsRequest, TopicName};
+use kafka_protocol::protocol::StrBytes;
 
+use super::by_topic;
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::TopicPartition;
@@ -43,7 +46,23 @@ impl Client {
     ///
     /// Fails if the broker does not respond or the client is not authorized.
     pub async fn log_dirs(&self, id: i32) -> Result<Vec<LogDirReport>, ClientError> {
-        let build = |_| DescribeLogDirsRequest::default().with_topics(None);
+        self.log_dirs_with(id, None).await
+    }
+
+    /// Asks broker `id` for its log dirs, with the replicas of `partitions` or with all replicas.
+    pub(crate) async fn log_dirs_with(
+        &self,
+        id: i32,
+        partitions: Option<&[TopicPartition]>,
+    ) -> Result<Vec<LogDirReport>, ClientError> {
+        let topic = |(name, numbers): (&str, Vec<i32>)| {
+            let name = TopicName(StrBytes::from_string(name.to_owned()));
+            DescribableLogDirTopic::default().with_topic(name).with_partitions(numbers)
+        };
+        let build = |_| {
+            let topics = partitions.map(|it| by_topic(it).into_iter().map(topic).collect());
+            DescribeLogDirsRequest::default().with_topics(topics)
+        };
         let (response, version) = self.ask(Recipient::Broker(id), build).await?;
         check_error_code(response.error_code, None, || format!("listing the log dirs of broker {id}"))?;
         let bytes = |count: i64| u64::try_from(count).ok();

@@ -20,6 +20,7 @@ mod topics;
 mod transactions;
 
 use topics::by_topic;
+pub(crate) use topics::topic_names;
 
 pub use access::{ActiveProducer, TopicAcl};
 pub use configs::{Alter, ConfigChange, ConfigEntry, ConfigOrigin, ConfigResource, ResourceConfigs};

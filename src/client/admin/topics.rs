@@ -1,6 +1,6 @@
 //! Groups partitions by topic, as requests list them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::terms::TopicPartition;
 
@@ -11,4 +11,10 @@ pub(super) fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>
         topics.entry(&partition.topic).or_default().push(partition.partition);
     }
     topics
+}
+
+/// Returns the topics of `partitions`, sorted and each once.
+pub(crate) fn topic_names<'a>(partitions: impl IntoIterator<Item = &'a TopicPartition>) -> Vec<String> {
+    let names: BTreeSet<_> = partitions.into_iter().map(|it| &it.topic).collect();
+    names.into_iter().cloned().collect()
 }

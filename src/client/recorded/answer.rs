@@ -15,7 +15,7 @@ use super::RecordedBroker;
 use crate::client::api::Api;
 use crate::client::error::ClientError;
 
-/// The APIs that krescue always sends for everything. The recorded cluster has no authorizer, so ACL filters do not matter.
+/// The APIs whose callers accept an answer about everything. The recorded cluster has no authorizer, so ACL filters do not matter.
 const UNFILTERED: [i16; 6] = [
     ApiVersionsRequest::KEY,
     DescribeAclsRequest::KEY,

@@ -319,6 +319,9 @@ impl Dashboard {
         for effect in handle(&mut self.state, event) {
             self.run_effect(effect);
         }
+        if let Some(cluster) = &self.cluster {
+            cluster.widen(crate::app::state::replicas::shows_other_brokers(&self.state));
+        }
     }
 
     async fn show(&mut self, screen: &mut Screen, mut messages: UnboundedReceiver<Message>) -> io::Result<()> {

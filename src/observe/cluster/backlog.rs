@@ -16,7 +16,8 @@ const WINDOW_MS: i64 = 60_000;
 /// Keeps the recent backlog of each broker that catches up.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct BacklogMeter {
-    brokers: BTreeMap<i32, Backlog>,
+    /// The backlogs by broker, and by whether they concern the broker in focus.
+    brokers: BTreeMap<(i32, bool), Backlog>,
 }
 
 /// The lag in records of a broker's replicas outside the ISR, oldest first.
@@ -27,10 +28,11 @@ impl BacklogMeter {
     /// Takes a sample, and estimates the replicas that share their broker with others that lag.
     ///
     /// The rows need their causes and their own estimates. Rows that were estimated here before get the same result.
-    pub(crate) fn estimate(&mut self, at: Timestamp, rows: &mut [ReplicaRow]) {
-        let mut lagging: BTreeMap<i32, Vec<&mut ReplicaRow>> = BTreeMap::new();
+    /// The estimates that concern the broker in `focus` do not depend on which other rows were sampled.
+    pub(crate) fn estimate(&mut self, at: Timestamp, rows: &mut [ReplicaRow], focus: Option<i32>) {
+        let mut lagging: BTreeMap<_, Vec<&mut ReplicaRow>> = BTreeMap::new();
         for row in rows.iter_mut().filter(|row| !row.is_in_sync()) {
-            lagging.entry(row.broker).or_default().push(row);
+            lagging.entry((row.broker, row.concerns(focus))).or_default().push(row);
         }
         let mut before = std::mem::take(&mut self.brokers);
         for (broker, mut rows) in lagging {

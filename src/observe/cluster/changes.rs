@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use super::focus::concerns;
 use super::sample::ClusterSample;
 use crate::format::quantity::counted;
 use crate::observe::notice::{Notice, log_notice};
@@ -10,6 +11,8 @@ use crate::observe::notice::{Notice, log_notice};
 /// The state of the cluster as it was last logged.
 #[derive(Debug, Default)]
 pub(super) struct ClusterChanges {
+    /// Only the partitions that concern this broker are counted.
+    pub(super) focus: Option<i32>,
     /// The listed brokers; `None` before the first sample.
     brokers: Option<BTreeSet<i32>>,
     unresponsive: BTreeSet<i32>,
@@ -63,7 +66,8 @@ impl ClusterChanges {
                 if self.unresponsive.insert(*id) {
                     notices.push(Notice::Warning(format!("Broker {id} does not respond: {failure}.")));
                 }
-            } else if self.unresponsive.remove(id) {
+            } else if self.unresponsive.contains(id) && has_answered(sample, *id) {
+                self.unresponsive.remove(id);
                 notices.push(Notice::Info(format!("Broker {id} responds again.")));
             }
         }
@@ -88,7 +92,8 @@ impl ClusterChanges {
     /// Only the start and the end of a problem are reported, because the counts change with every sample in between.
     /// ACLs may hide topics, so the texts speak only of the partitions that krescue sees.
     fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
-        let partitions = || sample.metadata.partitions.values();
+        let partitions =
+            || sample.metadata.partitions.values().filter(|it| concerns(self.focus, &it.replicas, it.leader));
         let leaderless = partitions().filter(|it| it.leader.is_none()).count();
         let under_replicated = partitions().filter(|it| it.isr.len() < it.replicas.len()).count();
         for (before, now, problem) in [
@@ -102,6 +107,11 @@ impl ClusterChanges {
             }
         }
     }
+}
+
+/// A broker without a failure may not have been asked.
+fn has_answered(sample: &ClusterSample, id: i32) -> bool {
+    sample.brokers.get(&id).is_some_and(|it| it.log_dirs.is_some()) || sample.replicas.keys().any(|(_, it)| *it == id)
 }
 
 #[cfg(test)]

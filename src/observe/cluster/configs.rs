@@ -1,5 +1,6 @@
 //! Settings that affect replication: `min.insync.replicas` and throttles.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::sample::{Configs, Throttle};
@@ -37,7 +38,8 @@ pub async fn read_configs(
     }
     // A throttle applies only to the replicas that a topic lists.
     if !configs.throttled.is_empty() {
-        for broker in &metadata.brokers {
+        let holders: BTreeSet<_> = metadata.partitions.values().flat_map(|it| &it.replicas).collect();
+        for broker in metadata.brokers.iter().filter(|it| holders.contains(&it.id)) {
             let resource = ConfigResource::Broker(broker.id);
             let keys = [LEADER_RATE, FOLLOWER_RATE];
             let found = client.configs(Recipient::Broker(broker.id), std::slice::from_ref(&resource), &keys).await;

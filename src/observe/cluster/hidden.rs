@@ -19,9 +19,17 @@ pub struct HiddenTopics {
     pub partitions: u64,
     /// Whether more topics may be hidden: the client may not describe every topic, and a broker's disk was not listed.
     pub may_be_more: bool,
+    /// Whether all partitions of this host's broker are known to be visible.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_elsewhere: bool,
 }
 
 impl HiddenTopics {
+    /// Checks whether the verdict on this host's broker may lack partitions.
+    pub(crate) fn affects_verdict(&self) -> bool {
+        !self.is_empty() && !self.is_elsewhere
+    }
+
     /// Returns whether the sample is complete.
     pub fn is_empty(&self) -> bool {
         self.topics.is_empty() && !self.may_be_more
@@ -76,5 +84,10 @@ pub(crate) async fn find_hidden_topics(
     let denied = client.denied_topics(&names).await?;
     let may_be_more = !unlisted.is_empty() && client.topics_may_be_hidden().await?;
     on_disk.retain(|partition| denied.contains(&partition.topic));
-    Ok(HiddenTopics { topics: denied.into_iter().collect(), partitions: on_disk.len() as u64, may_be_more })
+    Ok(HiddenTopics {
+        topics: denied.into_iter().collect(),
+        partitions: on_disk.len() as u64,
+        may_be_more,
+        is_elsewhere: false,
+    })
 }

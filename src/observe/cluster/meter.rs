@@ -47,6 +47,13 @@ impl ReplicaMeter {
         Self::default()
     }
 
+    /// Creates a meter whose samples always have the partitions that concern `broker`, and at times the others.
+    pub(crate) fn of_broker(broker: Option<i32>) -> Self {
+        let mut meter = Self::default();
+        meter.changes.focus = broker;
+        meter
+    }
+
     /// Takes a sample and returns a row for each replica, in the order of partitions and then of replicas.
     pub fn take(&mut self, sample: &ClusterSample) -> Vec<ReplicaRow> {
         self.changes.log(sample);
@@ -77,7 +84,7 @@ impl ReplicaMeter {
                 row.in_sync_in = in_sync_in(row, track, appended);
             }
         }
-        self.backlogs.estimate(sample.at, &mut rows);
+        self.backlogs.estimate(sample.at, &mut rows, self.changes.focus);
         rows
     }
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
-use tracing::Instrument as _;
 
 use super::sample::{BrokerSample, ClusterSample, Configs, ReplicaSample};
 use crate::client::{Client, ClientError, ClusterMetadata, OffsetResult, OffsetSpec};
@@ -28,20 +27,33 @@ pub async fn sample_cluster(
     configs: &Configs,
     clock: fn() -> Timestamp,
 ) -> Result<ClusterSample, ClientError> {
-    let span = tracing::debug_span!(target: "cluster", "sample_cluster");
-    take_sample(client, topics, configs, clock).instrument(span).await
+    let described = async {
+        let mut metadata = client.metadata(topics).await?;
+        add_eligible(client, &mut metadata, topics).await?;
+        Ok((metadata, Coverage::AllBrokers))
+    };
+    measure(client, described, configs, clock).await
 }
 
-async fn take_sample(
+/// Whose log dirs a sample lists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Coverage {
+    AllBrokers,
+    /// This broker lists all its replicas, and the others only those of the sampled partitions.
+    Around(i32),
+}
+
+/// Measures the replicas of the partitions that `described` returns.
+#[tracing::instrument(level = "debug", target = "cluster", name = "sample_cluster", skip_all)]
+pub(super) async fn measure(
     client: &Arc<Client>,
-    topics: Option<&[String]>,
+    described: impl Future<Output = Result<(ClusterMetadata, Coverage), ClientError>>,
     configs: &Configs,
     clock: fn() -> Timestamp,
 ) -> Result<ClusterSample, ClientError> {
     let (begin, requests) = (Instant::now(), client.requests());
     let at = clock();
-    let mut metadata = client.metadata(topics).await?;
-    add_eligible(client, &mut metadata, topics).await?;
+    let (metadata, coverage) = described.await?;
     let mut sampling = Sampling {
         client,
         clock,
@@ -76,7 +88,7 @@ async fn take_sample(
         let known = answers.into_iter().filter_map(|(key, answer)| Some((key, answer.ok()??)));
         high_watermarks.extend(known);
     }
-    sampling.log_dirs().await;
+    sampling.log_dirs(held, coverage).await;
     Ok(ClusterSample {
         at,
         took_ms: u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX),
@@ -90,7 +102,7 @@ async fn take_sample(
 }
 
 /// Adds the eligible leader replicas, where the brokers know them.
-async fn add_eligible(
+pub(super) async fn add_eligible(
     client: &Client,
     metadata: &mut ClusterMetadata,
     topics: Option<&[String]>,
@@ -187,12 +199,13 @@ impl Sampling<'_> {
         }
     }
 
-    async fn log_dirs(&mut self) {
+    async fn log_dirs(&mut self, held: BTreeMap<i32, Vec<TopicPartition>>, coverage: Coverage) {
         let mut asked = JoinSet::new();
-        for broker in self.brokers.keys().copied() {
-            if !self.has_failed(broker) {
+        for (broker, partitions) in held {
+            let wanted = matches!(coverage, Coverage::Around(own) if own != broker).then_some(partitions);
+            if !self.has_failed(broker) && wanted.as_ref().is_none_or(|it| !it.is_empty()) {
                 let client = Arc::clone(self.client);
-                asked.spawn(async move { (broker, client.log_dirs(broker).await) });
+                asked.spawn(async move { (broker, client.log_dirs_with(broker, wanted.as_deref()).await) });
             }
         }
         while let Some(Ok((broker, answer))) = asked.join_next().await {

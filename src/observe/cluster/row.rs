@@ -175,6 +175,11 @@ pub enum Cause {
 }
 
 impl ReplicaRow {
+    /// Checks whether its partition counts for the verdict on `broker`.
+    pub(crate) fn concerns(&self, broker: Option<i32>) -> bool {
+        super::focus::concerns(broker, &self.replicas, self.leader)
+    }
+
     /// Checks whether `lag_bytes` is exact. A recording can have sizes that were read before the records arrived.
     pub(crate) fn has_exact_lag_bytes(&self) -> bool {
         self.lag_bytes_exact && (self.lag_bytes != Some(0) || self.lag_records <= Some(0))

@@ -157,7 +157,7 @@ pub(crate) async fn follow_move(
     let (mut reported, mut missing) = (None, 0);
     let mut meter = MoveMeter::default();
     loop {
-        let dirs = client.log_dirs(broker).await?;
+        let dirs = client.log_dirs_with(broker, Some(std::slice::from_ref(partition))).await?;
         let here = |future: bool| {
             let mut dirs = dirs.iter().filter(|dir| dir.path == Path::new(to));
             dirs.find_map(|dir| {

@@ -14,7 +14,7 @@ use crate::host::Host;
 use crate::observe::{CatchUp, History, ProcessIdentity};
 use crate::ops::clock;
 use crate::ops::cluster::connection::{BlockingClient, live_client_with};
-use crate::ops::cluster::sampler::{ClusterSampler, ReplicaScope, SampleMode};
+use crate::ops::cluster::sampler::ClusterSampler;
 use crate::ops::diagnosis::{FROZEN, diagnose};
 use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
@@ -138,7 +138,7 @@ fn is_worth_asking(host: &Host) -> bool {
 fn ask_cluster(host: &Host) -> Option<(ClusterFacts, ClusterHealth)> {
     let live = live_client_with(host.context(), Ok(host.candidate.clone()), host.current_topics().image.clone());
     let live = BlockingClient::of_live(live.ok()?).ok()?;
-    let mut sampler = ClusterSampler::new(ReplicaScope::default(), SampleMode::Monitor);
+    let mut sampler = ClusterSampler::of_broker(host.node_id());
     // Without this host's broker, the sample reads none of its files.
     let report = live.run(async { tokio::time::timeout(SAMPLE_TIMEOUT, sampler.sample(&live.client, None)).await });
     let (facts, _) =

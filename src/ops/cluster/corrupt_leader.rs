@@ -31,9 +31,9 @@ type CheckKey = (TopicPartition, i32, Option<LeaderEpoch>, Offset);
 
 impl LeaderChecks {
     /// Gives each stalled follower whose leader has a corrupt batch that cause, instead of the symptoms.
-    pub(super) async fn explain(&mut self, client: &Client, rows: &mut [ReplicaRow]) {
+    pub(super) async fn explain(&mut self, client: &Client, rows: impl Iterator<Item = &mut ReplicaRow>) {
         self.results.retain(|_, (at, _)| at.elapsed() < PERIOD);
-        for row in rows.iter_mut().filter(|row| is_stalled(row)) {
+        for row in rows.filter(|row| is_stalled(row)) {
             let (Some(leader), Some(from)) = (row.leader, row.log_end) else {
                 continue;
             };

@@ -48,7 +48,7 @@ async fn ask(
     let offsets = |spec| client.offsets(leader, spec, &partitions);
     let starts = offsets(OffsetSpec::LogStart).await.ok()?;
     let local_starts = offsets(OffsetSpec::LocalLogStart).await.ok()?;
-    let dirs = client.log_dirs(leader).await.ok()?.into_iter();
+    let dirs = client.log_dirs_with(leader, Some(&partitions)).await.ok()?.into_iter();
     let replicas = dirs.flat_map(|it| it.replicas).filter(|it| !it.is_future);
     let copies = replicas.filter_map(|it| {
         let copy = LeaderCopy {

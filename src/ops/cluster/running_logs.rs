@@ -113,7 +113,9 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
             .hint("Pass its server.properties with --config FILE."));
     };
     let at = clock::now();
-    let metadata = client.metadata(None).await?;
+    let topics = Vec::from_iter(topics_on_disk(&host.log_dirs));
+    // For a stopped broker, the list of brokers is enough.
+    let metadata = client.metadata(Some(if host.presence == Presence::Down { &[] } else { &topics })).await?;
     if let (Some(ours), Some(theirs)) = (&own.cluster_id, &metadata.cluster_id)
         && ours != theirs
     {
@@ -144,7 +146,6 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
             )
             .code(ErrorCode::ClusterMismatch));
         }
-        let topics: Vec<String> = topics_on_disk(&host.log_dirs).into_iter().collect();
         let others = brokers().filter(|broker| *broker != id);
         let (other, answer) = settings_from_any(client, others, &topics).await?;
         (logs.settings, logs.refused) = answer;

@@ -8,7 +8,9 @@ use super::HostBroker;
 use super::corrupt_leader::LeaderChecks;
 use crate::client::{Client, ClientError};
 use crate::disk::Snapshot;
-use crate::observe::cluster::{ClusterSample, Configs, HiddenTopics, ReplicaMeter, read_configs, sample_cluster};
+use crate::observe::cluster::{
+    BrokerFocus, ClusterSample, Configs, HiddenTopics, ReplicaMeter, read_configs, sample_cluster,
+};
 use crate::ops::clock;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::report::ReplicaReport;
@@ -53,11 +55,17 @@ pub(crate) enum SampleMode {
 pub(crate) struct ClusterSampler {
     scope: ReplicaScope,
     mode: SampleMode,
+    /// The broker whose partitions are sampled. Without one, `scope` selects them.
+    focus: Option<BrokerFocus>,
+    /// Whether the rest of the cluster is sampled as well.
+    is_widened: bool,
     meter: ReplicaMeter,
     configs: Configs,
     configs_read: Option<Instant>,
     forecasts: Forecasts,
     leader_checks: LeaderChecks,
+    /// The rest of the cluster must not use up the checks that the verdict needs.
+    checks_elsewhere: LeaderChecks,
     /// What was just read from the log dirs. Only the next sample uses it.
     pub(crate) snapshot: Snapshot,
 }
@@ -67,18 +75,43 @@ impl ClusterSampler {
         Self {
             scope,
             mode,
+            focus: None,
+            is_widened: false,
             meter: ReplicaMeter::new(),
             configs: Configs::default(),
             configs_read: None,
             forecasts: Forecasts::default(),
             leader_checks: LeaderChecks::default(),
+            checks_elsewhere: LeaderChecks::default(),
             snapshot: Snapshot::default(),
         }
     }
 
-    /// Makes the next sample repeat the truncation forecast.
-    pub(crate) fn expire_forecast(&mut self) {
+    /// Returns a monitor of the partitions that have a replica on `broker` or no leader. Without a broker, it samples all.
+    pub(crate) fn of_broker(broker: Option<i32>) -> Self {
+        Self {
+            focus: broker.map(BrokerFocus::new),
+            meter: ReplicaMeter::of_broker(broker),
+            ..Self::new(ReplicaScope::default(), SampleMode::Monitor)
+        }
+    }
+
+    /// Adds the rest of the cluster to the following samples, or leaves it out again.
+    pub(crate) fn widen(&mut self, is_widened: bool) {
+        if std::mem::replace(&mut self.is_widened, is_widened) != is_widened
+            && let Some(focus) = &mut self.focus
+        {
+            focus.expire();
+            self.configs_read = None;
+        }
+    }
+
+    /// Makes the next sample describe all topics and repeat the truncation forecast.
+    pub(crate) fn expire(&mut self) {
         self.forecasts.read = None;
+        if let Some(focus) = &mut self.focus {
+            focus.expire();
+        }
     }
 
     /// Takes one sample. `host` is this host's broker, if there is one.
@@ -89,21 +122,29 @@ impl ClusterSampler {
     ) -> Result<ReplicaReport, ClientError> {
         let disk = std::mem::take(&mut self.snapshot);
         let topics = Some(self.scope.topics.as_slice()).filter(|topics| !topics.is_empty());
-        let mut sample = sample_cluster(client, topics, &self.configs, clock::now).await?;
+        let (mut sample, is_partial) = match &mut self.focus {
+            Some(focus) if !self.is_widened => {
+                (focus.sample(client, &self.configs, clock::now).await?, focus.is_partial())
+            }
+            _ => (sample_cluster(client, topics, &self.configs, clock::now).await?, false),
+        };
         self.refresh_configs(client, &mut sample).await?;
         if self.mode == SampleMode::Report {
-            self.expire_forecast();
+            self.expire();
         }
         if let Some(host) = host {
             self.forecasts.update(&disk, client, host, &sample).await;
         }
-        let broker = self.scope.broker;
+        let (broker, own) = (self.scope.broker, self.focus.as_ref().map(|it| it.broker));
         // The brokers refuse a hidden topic that is requested by name, and the caller reports that as an error.
-        let hidden = if self.scope.topics.is_empty() {
-            HostBroker::hidden_topics(host, client, &sample, broker).await?
+        let mut hidden = if self.scope.topics.is_empty() {
+            HostBroker::hidden_topics(host, client, &sample, if is_partial { own } else { broker }).await?
         } else {
             HiddenTopics::default()
         };
+        if own.is_some() && !is_partial && !hidden.is_empty() {
+            hidden.is_elsewhere = HostBroker::hidden_topics(host, client, &sample, own).await?.is_empty();
+        }
         // ZooKeeper-mode brokers have no quorum, and ACLs may deny the request.
         let quorum = match self.mode {
             SampleMode::Report => client.quorum().await.ok(),
@@ -114,11 +155,16 @@ impl ClusterSampler {
         };
         let mut rows = self.meter.take(&sample);
         rows.retain(|row| broker.is_none_or(|broker| row.broker == broker) && self.scope.includes(&row.partition));
-        self.leader_checks.explain(client, &mut rows).await;
+        self.leader_checks.explain(client, rows.iter_mut().filter(|row| row.concerns(own))).await;
+        self.checks_elsewhere.explain(client, rows.iter_mut().filter(|row| !row.concerns(own))).await;
+        if let Some(focus) = &mut self.focus {
+            focus.note_changes(&sample, &rows);
+        }
         Ok(ReplicaReport {
             sample,
             rows,
-            node_id: host.map(|host| host.node_id),
+            node_id: host.map(|host| host.node_id).or(own),
+            is_partial,
             forecasts: self.forecasts.by_partition.clone(),
             quorum,
             hidden,
@@ -154,8 +200,8 @@ impl ClusterSampler {
 
 /// Returns the finalized features from a broker that answered `sample`. Its connection is open, so no request is sent.
 pub(crate) async fn finalized_features(client: &Client, sample: &ClusterSample) -> BTreeMap<String, i16> {
-    let mut brokers = sample.brokers.iter();
-    if let Some((id, _)) = brokers.find(|(_, broker)| broker.failure.is_none())
+    let brokers = sample.brokers.iter().filter(|(_, broker)| broker.failure.is_none());
+    if let Some((id, _)) = brokers.min_by_key(|(_, broker)| broker.log_dirs.is_none())
         && let Ok(versions) = client.versions(*id).await
     {
         return versions.features().clone();

@@ -2,10 +2,11 @@
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::client::Client;
+use crate::client::{Client, topic_names};
 use crate::observe::process_usage::OpenFiles;
 use crate::ops::admin::abort::export_first;
 use crate::ops::admin::next_step::{step, trial};
+use crate::ops::cluster::connection::partitions_in;
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::{Context, clock};
 use crate::plan::{AdminRequest, abort_command};
@@ -26,13 +27,15 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         return None;
     }
     let id = facts.host.node_id()?;
-    facts.ask(async |live| describe(facts.context, &live.client, &hanging(&live.client, id).await?).await)
+    facts.ask(async |live| describe(facts.context, &live.client, &hanging(facts, &live.client, id).await?).await)
 }
 
-async fn hanging(client: &Client, id: i32) -> Option<Vec<TransactionRow>> {
-    let metadata = client.metadata(None).await.ok()?;
-    let (led, mut idle) = (metadata.by_leader().remove(&id)?, Vec::new());
-    for some in led.chunks(PARTITIONS_PER_REQUEST) {
+async fn hanging(facts: &RunningFacts<'_>, client: &Client, id: i32) -> Option<Vec<TransactionRow>> {
+    // The answer tells the client the address of the broker.
+    client.metadata(Some(&[])).await.ok()?;
+    let held: Vec<_> = facts.host.log_dirs.iter().filter_map(|dir| partitions_in(dir)).flatten().collect();
+    let mut idle = Vec::new();
+    for some in held.chunks(PARTITIONS_PER_REQUEST) {
         let now = clock::now();
         for (partition, open) in client.open_transactions(id, some).await.ok()? {
             if open.iter().flatten().any(|it| it.last_timestamp.0.abs_diff(now.0) > BUSY_MS) {
@@ -40,6 +43,9 @@ async fn hanging(client: &Client, id: i32) -> Option<Vec<TransactionRow>> {
             }
         }
     }
+    idle.first()?;
+    let metadata = client.metadata(Some(&topic_names(&idle))).await.ok()?;
+    idle.retain(|it| metadata.partitions.get(it).is_some_and(|known| known.leader == Some(id)));
     let mut rows = transactions_of(client, &metadata, &idle).await.rows;
     rows.retain(|it| it.state == TransactionState::Hanging);
     Some(rows)

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use super::logs::{Replicas, replica_logs};
 use super::losses::{Losses, beats, name_groups};
 use super::startup::StoppedReplicas;
-use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata};
+use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata, topic_names};
 use crate::disk::RealStorage;
 use crate::engine::ClusterStore;
 use crate::mirror::GROUPS_TOPIC;
@@ -55,7 +55,7 @@ pub(crate) async fn plan(
     if !offline.is_empty() {
         require_kraft(client).await?;
         moving = client.reassignments().await?;
-        lists = match client.elr_lists(None).await {
+        lists = match client.elr_lists(Some(&topic_names(&offline))).await {
             Err(ClientError::Unsupported { .. }) => BTreeMap::new(),
             other => other?,
         };
@@ -267,9 +267,10 @@ async fn send(
         let known = metadata.partitions.get(&it.partition);
         known.and_then(|known| running(metadata, known).next()) == Some(it.leader)
     };
+    let topics = topic_names(elections.iter().map(|it| &it.partition));
     let mut attempt = 1;
     loop {
-        let now = wait_until(client, |now| elections.iter().all(|it| is_first(now, it))).await?;
+        let now = wait_until(client, &topics, |now| elections.iter().all(|it| is_first(now, it))).await?;
         let ready = (elections.iter()).filter(|it| is_first(&now, it) && returned(&now, it).is_none());
         let ready: Vec<_> = ready.map(|it| it.partition.clone()).collect();
         match client.elect_unclean(&ready).await {
@@ -301,7 +302,7 @@ async fn elect(
     };
     let all_lead =
         |now: &ClusterMetadata| (sent.iter()).all(|(it, error)| error.is_some() || leader_of(now, it).is_some());
-    let metadata = wait_until(client, all_lead).await?;
+    let metadata = wait_until(client, &topic_names(elections.iter().map(|it| &it.partition)), all_lead).await?;
     let (mut count, mut left, mut unchanged) = (0, Vec::new(), BTreeSet::new());
     for election in elections {
         let (partition, leader) = (&election.partition, &election.leader);
@@ -342,20 +343,22 @@ async fn restore(client: &Client, orders: &[ReplicaOrder]) -> Vec<ReplicaOrder> 
     let is_restored = |now: &ClusterMetadata, it: &ReplicaOrder| has_order(now, it, &it.original);
     let all_restored = |now: &ClusterMetadata| orders.iter().all(|it| is_restored(now, it));
     let is_accepted = sent.is_ok_and(|refused| refused.is_empty());
-    if let Ok(now) = wait_until(client, |now| !is_accepted || all_restored(now)).await {
+    let topics = topic_names(orders.iter().map(|it| &it.partition));
+    if let Ok(now) = wait_until(client, &topics, |now| !is_accepted || all_restored(now)).await {
         left.retain(|it| !is_restored(&now, it));
     }
     left
 }
 
-/// Polls the metadata until `holds` or the timeout, and returns the last answer.
+/// Polls the metadata of `topics` until `holds` or the timeout, and returns the last answer.
 pub(super) async fn wait_until(
     client: &Client,
+    topics: &[String],
     holds: impl Fn(&ClusterMetadata) -> bool,
 ) -> Result<ClusterMetadata, OpError> {
     let start = Instant::now();
     loop {
-        let metadata = client.metadata(None).await?;
+        let metadata = client.metadata(Some(topics)).await?;
         if holds(&metadata) || start.elapsed() > TIMEOUT {
             return Ok(metadata);
         }

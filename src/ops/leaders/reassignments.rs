@@ -1,7 +1,7 @@
 //! Lists the running reassignments, and cancels them.
 
 use super::elect::wait_until;
-use crate::client::{Client, ClientError, ClusterMetadata};
+use crate::client::{Client, ClientError, ClusterMetadata, topic_names};
 use crate::ops::OpError;
 use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
@@ -63,7 +63,8 @@ pub(crate) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> R
         known.is_some_and(|known| it.adding.iter().all(|id| !known.replicas.contains(id)))
     };
     let sent = (reassignments.iter()).filter(|it| !refused.contains_key(&it.partition));
-    let metadata = wait_until(client, |now| sent.clone().all(|it| has_ended(now, it))).await?;
+    let topics = topic_names(reassignments.iter().map(|it| &it.partition));
+    let metadata = wait_until(client, &topics, |now| sent.clone().all(|it| has_ended(now, it))).await?;
     let left = reassignments.iter().filter_map(|it| {
         let why = match refused.get(&it.partition) {
             // A repeated request is refused if its first copy has worked.

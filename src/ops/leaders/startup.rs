@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use super::logs::{Replicas, removed_replicas, replica_logs};
 use crate::check::step::NextStep;
-use crate::client::ClusterMetadata;
+use crate::client::{ClusterMetadata, topic_names};
 use crate::cluster::MetadataImage;
 use crate::disk::Storage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
@@ -284,7 +284,8 @@ impl Broker<'_> {
         if partitions.is_empty() {
             return Default::default();
         }
-        let lists = cluster.ask_again(self.context, |client| async move { client.elr_lists(None).await });
+        let topics = topic_names(partitions.iter().map(|(partition, _)| *partition));
+        let lists = cluster.ask_again(self.context, |client| async move { client.elr_lists(Some(&topics)).await });
         let lists = lists.and_then(Result::ok).unwrap_or_default();
         let found = partitions.into_iter().map(|(partition, known)| {
             let role = match lists.get(partition) {

@@ -183,12 +183,14 @@ fn add_catch_ups(volumes: &mut [VolumeLoad], context: &Context, host: &Host, ima
         return;
     }
     let (candidate, mut sizes) = (host.candidate.clone(), BTreeMap::new());
+    let wanted: Vec<_> = behind.iter().map(|(key, _)| key).collect();
     let ask = || {
         let client = live_client_with(context, Ok(candidate), Some(Arc::clone(image))).ok()?.client;
         let requests = async {
             client.metadata(Some(&[])).await.ok()?;
             for leader in leaders {
-                let dirs = client.log_dirs(leader).await.unwrap_or_default();
+                let led: Vec<_> = wanted.iter().filter(|(id, _)| *id == leader).map(|(_, it)| it.clone()).collect();
+let dirs = client.log_dirs_with(leader, Some(&led)).await.unwrap_or_default();
                 let logs = dirs.into_iter().flat_map(|it| it.replicas).filter(|it| !it.is_future);
                 sizes.extend(logs.map(|it| ((leader, it.partition), it.bytes)));
             }

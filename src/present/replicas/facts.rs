@@ -40,10 +40,35 @@ pub struct ClusterFacts {
 impl ClusterFacts {
     /// The value of `found_by` in a sample that a demo answered from its recording.
     pub(crate) const FROM_DEMO: &'static str = "the recorded answers of a demo";
+    /// The end of `found_by` in a partial sample. Recordings store it, so it must not change.
+    const PARTIAL: &'static str = ", without the other brokers' partitions";
 
     /// Checks whether a demo answered this sample. A recording holds that only in `found_by`.
     pub(crate) fn is_from_demo(&self) -> bool {
-        self.found_by == Self::FROM_DEMO
+        self.found_by.trim_end_matches(Self::PARTIAL) == Self::FROM_DEMO
+    }
+
+    /// Notes that partitions were left out because they do not concern this host's broker.
+    pub(crate) fn mark_partial(&mut self) {
+        self.found_by.push_str(Self::PARTIAL);
+        for volume in self.volumes.iter_mut().filter(|it| Some(it.broker) != self.node_id) {
+            volume.kafka = None;
+        }
+    }
+
+    /// Checks whether the cluster has more partitions than `rows`. A recording holds that only in `found_by`.
+    pub(crate) fn is_partial(&self) -> bool {
+        self.found_by.ends_with(Self::PARTIAL)
+    }
+
+    /// Returns the rows that the verdict reads. Every sample has them, whichever view is open.
+    pub(crate) fn judged_rows(&self) -> impl Iterator<Item = &ReplicaRow> + Clone {
+        self.rows.iter().filter(|row| row.concerns(self.node_id))
+    }
+
+    /// Counts the problems in [`ClusterFacts::judged_rows`].
+    pub(crate) fn judged_sums(&self) -> ClusterTotals {
+        self.sums_of(self.judged_rows())
     }
 
     /// Returns what a replica will truncate, if that is known.
@@ -64,9 +89,14 @@ impl ClusterFacts {
 
     /// Counts the problems. This walks all rows.
     pub fn sums(&self) -> ClusterTotals {
-        let mut sums = ClusterTotals { in_sync_in: InSyncIn::of_all(&self.rows).seconds(), ..ClusterTotals::default() };
+        self.sums_of(self.rows.iter())
+    }
+
+    fn sums_of<'a>(&self, rows: impl Iterator<Item = &'a ReplicaRow> + Clone) -> ClusterTotals {
+        let mut sums =
+            ClusterTotals { in_sync_in: InSyncIn::of_all(rows.clone()).seconds(), ..ClusterTotals::default() };
         let mut last: Option<&TopicPartition> = None;
-        for row in &self.rows {
+        for row in rows {
             if last != Some(&row.partition) {
                 last = Some(&row.partition);
                 sums.partitions += 1;

@@ -22,6 +22,8 @@ pub(crate) struct ReplicaReport {
     pub(crate) rows: Vec<ReplicaRow>,
     /// The id of this host's broker.
     pub(crate) node_id: Option<i32>,
+    /// Whether partitions were left out because they do not concern that broker.
+    pub(crate) is_partial: bool,
     /// What this host's replicas will truncate. It is empty while the cluster lists this broker.
     pub(crate) forecasts: BTreeMap<TopicPartition, ReplicaForecast>,
     /// The controller quorum, or `None` if the cluster has none or did not report it.
@@ -210,7 +212,7 @@ impl ReplicaReport {
     pub(crate) fn into_facts(self, found_by: String, features: BTreeMap<String, i16>) -> (ClusterFacts, HiddenTopics) {
         let brokers = self.sample.brokers.iter();
         let log_dirs = brokers.clone().filter_map(|(id, broker)| Some((*id, broker.log_dirs.as_deref()?)));
-        let facts = ClusterFacts {
+        let mut facts = ClusterFacts {
             at: self.sample.at,
             took_ms: self.sample.took_ms,
             requests: self.sample.requests,
@@ -223,6 +225,9 @@ impl ReplicaReport {
             features,
             volumes: BrokerVolume::worst_first(log_dirs),
         };
+        if self.is_partial {
+            facts.mark_partial();
+        }
         (facts, self.hidden)
     }
 }

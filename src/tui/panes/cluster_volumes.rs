@@ -113,11 +113,15 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
 fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
     let cluster = &state.shown().cluster;
     let mut prose = Prose::default();
-    let missing = cluster.facts.as_ref().map(crate::present::replicas::facts::ClusterFacts::without_volumes);
+    let complete = cluster.facts.as_ref().filter(|it| !it.is_partial());
+    let missing = complete.map(crate::present::replicas::facts::ClusterFacts::without_volumes);
     match (&cluster.lost, missing) {
         (Some((_, cause)), _) => {
             prose.text(format!("No broker answers: {cause}"), theme.warn);
             prose.text("Press r to try again, or v for the volumes of this host.", theme.text);
+        }
+        (None, None) if state.setup.subject == crate::app::state::Subject::Recording => {
+            prose.text("The log dirs of the other brokers were not recorded at this time.", theme.text);
         }
         (None, None) => {
             prose.text("Asking the brokers for their log dirs.", theme.busy);

@@ -121,7 +121,7 @@ pub(super) fn find(broker: &Path, name: &str) -> PathBuf {
     dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
 }
 
-fn write_partition(dir: &Path, topic_id: [u8; 16], segments: i32) {
+pub(super) fn write_partition(dir: &Path, topic_id: [u8; 16], segments: i32) {
     fs::create_dir(dir).unwrap();
     let metadata = format!("version: 0\ntopic_id: {}", Uuid(topic_id));
     fs::write(dir.join("partition.metadata"), metadata).unwrap();
@@ -192,7 +192,7 @@ pub(super) fn commit(group: &str, topic: &str, partition: i32) -> Pair {
 }
 
 /// Encodes version 0 of a `TopicRecord`.
-fn topic_record(name: &str, id: [u8; 16]) -> Vec<u8> {
+pub(super) fn topic_record(name: &str, id: [u8; 16]) -> Vec<u8> {
     let len = u8::try_from(name.len() + 1).unwrap();
     [&[1, 2, 0, len][..], name.as_bytes(), &id, &[0]].concat()
 }

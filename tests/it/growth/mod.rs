@@ -7,6 +7,8 @@ mod fastest_step;
 mod node;
 mod output;
 pub(crate) mod reads;
+mod traffic;
+mod wide_cluster;
 
 use std::fs;
 use std::path::Path;

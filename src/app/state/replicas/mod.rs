@@ -16,6 +16,7 @@ pub(crate) use table::ReplicaPage;
 pub use table::{ReplicaKey, ReplicaScope, ReplicaTable};
 
 use super::State;
+use crate::app::{PaneId, cluster_volumes};
 use crate::observe::cluster::HiddenTopics;
 use crate::terms::Timestamp;
 
@@ -38,6 +39,16 @@ pub(crate) fn local_broker(state: &State) -> Option<&BrokerSummary> {
     }
     let mut brokers = state.view.replicas.summary().brokers.iter();
     brokers.find(|broker| broker.is_local)
+}
+
+/// Checks whether the view in front shows replicas that do not concern this host's broker.
+pub(crate) fn shows_other_brokers(state: &State) -> bool {
+    let table = &state.view.replicas;
+    let lists_others = || match table.page() {
+        ReplicaPage::Broker(id) => table.summary().brokers.iter().all(|it| it.id != id || !it.is_local),
+        ReplicaPage::Brokers | ReplicaPage::List => table.scope == ReplicaScope::Cluster,
+    };
+    state.view.pane == PaneId::Replicas && lists_others() || cluster_volumes::is_in_front(state)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::{MetadataImage, PartitionImage};
-use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::cluster::{InSyncIn, ReplicaRow, concerns};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::TopicPartition;
 
@@ -20,12 +20,21 @@ pub struct StoredReplicas {
 impl StoredReplicas {
     /// Extracts the state from `image`. `node_id` is the id of this host's broker.
     pub fn new(image: &MetadataImage, node_id: Option<i32>) -> Self {
-        let mut rows = Vec::new();
+        Self::concerning(None, image, node_id)
+    }
+
+    /// Extracts only the partitions that concern the broker in `focus`, if there is one.
+    pub(crate) fn concerning(focus: Option<i32>, image: &MetadataImage, node_id: Option<i32>) -> Self {
+        let (mut rows, mut is_partial) = (Vec::new(), false);
         for (name, topic) in image.topics() {
             let min_isr = image.topic_config(name, MIN_ISR);
             let min_isr = min_isr.or_else(|| image.broker_config(None, MIN_ISR));
             let min_isr: Option<usize> = min_isr.and_then(|text| text.parse().ok());
             for (number, partition) in topic.partitions.numbered() {
+                if !concerns(focus, &partition.replicas, partition.leader) {
+                    is_partial = true;
+                    continue;
+                }
                 for &broker in &partition.replicas {
                     let key = TopicPartition::new(name, *number);
                     rows.push(row(key, broker, partition, min_isr));
@@ -33,21 +42,23 @@ impl StoredReplicas {
             }
         }
         let unfenced = image.brokers().filter(|(_, broker)| !broker.fenced);
-        Self {
-            facts: ClusterFacts {
-                at: image.timestamp,
-                took_ms: 0,
-                requests: 0,
-                found_by: "the metadata log on disk".to_owned(),
-                node_id,
-                brokers: unfenced.map(|(id, _)| (id, None)).collect(),
-                rows,
-                forecasts: BTreeMap::new(),
-                quorum: None,
-                features: BTreeMap::new(),
-                volumes: Vec::new(),
-            },
+        let mut facts = ClusterFacts {
+            at: image.timestamp,
+            took_ms: 0,
+            requests: 0,
+            found_by: "the metadata log on disk".to_owned(),
+            node_id,
+            brokers: unfenced.map(|(id, _)| (id, None)).collect(),
+            rows,
+            forecasts: BTreeMap::new(),
+            quorum: None,
+            features: BTreeMap::new(),
+            volumes: Vec::new(),
+        };
+        if is_partial {
+            facts.mark_partial();
         }
+        Self { facts }
     }
 }
 

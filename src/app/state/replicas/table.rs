@@ -160,8 +160,11 @@ impl ReplicaTable {
     }
 
     pub(crate) fn set_stored(&mut self, stored: Arc<StoredReplicas>) {
-        self.stored = Some(stored);
-        self.touch();
+        // The two extents are read in threads of their own, which may end in any order.
+        if self.stored.is_none() || !stored.facts.is_partial() {
+            self.stored = Some(stored);
+            self.touch();
+        }
     }
 
     /// Returns the selected broker and its place. Until the user selects one, it is the one most in need of attention.

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
+pub(crate) use self::hidden::partitions_in;
 use crate::client::KafkaError;
 use crate::client::{Address, Client, ClientError, network};
 use crate::cluster::MetadataImage;

@@ -1,0 +1,83 @@
+//! Measures the idle dashboard against 60 scripted brokers with 50,000 partitions, 500 of them on this host.
+//!
+//! `cargo bench --bench cluster [-- few|many]`: this host's partitions belong to 5 topics, or to all 500.
+//! `KRESCUE_BINARY` names another binary to measure. Nothing is asserted; `tests/it/growth/traffic.rs` does that.
+#![expect(
+    clippy::print_stdout,
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    reason = "a bench prints, and fails by panicking"
+)]
+
+#[expect(dead_code, reason = "shared with the tests")]
+#[path = "../tests/it/growth/clusters.rs"]
+mod clusters;
+#[expect(dead_code, reason = "shared with the tests")]
+#[path = "../tests/it/support/lock.rs"]
+mod lock;
+#[path = "../tests/it/support/screen_text.rs"]
+mod screen_text;
+#[expect(dead_code, reason = "shared with the tests")]
+#[path = "../tests/it/support/terminal.rs"]
+mod terminal;
+#[path = "../tests/it/growth/wide_cluster.rs"]
+mod wide_cluster;
+
+use std::time::{Duration, Instant};
+
+use portable_pty::CommandBuilder;
+use terminal::Terminal;
+use wide_cluster::{Layout, METADATA, WideCluster};
+
+/// Long enough to include the requests that the dashboard repeats once a minute, twice.
+const IDLE: Duration = Duration::from_secs(130);
+const MEMORY_TARGET_MIB: u64 = 128;
+const SAMPLE_TARGET_KB: usize = 1_000;
+
+fn main() {
+    let names: Vec<String> = std::env::args().skip(1).filter(|it| !it.starts_with('-')).collect();
+    for (name, topics_here) in [("few", 5), ("many", 500)] {
+        if names.is_empty() || names.iter().any(|it| it == name) {
+            println!("500 partitions of {topics_here} topics here, idle for {IDLE:?} on the overview");
+            measure(Layout { brokers: 60, peers: 59, topics: 500, topics_here, partitions_here: 500 / topics_here });
+        }
+    }
+}
+
+fn measure(layout: Layout) {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = WideCluster::start(layout, folder.path());
+    let _lock = lock::hold_lock(&folder.path().join("data"));
+    let binary = std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let mut command = CommandBuilder::new(std::fs::canonicalize(binary).unwrap());
+    command.args(["--config", "server.properties", "--state-dir", "state", "--kafka-version", "4.4.0"]);
+    command.cwd(folder.path());
+    command.env("HOME", folder.path());
+    let mut terminal = Terminal::open(command, (200, 50));
+    let start = Instant::now();
+    while let Some(left) = IDLE.checked_sub(start.elapsed())
+        && let Ok(output) = terminal.output.recv_timeout(left)
+    {
+        terminal.screen.process(&output);
+    }
+    terminal.see("all in sync");
+    let peak = peak_memory_kib(terminal.child.process_id().unwrap()) >> 10;
+    println!("  peak memory: {peak} MiB (target {MEMORY_TARGET_MIB} MiB)");
+    let mut sizes: Vec<_> = cluster.sample_sizes().iter().map(|bytes| bytes / 1000).collect();
+    sizes.sort_unstable();
+    let (samples, total) = (sizes.len(), sizes.iter().sum::<usize>());
+    let (median, mean, largest) = (sizes[samples / 2], total / samples, sizes[samples - 1]);
+    println!(
+        "  {samples} samples: median {median} kB (target {SAMPLE_TARGET_KB} kB), mean {mean} kB, largest {largest} kB"
+    );
+    let whole = cluster.script().exchanges.iter().filter(|it| it.api == METADATA && it.is_for_all).count();
+    println!("  requests for the metadata of all topics: {whole}");
+    terminal.type_keys("q");
+    terminal.end();
+}
+
+fn peak_memory_kib(pid: u32) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
+    line.split_whitespace().nth(1).unwrap().parse().unwrap()
+}

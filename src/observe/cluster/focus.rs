@@ -1,0 +1,170 @@
+//! Samples the partitions that concern one broker, at a cost that does not grow with the cluster.
+//!
+//! Kafka describes only whole topics, so the topics of one broker can be as large as the cluster. Their metadata is
+//! therefore kept between samples. A sample describes the topics whose offsets suggest a change, and the others in turns.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::poll::{Coverage, add_eligible, measure};
+use super::row::ReplicaRow;
+use super::sample::{ClusterSample, Configs};
+use crate::client::{Client, ClientError, ClusterMetadata};
+use crate::terms::{Order, Timestamp, TopicPartition};
+
+/// The partitions that a usual sample describes. Each takes about 45 bytes.
+const PARTITIONS_PER_SAMPLE: usize = 4_000;
+/// The interval at which a larger cluster is described completely, to find leaderless partitions elsewhere.
+const SURVEY_INTERVAL_MS: i64 = 60_000;
+/// A follower that lags by less than this many ms is not about to leave the ISR.
+const USUAL_LAG_MS: u64 = 1_000;
+
+/// Checks whether a partition counts for the verdict on `broker`: it has a replica there, or no leader.
+/// Without a broker, every partition counts.
+pub(crate) fn concerns(broker: Option<i32>, replicas: &[i32], leader: Option<i32>) -> bool {
+    leader.is_none() || broker.is_none_or(|id| replicas.contains(&id))
+}
+
+/// The metadata of the partitions that concern a broker.
+#[derive(Debug)]
+pub(crate) struct BrokerFocus {
+    pub(crate) broker: i32,
+    metadata: ClusterMetadata,
+    /// Every topic of the cluster.
+    topics: BTreeMap<String, DescribedTopic>,
+    /// When all topics were last described.
+    surveyed_at: Option<Timestamp>,
+    /// The topics that the next sample must describe.
+    suspects: BTreeSet<String>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct DescribedTopic {
+    partitions: usize,
+    at: Timestamp,
+}
+
+impl BrokerFocus {
+    pub(crate) fn new(broker: i32) -> Self {
+        Self {
+            broker,
+            metadata: ClusterMetadata::default(),
+            topics: BTreeMap::new(),
+            surveyed_at: None,
+            suspects: BTreeSet::new(),
+        }
+    }
+
+    /// Makes the next sample describe all topics.
+    pub(crate) fn expire(&mut self) {
+        self.surveyed_at = None;
+    }
+
+    /// Checks whether the cluster has partitions that the last sample left out.
+    pub(crate) fn is_partial(&self) -> bool {
+        self.cluster_partitions() > self.metadata.partitions.len()
+    }
+
+    /// Measures all replicas of the partitions that concern the broker.
+    pub(crate) async fn sample(
+        &mut self,
+        client: &Arc<Client>,
+        configs: &Configs,
+        clock: fn() -> Timestamp,
+    ) -> Result<ClusterSample, ClientError> {
+        let described = async {
+            self.refresh(client, clock()).await?;
+            let coverage = if self.is_partial() { Coverage::Around(self.broker) } else { Coverage::AllBrokers };
+            Ok((self.metadata.clone(), coverage))
+        };
+        measure(client, described, configs, clock).await
+    }
+
+    /// Notes the topics whose leader, ISR or assignment may be changing, as `sample` and its `rows` show.
+    pub(crate) fn note_changes(&mut self, sample: &ClusterSample, rows: &[ReplicaRow]) {
+        let may_change = |row: &&ReplicaRow| {
+            // Only the leader reports a high watermark.
+            !sample.high_watermarks.contains_key(&row.partition)
+                || row.is_in_sync() != row.log_end.is_some()
+                || row.lag_records > Some(0) && row.lag_ms.is_none_or(|ms| ms >= USUAL_LAG_MS)
+        };
+        let dirs = sample.brokers.get(&self.broker).and_then(|it| it.log_dirs.as_ref());
+        let held = dirs.into_iter().flatten().flat_map(|dir| &dir.replicas).map(|it| &it.partition);
+        let new = held.filter(|it| !sample.metadata.partitions.contains_key(it));
+        self.suspects = topics_of(rows.iter().filter(may_change).map(|row| &row.partition).chain(new));
+    }
+
+    fn cluster_partitions(&self) -> usize {
+        self.topics.values().map(|it| it.partitions).sum()
+    }
+
+    async fn refresh(&mut self, client: &Client, now: Timestamp) -> Result<(), ClientError> {
+        if let Some(topics) = self.due_topics(now) {
+            let answer = client.metadata(Some(&Vec::from_iter(topics.iter().cloned()))).await?;
+            let ids = |it: &ClusterMetadata| it.brokers.iter().map(|broker| broker.id).collect::<BTreeSet<_>>();
+            // A broker that comes or goes changes leaders and ISRs in any topic.
+            if ids(&answer) == ids(&self.metadata) {
+                return self.replace(client, answer, |topic| topics.contains(topic), now).await;
+            }
+        }
+        self.replace(client, client.metadata(None).await?, |_| true, now).await?;
+        self.surveyed_at = Some(now);
+        Ok(())
+    }
+
+    /// Returns the topics to describe, or `None` for all topics of the cluster.
+    fn due_topics(&self, now: Timestamp) -> Option<BTreeSet<String>> {
+        let age = now.0.saturating_sub(self.surveyed_at?.0);
+        if !(0..SURVEY_INTERVAL_MS).contains(&age) || self.cluster_partitions() <= PARTITIONS_PER_SAMPLE {
+            return None;
+        }
+        let ours = topics_of(self.metadata.partitions.keys());
+        let mut waiting: Vec<_> =
+            ours.difference(&self.suspects).filter_map(|it| self.topics.get_key_value(it)).collect();
+        waiting.order_by_key(|(_, topic)| topic.at);
+        let (mut due, mut partitions) = (self.suspects.clone(), 0);
+        for (name, topic) in waiting {
+            if partitions >= PARTITIONS_PER_SAMPLE {
+                break;
+            }
+            partitions += topic.partitions;
+            due.insert(name.clone());
+        }
+        Some(due)
+    }
+
+    /// Replaces what is known of the requested topics with `answer`.
+    async fn replace(
+        &mut self,
+        client: &Client,
+        mut answer: ClusterMetadata,
+        was_requested: impl Fn(&String) -> bool,
+        at: Timestamp,
+    ) -> Result<(), ClientError> {
+        let mut described = BTreeMap::new();
+        for (partition, known) in std::mem::take(&mut answer.partitions) {
+            described.entry(partition.topic.clone()).or_insert(DescribedTopic { partitions: 0, at }).partitions += 1;
+            if concerns(Some(self.broker), &known.replicas, known.leader) {
+                answer.partitions.insert(partition, known);
+            }
+        }
+        // Only a replica outside the ISR can be in the ELR.
+        let incomplete = answer.partitions.iter().filter(|(_, it)| it.isr.len() < it.replicas.len());
+        let incomplete = Vec::from_iter(topics_of(incomplete.map(|(partition, _)| partition)));
+        if !incomplete.is_empty() {
+            add_eligible(client, &mut answer, Some(&incomplete)).await?;
+        }
+        let ours = topics_of(answer.partitions.keys());
+        answer.topic_ids.retain(|topic, _| ours.contains(topic));
+        let before = std::mem::replace(&mut self.metadata, answer);
+        self.metadata.partitions.extend(before.partitions.into_iter().filter(|(it, _)| !was_requested(&it.topic)));
+        self.metadata.topic_ids.extend(before.topic_ids.into_iter().filter(|(topic, _)| !was_requested(topic)));
+        self.topics.retain(|topic, _| !was_requested(topic));
+        self.topics.extend(described);
+        Ok(())
+    }
+}
+
+fn topics_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> BTreeSet<String> {
+    partitions.map(|it| it.topic.clone()).collect()
+}
