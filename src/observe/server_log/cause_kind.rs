@@ -27,6 +27,8 @@ pub(crate) enum CauseKind {
     AgentPort,
     /// The controllers refused the broker, or could not be reached.
     Registration,
+    /// A running node has no active controller.
+    LostQuorum,
     /// A write was refused because of `min.insync.replicas`.
     MinIsr,
     /// A peer sent TLS to a plaintext listener.

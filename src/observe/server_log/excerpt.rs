@@ -3,13 +3,17 @@
 use super::cause::{cause, java_line, jvm_failure, needed_frame, nested_cause};
 use super::event::{BootEvent, capped};
 
+/// The JVM gives the reason on the next line.
+pub(super) const VM_FAILED: &str = "Error occurred during initialization of VM";
 /// Parts of the lines with which a shell, an image's entry point or the `java` launcher gives up.
-const LAUNCH_ERRORS: [&str; 15] = [
+const LAUNCH_ERRORS: [&str; 18] = [
     "Error: ",
     "Error opening zip file",
     ": unbound variable",
-    "Error occurred during initialization of VM",
+    VM_FAILED,
     "Could not reserve enough space",
+    "Could not allocate compressed class space",
+    "os::commit_memory(",
     "Unrecognized VM option",
     "Invalid maximum heap size",
     "Initial heap size set to a larger value",
@@ -18,6 +22,7 @@ const LAUNCH_ERRORS: [&str; 15] = [
     ": Permission denied",
     ": Read-only file system",
     ": No space left on device",
+    ": Disk quota exceeded",
     ": No such file or directory",
     "java: not found",
 ];

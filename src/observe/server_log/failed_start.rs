@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::cause::detail;
 use super::event::capped;
+use super::excerpt::VM_FAILED;
 use super::failure::add_detail;
 use super::journal::{self, STARTED_ID, STARTING_ID, field, time};
 use super::last_run::{LastRun, RunEnd};
@@ -66,10 +67,16 @@ impl FailedStart {
 fn error_line(entries: &[Value]) -> Option<String> {
     let output = entries.iter().filter(|it| field(it, "_PID") != "1").map(|it| field(it, "MESSAGE"));
     let mut lines = output.clone().filter(|it| !it.is_empty() && !it.starts_with(char::is_whitespace));
-    let is_error = |line: &&str| ["Error", "Exception", "Unrecognized"].iter().any(|it| line.contains(it));
+    let is_error =
+        |line: &&str| ["Error", "Exception", "Unrecognized", "insufficient memory"].iter().any(|it| line.contains(it));
     let first = lines.clone().find(is_error).or_else(|| lines.next_back())?;
     let mut error = capped(first).to_owned();
     let later = output.skip_while(|it| *it != first).skip(1);
+    if first == VM_FAILED
+        && let Some(reason) = later.clone().next()
+    {
+        error = format!("{error}; {}", capped(reason));
+    }
     let trace = later.take_while(|it| it.starts_with(char::is_whitespace) || it.starts_with("Caused by"));
     for more in trace.filter_map(detail) {
         add_detail(&mut error, &more);
@@ -83,6 +90,13 @@ mod tests {
 
     use super::*;
     use crate::observe::server_log::CauseKind;
+
+    #[test]
+    fn the_reason_of_a_jvm_without_memory_is_kept() {
+        let reason = "Could not reserve enough space for 8388608KB object heap";
+        let entries = [VM_FAILED, reason].map(|line| json!({"MESSAGE": line}));
+        assert!(error_line(&entries).unwrap().ends_with(reason));
+    }
 
     #[test]
     fn a_jvm_that_aborts_in_an_agent_is_a_failed_start() {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::cause::{cause, nested_cause};
 use super::cause_kind::CauseKind;
-use super::event::capped;
+use super::event::{RAFT_CLIENT, capped};
 use super::last_run::{journal_end, log_end, zone_ms};
 use super::layout::{Entry, FIRST_MESSAGE, Splitter, pattern};
 use super::line::{Level, LineTime, LogLine};
@@ -98,6 +98,8 @@ pub(crate) struct Symptoms {
     /// Whether a line shows that the broker was up.
     pub(crate) is_serving: bool,
     is_starting: bool,
+    /// Whether the last change of the Raft state left this node without a leader.
+    lacks_raft_leader: bool,
     open: Option<OpenLine>,
     last: Option<LineTime>,
 }
@@ -174,10 +176,25 @@ impl Symptoms {
         if message.contains("]: Starting") {
             self.fetcher_start(message);
         }
+        let level = if self.shows_lost_quorum(message) { Level::Error } else { level };
         if level >= Level::Warn {
             let (message, exception) = (capped(message).to_owned(), String::new());
             self.open = Some(OpenLine { level, message, exception });
         }
+    }
+
+    /// Follows the Raft state. A lost quorum is over when this node leads or follows again.
+    fn shows_lost_quorum(&mut self, message: &str) -> bool {
+        let is_of_raft = message.starts_with(RAFT_CLIENT);
+        if is_of_raft && let Some(state) = after(message, "Completed transition to ") {
+            self.lacks_raft_leader = !state.starts_with("Leader") && !state.starts_with("Follower");
+            self.errors.retain(|it| self.lacks_raft_leader || it.kind != CauseKind::LostQuorum);
+        }
+        // With a leader, a heartbeat can also time out under load.
+        let may_show = is_of_raft || self.lacks_raft_leader && message.starts_with("[BrokerLifecycleManager");
+        let is_lost = may_show && CauseKind::of(message) == CauseKind::LostQuorum;
+        self.is_serving |= is_lost;
+        is_lost
     }
 
     fn note_serving(&mut self, text: &str) {

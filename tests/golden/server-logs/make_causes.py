@@ -36,7 +36,7 @@ IMPATIENT = "initial.broker.registration.timeout.ms=15000\n"
 class Process:
     """A JVM with Kafka's class path."""
 
-    def __init__(self, name: str, *args: str) -> None:
+    def __init__(self, name: str, *args: str, wrapper: Sequence[str] = ()) -> None:
         self.name, self.log = name, Path(f"{name}.log")
         java = [
             *("java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-CreateCoredumpOnCrash"),
@@ -45,7 +45,7 @@ class Process:
             *("-cp", (KAFKA / "class-path.txt").read_text().strip()),
         ]
         with self.log.open("w") as log:
-            self.child = subprocess.Popen([*java, *args], stdout=log, stderr=log)
+            self.child = subprocess.Popen([*wrapper, *java, *args], stdout=log, stderr=log)
 
     def until(self, text: str) -> None:
         while text not in self.log.read_text():
@@ -141,6 +141,47 @@ def signal() -> None:
             waiting.save()
 
 
+def formatted(name: str, settings: str = "") -> str:
+    Path(name).mkdir(exist_ok=True)
+    Path(name, "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={CLUSTER}\n")
+    return configure(name, BROKER + settings)
+
+
+def stored_id() -> None:
+    Process("stored-id", "kafka.Kafka", formatted("stored-id", "node.id=2")).save()
+
+
+def memory() -> None:
+    limit = ("prlimit", f"--as={4 << 30}")
+    Process("memory-reserve", "-Xmx8g", "kafka.Kafka", formatted("memory-reserve"), wrapper=limit).save()
+    Process("memory-classes", "-Xmx3g", "kafka.Kafka", formatted("memory-classes"), wrapper=limit).save()
+    broker("memory-commit", jvm=["-Xms900g", "-Xmx900g"]).save()
+
+
+def quota() -> None:
+    """Few kernels have quotas on tmpfs, so strace gives the writes to one file the error of an exceeded quota."""
+    inject = ("strace", "-f", "--seccomp-bpf", "-o/dev/null", "-etrace=write", "-einject=write:error=EDQUOT")
+    file = "/srv/quota/__cluster_metadata-0/quorum-state.tmp"
+    Process("quota", "kafka.Kafka", formatted("quota"), wrapper=(*inject, "-P", file)).save()
+
+
+def quorum() -> None:
+    """One of two voters is killed under the other, which is then restarted alone."""
+    voters = "controller.quorum.voters=1@127.0.0.1:9095,2@127.0.0.1:9096\n"
+    both = f"{voters}process.roles=broker,controller\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9095\n"
+    peer = f"{BROKER}{voters}process.roles=controller\nnode.id=2\nlisteners=CONTROLLER://127.0.0.1:9096"
+    configs = [configure("no-quorum", BROKER + both), configure("voter", peer)]
+    for config in configs:
+        formatter("format", config, CLUSTER).child.wait()
+    node, voter = (Process(name, "kafka.Kafka", it) for name, it in zip(("quorum-lost", "voter"), configs))
+    node.until(STARTED)
+    voter.child.kill()
+    node.until("Unable to send a heartbeat")
+    node.child.kill()
+    node.save()
+    Process("no-quorum", "kafka.Kafka", configure("no-quorum", BROKER + both + IMPATIENT)).save()
+
+
 def main() -> None:
     if os.getpid() != 1:
         sys.exit(__doc__)
@@ -153,7 +194,7 @@ def main() -> None:
     config = configure("controller", f"{BROKER}process.roles=controller\nnode.id=9\nlisteners=CONTROLLER://127.0.0.1:9093")
     formatter("format", config, CLUSTER).child.wait()
     Process("controller", "kafka.Kafka", config).until(STARTED)
-    for case in (agents, signal, settings, host_name, login, registration):
+    for case in (agents, signal, settings, host_name, login, registration, stored_id, memory, quota, quorum):
         if case.__name__ in (sys.argv[4:] or [case.__name__]):
             case()
 

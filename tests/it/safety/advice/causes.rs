@@ -9,7 +9,7 @@ use crate::support::sweep;
 
 const VERSIONS: [&str; 2] = ["3.9.1", "4.4.0"];
 /// Each fault, a part of Kafka's output that must be quoted, and a part of the step.
-const FAULTS: [(&str, &str, &str); 15] = [
+const FAULTS: [(&str, &str, &str); 21] = [
     ("node-id", "DUPLICATE_BROKER", "node.id"),
     ("cluster-id", "INCONSISTENT_CLUSTER", "another cluster id"),
     ("controller-name", "controller.invalid", "not resolve"),
@@ -25,6 +25,12 @@ const FAULTS: [(&str, &str, &str); 15] = [
     ("agent-config", "missing.yml", "-javaagent"),
     ("agent-port", "already in use", "port of a -javaagent"),
     ("tls-self-test", "PKIX path", "ssl.truststore.location"),
+    ("stored-id", "Stored node id 1", "another broker"),
+    ("quota", "Disk quota exceeded", "disk quota"),
+    ("memory-reserve", "object heap", "could not get its heap"),
+    ("memory-classes", "class space", "could not get memory"),
+    ("memory-commit", "insufficient memory", "could not get memory"),
+    ("no-quorum", "controller quorum", "majority"),
 ];
 
 fn real(version: &str, fault: &str) -> String {
@@ -117,5 +123,19 @@ fn an_unknown_error_takes_no_cause_from_the_errors_around_it() {
             assert!(summary["text"].to_string().contains("class java.lang.Runtime"), "{summary}");
             assert!(summary["next"].is_null() && summary["losses"] == 0, "{summary}");
         }
+    }
+}
+
+#[test]
+fn a_lost_quorum_is_named_until_the_node_has_a_leader_again() {
+    let is_named = |log: &str| watch_with(log, &["--json"]).summary()["next"].to_string().contains("majority");
+    for version in VERSIONS {
+        let log = real(version, "quorum-lost");
+        assert!(is_named(&log), "{version}");
+        assert!(is_named(&only_lines(&log, |it| it.contains("majority"))), "{version}");
+        assert!(is_named(&only_lines(&log, |it| !it.contains("majority"))), "{version}");
+        assert!(!is_named(&only_lines(&log, |it| !it.contains("[RaftManager"))), "{version}");
+        let elected = only_lines(&log, |it| it.contains("Completed transition to Leader"));
+        assert!(!is_named(&(log + &elected)), "{version}");
     }
 }
