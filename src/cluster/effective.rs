@@ -51,6 +51,15 @@ impl SettingsTable {
         Self { base: base.filter_map(|key| broker_setting(*key, levels)).collect(), overrides, reported: told }
     }
 
+    /// Removes the broker's levels whose values are unknown, and the settings that such a level decides.
+    pub(crate) fn without_levels(mut self, is_unknown: impl Fn(ConfigSource) -> bool) -> Self {
+        self.base.retain_mut(|setting| {
+            setting.behind.retain(|it| !is_unknown(it.source));
+            !is_unknown(setting.in_force.source)
+        });
+        self
+    }
+
     /// Checks whether the broker sets the timestamps of a topic's records.
     pub(crate) fn uses_broker_time(&self, topic: &str) -> bool {
         let mut settings = self.of(topic).into_iter();

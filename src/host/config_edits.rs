@@ -70,11 +70,15 @@ pub(super) fn find(context: &Context, host: &Host) -> Option<ConfigEdits> {
     let stat = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
     let began = jvm_began_ms(pid)?;
     let is_later = |seconds: i64| seconds.saturating_mul(1000) >= began + SLACK_MS;
-    if !is_later(stat.ctime()) {
-        return None;
-    }
-    // A new owner or mode changes only the ctime, but so does a copy that keeps its time.
-    compare(context, host, path).or_else(|| is_later(stat.mtime()).then_some(ConfigEdits::Unknown))
+    // A link on the way may have been pointed at an older file. The links in /proc have no meaningful time.
+    let links = path
+        .ancestors()
+        .filter(|it| !it.starts_with("/proc"))
+        .filter_map(|it| it.symlink_metadata().ok())
+        .filter(std::fs::Metadata::is_symlink);
+    // The mtime proves nothing: a rename keeps it, and so do many tools that deploy files.
+    let is_changed = links.chain([stat]).any(|it| is_later(it.ctime()));
+    is_changed.then(|| compare(context, host, path).unwrap_or(ConfigEdits::Unknown))
 }
 
 fn compare(context: &Context, host: &Host, path: &Path) -> Option<ConfigEdits> {

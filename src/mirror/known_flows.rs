@@ -25,6 +25,13 @@ pub enum VersionSource {
     Assumed,
 }
 
+impl VersionSource {
+    /// Checks whether the version is a fact. Otherwise it only selects the rules that krescue computes with.
+    pub(crate) fn is_known(self) -> bool {
+        matches!(self, Self::Given | Self::Status)
+    }
+}
+
 // These texts are the values of the JSON field `mm2_version_source`, so they must not change.
 impl std::fmt::Display for VersionSource {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

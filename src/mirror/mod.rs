@@ -58,6 +58,7 @@ pub use headroom::{Headroom, RetainedBy};
 pub use hidden::{HiddenMirror, MirrorEvidence, hidden_mirrors, may_be_mirrored, shows_a_mirror};
 pub use known_flows::{VersionSource, flows_of_connectors, known_flows, version_of};
 pub use lag::{FlowStatus, PartitionLag, flow_status, partition_lag};
+pub(crate) use lint::lint_with_version;
 pub use lint::{Lint, LintReport, LintSeverity, SkippedLint, lint};
 pub(crate) use lint::{POLICY_SPLIT, rate};
 pub use policy::{HEARTBEATS, PolicyClass, ReplicationPolicy};

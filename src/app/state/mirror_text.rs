@@ -5,7 +5,7 @@ use crate::app::state::mirror_view::Item;
 use crate::app::state::{MirrorPage, MirrorView, State};
 use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
 use crate::present::explain;
-use crate::present::mirror::summary::version_basis;
+use crate::present::mirror::summary::version_text;
 use crate::present::mirror::text::{partition, position};
 use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
 use crate::present::text::{age, count, offset, plural, recent_age, sentence};
@@ -269,10 +269,7 @@ pub(crate) fn details(state: &State) -> Vec<Note> {
         return why_empty(&state.view.mirror);
     };
     let flow = state.view.mirror.selected_item().and_then(|it| it.flow(world));
-    let version = flow.map(|flow| {
-        let basis = version_basis(flow.version.1);
-        format!("MirrorMaker 2 version: {} ({basis})", flow.version.0)
-    });
+    let version = flow.map(|flow| format!("MirrorMaker 2 version: {}", version_text(flow.version.0, flow.version.1)));
     let sources = world.sources.iter().map(|it| format!("Source {it}"));
     let background = version.into_iter().chain(sources).map(|it| Tone::Plain.note(it));
     [Tone::Plain.note(name)].into_iter().chain(notes).chain(background).collect()

@@ -70,6 +70,7 @@ pub(crate) struct FlowLine {
     pub(crate) settings: &'static str,
     pub(crate) mm2_version: String,
     pub(crate) mm2_version_source: String,
+    pub(crate) mm2_version_known: bool,
     /// Topics that are copied.
     pub(crate) topics: u64,
     pub(crate) partitions: u64,
@@ -109,6 +110,7 @@ impl FlowLine {
             },
             mm2_version: flow.version.to_string(),
             mm2_version_source: source.to_string(),
+            mm2_version_known: source.is_known(),
             topics: status.copied_topics() as u64,
             partitions: status.partitions.len() as u64,
             behind: is_known.then_some(behind),

@@ -7,7 +7,7 @@ use super::rule::Rules;
 use crate::mirror::deployment::{Deployment, setting};
 use crate::mirror::filter::NamePattern;
 use crate::mirror::flow::{Flow, FlowName, SyncsLocation};
-use crate::mirror::known_flows::flows_of_connectors;
+use crate::mirror::known_flows::{VersionSource, flows_of_connectors};
 use crate::mirror::policy::PolicyClass;
 use crate::terms::{CommandLine, KafkaVersion};
 
@@ -171,23 +171,47 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
     }
 }
 
+/// The bugs in offset translation, each with the release that fixed it.
+const TRANSLATION_BUGS: [(KafkaVersion, &str); 4] = [
+    (
+        KafkaVersion::new(3, 3, 0),
+        "does not translate offsets of partitions without a sync, so groups may skip records or land past the log end",
+    ),
+    (
+        KafkaVersion::new(3, 4, 1),
+        "extrapolates offsets from the last sync, so groups skip records with compaction or transactions",
+    ),
+    (KafkaVersion::new(3, 5, 2), "keeps too few syncs, so groups replay far more than necessary"),
+    (
+        KafkaVersion::new(3, 7, 0),
+        "writes no sync for the last records of an idle topic, so groups stay up to offset.lag.max behind",
+    ),
+];
+
 fn version(rules: &mut Rules<'_>, flow: &Flow) {
-    let text = if flow.version < KafkaVersion::new(3, 3, 0) {
-        "does not translate offsets of partitions without a sync, so groups may skip records or \
-         land past the log end"
-    } else if flow.version < KafkaVersion::new(3, 4, 1) {
-        "extrapolates offsets from the last sync, so groups skip records with compaction or \
-         transactions"
-    } else if flow.version < KafkaVersion::new(3, 5, 2) {
-        "keeps too few syncs, so groups replay far more than necessary"
-    } else if flow.version < KafkaVersion::new(3, 7, 0) {
-        "writes no sync for the last records of an idle topic, so groups stay up to \
-         offset.lag.max behind"
-    } else {
-        return;
-    };
-    let text = format!("MirrorMaker 2 {} {text}.", flow.version);
-    rules.add_for_flow("W-VER", flow, None, text, "Upgrade MirrorMaker 2 to 3.7.1 or later.");
+    match rules.version_source(flow) {
+        VersionSource::Given | VersionSource::Status => {
+            if let Some((_, bug)) = TRANSLATION_BUGS.iter().find(|(fixed, _)| flow.version < *fixed) {
+                let text = format!("MirrorMaker 2 {} {bug}.", flow.version);
+                rules.add_for_flow("W-VER", flow, None, text, "Upgrade MirrorMaker 2 to 3.7.1 or later.");
+            }
+        }
+        VersionSource::StatusWithout => {
+            let bugs = TRANSLATION_BUGS.iter().rev().map(|(fixed, bug)| format!(" Before {fixed}, it {bug}."));
+            let text = format!(
+                "MirrorMaker 2 reports no version, so it may be any release up to 4.0.{}",
+                bugs.collect::<Vec<_>>().concat()
+            );
+            let next = "Name the version with --mm2-version. Upgrade a release before 3.7.1.";
+            rules.add_for_flow("W-VER", flow, None, text, next);
+        }
+        VersionSource::Assumed => {
+            rules.skip(
+                &["W-VER"],
+                "MirrorMaker 2's version (--mm2-version): before 3.7, groups may skip or replay records",
+            );
+        }
+    }
 }
 
 /// Compares the properties file with the configuration in effect.

@@ -235,15 +235,19 @@ fn spelling(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: 
 }
 
 fn old_key(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: Option<String>) {
-    let Some(version) = rules.flows.iter().map(|flow| flow.version).max() else {
+    let Some(flow) = rules.flows.iter().max_by_key(|flow| (rules.version_source(flow).is_known(), flow.version)) else {
         return;
     };
-    if key.ends_with(".blacklist") && version >= KafkaVersion::new(4, 0, 0) {
-        let text = format!("{} is ignored since Kafka 4.0 (this is {version}).", property.key);
+    let version = rules.version_source(flow).is_known().then_some(flow.version);
+    let this = version.map_or_else(|| "this version is unknown".to_owned(), |it| format!("this is {it}"));
+    if key.ends_with(".blacklist") && version.is_none_or(|it| it >= KafkaVersion::new(4, 0, 0)) {
+        let text = format!("{} is ignored since Kafka 4.0 ({this}).", property.key);
         let next = format!("Use {}.", key.replace(".blacklist", ".exclude"));
         rules.add("W-OLDKEY", place, text, next);
-    } else if key.ends_with(".exclude") && version < KafkaVersion::new(2, 7, 0) {
-        let text = format!("{} is ignored before Kafka 2.7 (this is {version}).", property.key);
+    } else if key.ends_with(".exclude") && version.is_none() {
+        rules.skip(&["W-OLDKEY"], "MirrorMaker 2's version (--mm2-version): before 2.7, .exclude keys are ignored");
+    } else if key.ends_with(".exclude") && version < Some(KafkaVersion::new(2, 7, 0)) {
+        let text = format!("{} is ignored before Kafka 2.7 ({this}).", property.key);
         let next = format!("Use {}.", key.replace(".exclude", ".blacklist"));
         rules.add("W-OLDKEY", place, text, next);
     }

@@ -14,4 +14,5 @@ mod rule;
 mod tasks;
 
 pub(crate) use connectors::POLICY_SPLIT;
+pub(crate) use rule::lint_with_version;
 pub use rule::{Lint, LintReport, LintSeverity, SkippedLint, lint};

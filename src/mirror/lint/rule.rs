@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{config, connectors, copies, foreign, groups, keys, live, names};
 use crate::mirror::facts::{ClusterFacts, Facts};
 use crate::mirror::flow::{Flow, FlowName, FlowState};
+use crate::mirror::known_flows::{VersionSource, version_of};
 use crate::terms::Order;
 
 /// The severity of a finding.
@@ -66,6 +67,7 @@ pub struct LintReport {
 pub(super) struct Rules<'a> {
     pub(super) facts: &'a Facts,
     pub(super) flows: &'a [Flow],
+    is_version_given: bool,
     report: LintReport,
 }
 
@@ -113,15 +115,25 @@ impl<'a> Rules<'a> {
         flows.filter(|flow| flow.state == FlowState::Active)
     }
 
+    /// Returns how the version of `flow` is known.
+    pub(super) fn version_source(&self, flow: &Flow) -> VersionSource {
+        version_of(self.cluster(&flow.name.target), self.is_version_given.then_some(flow.version)).1
+    }
+
     /// Returns what is known of a cluster.
     pub(super) fn cluster(&self, alias: &str) -> Option<&'a ClusterFacts> {
         self.facts.clusters.get(alias)
     }
 }
 
-/// Applies every rule.
+/// Applies every rule. The version of each flow is taken as a fact.
 pub fn lint(facts: &Facts, flows: &[Flow]) -> LintReport {
-    let mut rules = Rules { facts, flows, report: LintReport::default() };
+    lint_with_version(facts, flows, true)
+}
+
+/// Applies every rule. A version that is neither given nor reported is unknown.
+pub(crate) fn lint_with_version(facts: &Facts, flows: &[Flow], is_version_given: bool) -> LintReport {
+    let mut rules = Rules { facts, flows, is_version_given, report: LintReport::default() };
     keys::apply(&mut rules);
     config::apply(&mut rules);
     connectors::apply(&mut rules);

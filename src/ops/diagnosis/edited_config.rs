@@ -20,7 +20,7 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         ConfigEdits::Unchanged => return None,
         ConfigEdits::Compared { edits, .. } => edits,
         ConfigEdits::Unknown => {
-            let reason = format!("{EDITED}, and the broker did not report what it runs with.");
+            let reason = "The configuration file changed after the broker started, and the broker did not report what it runs with.";
             let step = "Pass --bootstrap HOST:PORT, and --command-config FILE if the broker needs a login.";
             return Some(Diagnosis::new("config_edited", Harm::Note, reason, step));
         }

@@ -21,7 +21,8 @@ pub(super) fn problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let (edits, running) = match host.config_edits() {
         ConfigEdits::Unchanged => return None,
         ConfigEdits::Unknown => {
-            let text = "The configuration was edited after the broker started, and its effect on retention is unknown.";
+            let text =
+                "The configuration file changed after the broker started, and the effect on retention is unknown.";
             return Some(
                 warning(text.to_owned())
                     .severity(Severity::Routine)

@@ -120,6 +120,12 @@ impl EffectiveConfig {
         self.has_server_properties
     }
 
+    /// Checks whether a value of this level comes from a `server.properties` that the running broker may not have read.
+    /// That includes a default, because the edit may have removed the key.
+    pub(crate) fn may_be_edited(&self, source: ConfigSource) -> bool {
+        self.has_unknown_edits && matches!(source, ConfigSource::Static | ConfigSource::Default)
+    }
+
     /// Returns the broker's static and dynamic settings whose keys start with `prefix`.
     pub(crate) fn broker_settings_with_prefix(&self, prefix: &str) -> BTreeMap<&str, &str> {
         let dynamic = |id| self.image.iter().flat_map(move |image| image.broker_configs(id));
@@ -149,7 +155,7 @@ impl EffectiveConfig {
         }
     }
 
-    /// Returns every setting of every topic, with the levels that set it.
+    /// Returns every known setting of every topic, with the levels that set it.
     pub fn table(&self) -> SettingsTable {
         let mut overrides: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
         let image = self.image.as_deref();
@@ -165,7 +171,13 @@ impl EffectiveConfig {
             let named = named.map(|(key, value)| (key.clone(), value.clone()));
             overrides.entry(topic.clone()).or_default().extend(named);
         }
-        SettingsTable::new(&self.levels(""), overrides, self.reported.clone())
+        let mut reported = self.reported.clone();
+        if self.from_other_brokers {
+            for settings in reported.values_mut() {
+                settings.retain(|_, it| !self.may_be_edited(it.source));
+            }
+        }
+        SettingsTable::new(&self.levels(""), overrides, reported).without_levels(|source| self.may_be_edited(source))
     }
 
     fn levels<'a>(&'a self, topic: &str) -> ConfigLevels<'a> {
@@ -226,7 +238,7 @@ impl EffectiveConfig {
             let one_is_enough = || {
                 let min_isr = self.of(&partition.topic).0.min_insync_replicas;
                 let is_known = min_isr.source != ConfigSource::Default || self.has_server_properties;
-                is_known && min_isr.value <= 1
+                is_known && !self.may_be_edited(min_isr.source) && min_isr.value <= 1
             };
             of_partition.leader_candidates() == [id] && (of_partition.replicas.len() == 1 || one_is_enough())
         })

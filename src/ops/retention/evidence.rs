@@ -5,7 +5,7 @@
 //! | this broker, asked while it runs | always |
 //! | a topic override | another broker, an intact metadata log, ZooKeeper or `--topic-config` gives it |
 //! | a dynamic broker config | the topic's overrides are known, and the metadata log is intact |
-//! | `server.properties` or Kafka's default | the topic's overrides are known, and this broker's `server.properties` was read |
+//! | `server.properties` or Kafka's default | the topic's overrides are known, and this broker's `server.properties` was read and has not changed since the broker started |
 
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
@@ -86,7 +86,7 @@ pub(crate) fn assess(
             format!("The retention of {names} is unknown, so krescue cannot say which segments Kafka would delete.");
         let finding = Finding::new(FindingCode::RetentionUnknown, Severity::Warning, text);
         let next = if config.has_unknown_edits {
-            "server.properties was edited after the broker started. Let krescue ask the broker: pass --bootstrap \
+            "server.properties changed after the broker started. Let krescue ask the broker: pass --bootstrap \
              HOST:PORT, and --command-config FILE if it needs a login."
                 .to_owned()
         } else {
@@ -198,11 +198,16 @@ impl<'a> Sources<'a> {
         }
     }
 
+    fn may_be_edited<T>(&self, setting: &LogConfigValue<T>) -> bool {
+        !self.by_this_broker() && self.config.may_be_edited(setting.source)
+    }
+
     fn evidence(&self, log: &RetainedLog, looks_compacted: bool) -> RetentionEvidence {
         let no_limits_apply = !log.limits.deletes();
+        let is_unlimited = log.limits.retention_bytes < 0 && !self.may_be_edited(log.size_setting());
         RetentionEvidence {
             time_known: no_limits_apply || self.is_known(log.time_setting()),
-            size_known: no_limits_apply || log.limits.retention_bytes < 0 || self.is_known(log.size_setting()),
+            size_known: no_limits_apply || is_unlimited || self.is_known(log.size_setting()),
             policy: self.policy(log, looks_compacted),
             may_have_remote_data: false,
             uploaded_until: None,
@@ -221,7 +226,7 @@ impl<'a> Sources<'a> {
             PolicyEvidence::Unknown
         } else if self.is_known(&log.config.cleanup_policy) {
             PolicyEvidence::Known
-        } else if looks_compacted {
+        } else if looks_compacted || self.may_be_edited(&log.config.cleanup_policy) {
             PolicyEvidence::Unknown
         } else {
             PolicyEvidence::NeverCompacted

@@ -128,10 +128,11 @@ fn add_limits(volumes: &mut [VolumeLoad], host: &Host, topics: &TopicSettings) {
         let has_overrides = topics.named.contains_key(topic) || topics.image.is_some() && topics.damage.is_none();
         let sources = [settings.retention_ms.source, settings.retention_bytes.source, settings.cleanup_policy.source];
         let is_set = config.has_server_properties() || sources.iter().any(|it| *it != ConfigSource::Default);
+        let is_current = !sources.iter().any(|it| config.may_be_edited(*it));
         let limits = RetentionLimits::of(topic, &settings, broker);
         let limit = |value: i64| u64::try_from(value).ok().filter(|_| limits.deletes());
         let delay_ms = broker.check_interval_ms.saturating_add(settings.file_delete_delay_ms.value);
-        (has_overrides && is_set && error.is_none()).then(|| SizeLimits {
+        (has_overrides && is_set && is_current && error.is_none()).then(|| SizeLimits {
             ms: limit(limits.retention_ms),
             bytes: limit(limits.retention_bytes),
             is_compacted: limits.policy.compacts(),
@@ -190,7 +191,7 @@ fn add_catch_ups(volumes: &mut [VolumeLoad], context: &Context, host: &Host, ima
             client.metadata(Some(&[])).await.ok()?;
             for leader in leaders {
                 let led: Vec<_> = wanted.iter().filter(|(id, _)| *id == leader).map(|(_, it)| it.clone()).collect();
-let dirs = client.log_dirs_with(leader, Some(&led)).await.unwrap_or_default();
+                let dirs = client.log_dirs_with(leader, Some(&led)).await.unwrap_or_default();
                 let logs = dirs.into_iter().flat_map(|it| it.replicas).filter(|it| !it.is_future);
                 sizes.extend(logs.map(|it| ((leader, it.partition), it.bytes)));
             }

@@ -13,7 +13,7 @@ pub(crate) use loss::{FlowFigures, Loss};
 
 use crate::mirror::{
     Facts, FailoverPosition, Flow, FlowName, FlowState, FlowStatus, Lint, LintSeverity, VersionSource,
-    failover_positions, flow_status, lint, version_of,
+    failover_positions, flow_status, lint_with_version, version_of,
 };
 use crate::terms::{KafkaVersion, Timestamp};
 
@@ -96,7 +96,7 @@ impl MirrorState {
 
     /// Computes everything that the pane shows from `facts`. `given` is the version that the user named.
     pub fn new(facts: &Facts, flows: &[Flow], given: Option<KafkaVersion>) -> Self {
-        let found = lint(facts, flows);
+        let found = lint_with_version(facts, flows, given.is_some());
         let sources = facts.clusters.iter().flat_map(|(alias, cluster)| {
             cluster
                 .sources

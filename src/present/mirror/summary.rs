@@ -8,7 +8,7 @@ use crate::mirror::{
     FailoverPosition, Flow, FlowState, FlowStatus, PartitionLag, Translation, TranslationReason, VersionSource,
 };
 use crate::present::text::{age, count, duration, offset, plural, span};
-use crate::terms::{Offset, Timestamp};
+use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// The text for a number that could not be determined.
 pub(crate) const UNKNOWN: &str = "unknown";
@@ -23,13 +23,13 @@ pub(crate) fn flow_state(state: FlowState) -> &'static str {
     }
 }
 
-/// Returns how the version is known. The `Display` text of [`VersionSource`] is a JSON value and not meant for people.
-pub(crate) fn version_basis(source: VersionSource) -> &'static str {
+/// Returns the version and how it is known. The `Display` text of [`VersionSource`] is a JSON value and not meant for people.
+pub(crate) fn version_text(version: KafkaVersion, source: VersionSource) -> String {
     match source {
-        VersionSource::Given => "as given",
-        VersionSource::Status => "reported by the connectors",
-        VersionSource::StatusWithout => "inferred: the connectors report none",
-        VersionSource::Assumed => "assumed",
+        VersionSource::Given => format!("{version} (as given)"),
+        VersionSource::Status => format!("{version} (reported by the connectors)"),
+        VersionSource::StatusWithout => "unknown: releases up to 4.0 report none. Pass --mm2-version.".to_owned(),
+        VersionSource::Assumed => "unknown. Pass --mm2-version.".to_owned(),
     }
 }
 

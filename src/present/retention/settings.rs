@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::UNKNOWN;
 use crate::cluster::{CleanupPolicy, EffectiveSetting, LeveledValue, LogConfigValue};
-use crate::plan::retention::{FactSources, HighWatermark, RetainedLog, RetentionLimits, TopicBudget};
+use crate::plan::retention::{FactSources, HighWatermark, PolicyEvidence, RetainedLog, RetentionLimits, TopicBudget};
 use crate::present::retention::limit_text::time_limit_text;
 use crate::present::text;
 use crate::terms::Timestamp;
@@ -39,7 +39,14 @@ pub(crate) fn limit_rows(log: &RetainedLog) -> [(&'static str, String); 3] {
     [
         ("retention.ms", limit(evidence.time_applies(), time, source(log.time_setting()))),
         ("retention.bytes", limit(evidence.size_applies(), size, source(log.size_setting()))),
-        ("cleanup.policy", format!("{} ({})", policy(limits.policy), source(&config.cleanup_policy))),
+        (
+            "cleanup.policy",
+            limit(
+                evidence.policy != PolicyEvidence::Unknown,
+                policy(limits.policy).to_owned(),
+                source(&config.cleanup_policy),
+            ),
+        ),
     ]
 }
 
@@ -116,7 +123,7 @@ pub fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) -> Stri
 
 /// Returns the disk space that a partition's size limit allows for the whole topic, or `None` without such a limit.
 pub fn budget(log: &RetainedLog) -> Option<String> {
-    let budget = TopicBudget::of(log)?;
+    let budget = TopicBudget::of(log).filter(|_| log.limits.evidence.size_applies())?;
     Some(format!(
         "{} x {} x RF {} = {}. The peak is {}, plus up to {} in .deleted files.",
         text::bytes(budget.limit),

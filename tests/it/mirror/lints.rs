@@ -91,6 +91,18 @@ fn each_mistake_in_a_file_has_its_rule() {
     }
 }
 
+#[test]
+fn an_unknown_version_keeps_the_warnings_of_each_possible_one() {
+    let mirror = Mirror::unpack("3.9.1");
+    let warning = mirror.run(&["lint", "--json"]).finding("W-VER").to_string();
+    assert!(["3.3.0", "3.4.1", "3.5.2", "3.7.0"].iter().all(|it| warning.contains(it)), "{warning}");
+    assert!(!mirror.run(&["lint", "--json", "--mm2-version", "3.9.1"]).codes().contains(&"W-VER".to_owned()));
+    assert_eq!(mirror.run(&["flows", "--json"]).kind("flow")[0]["mm2_version_known"], false);
+    let text = mirror.run(&["flows"]).out;
+    let version = text.lines().find_map(|it| it.trim().strip_prefix("Version")).unwrap();
+    assert!(version.trim().starts_with("unknown"), "{text}");
+}
+
 fn run_version(text: &str, version: &str) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("mm2.properties"), text).unwrap();
@@ -116,6 +128,7 @@ fn findings_have_line_numbers_and_skipped_checks_name_the_missing_data() {
         ("W-RE-PARTIAL", "the topics"),
         ("I-HB-MISSING", "the topics"),
         ("I-GRP-REFRESH", "the groups"),
+        ("W-VER", "MirrorMaker 2's version"),
     ] {
         assert!(missing(code).as_str().unwrap().starts_with(fact), "{code}");
     }

@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use super::test_host::isolated;
+use super::test_host::{isolated, preload};
 
 /// A process that looks like a broker, ended when dropped.
 pub(crate) struct FakeBroker(Child);
@@ -31,12 +31,27 @@ impl FakeBroker {
         Self::run(&(opens.collect::<Vec<_>>().concat() + "read line"), config, &[], out.into())
     }
 
+    /// Starts one with a second thread, from which krescue takes the start time of a JVM.
+    pub(crate) fn with_jvm_thread(config: &Path) -> Self {
+        let mut shell = isolated(Command::new("sh"));
+        preload(&mut shell, "it/support/thread_libc.rs");
+        let broker = Self::run_in(shell, "read line", config, &[], Stdio::null());
+        while std::fs::read_dir(format!("/proc/{}/task", broker.id())).unwrap().count() < 2 {
+            std::thread::yield_now();
+        }
+        broker
+    }
+
     fn spawn(config: &Path, arguments: &[&str], out: Stdio) -> Self {
         Self::run("read line", config, arguments, out)
     }
 
     fn run(script: &str, config: &Path, arguments: &[&str], out: Stdio) -> Self {
-        let child = isolated(Command::new("sh"))
+        Self::run_in(isolated(Command::new("sh")), script, config, arguments, out)
+    }
+
+    fn run_in(mut shell: Command, script: &str, config: &Path, arguments: &[&str], out: Stdio) -> Self {
+        let child = shell
             .arg0("java")
             .args(["-c", script, "-cp", "/opt/kafka/libs/kafka_2.13-4.1.2.jar", "kafka.Kafka"])
             .arg(config)

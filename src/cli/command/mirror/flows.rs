@@ -6,7 +6,7 @@ use super::report::MirrorReport;
 use crate::cli::output::{self, Align, Style, Table, name_some};
 use crate::cli::report::{FlowLine, MirrorLine, MirroredPartitionLine, MirroredTopicLine};
 use crate::mirror::rate::FlowRate;
-use crate::mirror::{ConfigOrigin, Flow, FlowState, FlowStatus, PartitionLag, VersionSource, flow_status};
+use crate::mirror::{ConfigOrigin, Flow, FlowState, FlowStatus, PartitionLag, flow_status};
 use crate::ops::mirror::left_out::unknown_topics_finding;
 use crate::ops::{Exit, OpError};
 use crate::present::mirror::Loss;
@@ -126,9 +126,8 @@ fn fields(report: &MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Vec<(&
         fields.push(("Heartbeats from", hops.collect::<Vec<_>>().join(", ")));
     }
     let source = report.known.version_source(flow);
-    if output::verbose() || matches!(source, VersionSource::Assumed | VersionSource::StatusWithout) {
-        let basis = summary::version_basis(source);
-        fields.push(("Version", format!("{} ({basis})", flow.version)));
+    if output::verbose() || !source.is_known() {
+        fields.push(("Version", summary::version_text(flow.version, source)));
     }
     let settings = match &flow.origin {
         ConfigOrigin::Defaults => "unknown, so defaults are assumed. Pass --mm2 FILE.".to_owned(),

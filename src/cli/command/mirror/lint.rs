@@ -6,14 +6,14 @@ use std::io;
 use super::report::MirrorReport;
 use crate::cli::output::{self, Style};
 use crate::cli::report::{MirrorLine, SkippedCheckLine};
-use crate::mirror::lint as run_checks;
+use crate::mirror::lint_with_version;
 use crate::ops::{Exit, OpError};
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding, read_problems};
 use crate::present::text::plural;
 
 pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     let known = report.known;
-    let mut found = run_checks(&known.facts, &known.flows);
+    let mut found = lint_with_version(&known.facts, &known.flows, known.version.is_some());
     known.add_trends(&mut found.lints);
     let mut findings: Vec<_> = found.lints.iter().map(MirrorFinding::of_lint).collect();
     report.begin("mirror lint")?;

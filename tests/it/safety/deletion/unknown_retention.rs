@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::host::{CONFIG, DIRS_ONLY, FREE_ALL, Host, PAST_RETENTION, topics_deleted_from, verdicts};
 use crate::cli::watch::{BEGUN, say};
@@ -127,4 +128,34 @@ fn watch_predicts_no_first_pass_by_an_assumed_limit() {
     watch.wait().unwrap();
     let line = line.unwrap();
     assert!(line.contains("is unknown") && !line.contains("retention deletes"), "{line}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_file_that_changed_under_a_silent_broker_is_not_evidence() {
+    let host = Host::new();
+    let _broker = FakeBroker::with_jvm_thread(&host.path("server.properties"));
+    let is_known = || host.run(CONFIG, "segments orders-0 --json").kind("retention")[0]["retention_known"] == true;
+    let deploy = |line: &str| {
+        host.configure(line);
+        File::open(host.path("server.properties")).unwrap().set_modified(UNIX_EPOCH).unwrap();
+    };
+    assert!(is_known());
+    // A change in the first seconds of a process counts as older than it.
+    let start = Instant::now();
+    while is_known() {
+        assert!(start.elapsed() < Duration::from_mins(1));
+        deploy("log.retention.hours=1");
+    }
+    for line in ["log.retention.bytes=-1", "log.retention.bytes=1", "log.cleanup.policy=compact"] {
+        deploy(line);
+        assert!(!is_known(), "{line}");
+        let text = host.run(CONFIG, "segments orders-0 --verbose").exits(3).out;
+        for key in ["retention.ms", "retention.bytes", "cleanup.policy"] {
+            let values: Vec<_> = text.lines().filter_map(|it| it.trim().strip_prefix(key)).map(str::trim).collect();
+            assert_eq!(values, ["unknown"], "{text}");
+        }
+        assert!(!text.contains("Topic size limit"), "{text}");
+        assert!(topics_deleted_from(&host.run(CONFIG, PAST_RETENTION)).is_empty());
+    }
 }
