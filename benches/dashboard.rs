@@ -1,6 +1,6 @@
-//! Measures the dashboard over 10,000 partitions and 100,000 segments.
+//! Measures the dashboard over 10,000 partitions and 100,000 segments, and beside a busy broker.
 //!
-//! `cargo bench --bench dashboard [-- binary|frames|mirror|records]`; the folder is `KRESCUE_BENCH_DIR`, else the system's temporary
+//! `cargo bench --bench dashboard [-- binary|busy|frames|mirror|records]`; the folder is `KRESCUE_BENCH_DIR`, else the system's temporary
 //! one. It prints each figure with its ratio to the target. Nothing is asserted, because a shared machine may be busy.
 #![expect(
     clippy::print_stdout,
@@ -11,6 +11,8 @@
 
 #[path = "dashboard/binary.rs"]
 mod binary;
+#[path = "dashboard/busy.rs"]
+mod busy;
 #[path = "dashboard/frames.rs"]
 mod frames;
 #[path = "dashboard/host.rs"]
@@ -23,6 +25,9 @@ mod records;
 #[expect(dead_code, reason = "shared with the dashboard's tests")]
 #[path = "../tests/it/support/fixture.rs"]
 mod fixture;
+#[expect(dead_code, reason = "shared with the dashboard's tests")]
+#[path = "../tests/it/support/lock.rs"]
+mod lock;
 #[path = "../tests/it/support/screen_text.rs"]
 mod screen_text;
 #[expect(dead_code, reason = "shared with the dashboard's tests")]
@@ -36,6 +41,9 @@ use std::time::Duration;
 const FRAME_TARGET: Duration = Duration::from_millis(5);
 
 fn main() {
+    if let Some(folder) = std::env::var_os(busy::BROKER_VARIABLE) {
+        return busy::be_broker(folder.as_ref());
+    }
     let names: Vec<String> = std::env::args().skip(1).filter(|it| !it.starts_with('-')).collect();
     let runs = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
     let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
@@ -53,6 +61,9 @@ fn main() {
         if runs("frames") {
             frames::run(&dirs);
         }
+    }
+    if runs("busy") {
+        busy::run(tempfile::tempdir_in(&parent).unwrap().path());
     }
     if runs("mirror") {
         mirror::run();

@@ -41,13 +41,7 @@ pub(crate) fn run(folder: &Path, dirs: &[PathBuf]) {
         screen.contains("START WITH CARE") || screen.contains("DO NOT START") && !screen.contains("Still checking")
     });
     println!("verdict: {:.1?} after launch", launched.elapsed());
-    let deadline = Instant::now() + TIMEOUT;
-    while core_percent(&mut terminal, pid, SETTLE) > 10.0 && Instant::now() < deadline {}
-    let idle = core_percent(&mut terminal, pid, IDLE);
-    println!(
-        "idle for {IDLE:?} on the overview: {idle:.2} % of a core ({:.2} of {IDLE_TARGET_PERCENT} %)",
-        idle / IDLE_TARGET_PERCENT
-    );
+    print_idle_load(&mut terminal);
     for (pane, key) in crate::frames::PANES {
         terminal.type_keys(key);
         core_percent(&mut terminal, pid, SETTLE);
@@ -59,15 +53,36 @@ pub(crate) fn run(folder: &Path, dirs: &[PathBuf]) {
     quit(terminal);
 }
 
-fn launch(folder: &Path, dirs: &[PathBuf]) -> (Terminal, Instant) {
-    let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
-    let (dirs, state) = (dirs.join(","), folder.join("state").display().to_string());
-    let arguments = ["--log-dirs", &dirs, "--state-dir", &state, "--kafka-version", "4.4.0"];
-    let launched = Instant::now();
-    (Terminal::krescue(&arguments, folder, (200, 50)), launched)
+pub(crate) fn print_idle_load(terminal: &mut Terminal) {
+    let pid = terminal.child.process_id().unwrap();
+    let deadline = Instant::now() + TIMEOUT;
+    while core_percent(terminal, pid, SETTLE) > 10.0 && Instant::now() < deadline {}
+    let idle = core_percent(terminal, pid, IDLE);
+    println!(
+        "idle for {IDLE:?} on the overview: {idle:.2} % of a core ({:.2} of {IDLE_TARGET_PERCENT} %)",
+        idle / IDLE_TARGET_PERCENT
+    );
 }
 
-fn quit(mut terminal: Terminal) {
+fn launch(folder: &Path, dirs: &[PathBuf]) -> (Terminal, Instant) {
+    let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
+    let launched = Instant::now();
+    (open(folder, ["--log-dirs", &dirs.join(",")]), launched)
+}
+
+/// Opens the dashboard of `KRESCUE_BINARY`, or else of this build, on the broker that the option names.
+pub(crate) fn open(folder: &Path, broker: [&str; 2]) -> Terminal {
+    let binary = std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let mut command = portable_pty::CommandBuilder::new(std::path::absolute(binary).unwrap());
+    command.args(broker);
+    command.args(["--kafka-version", "4.4.0", "--state-dir"]);
+    command.arg(folder.join("state"));
+    command.env("TMPDIR", folder);
+    command.env("HOME", folder);
+    Terminal::open(command, (200, 50))
+}
+
+pub(crate) fn quit(mut terminal: Terminal) {
     terminal.type_keys("q");
     assert!(terminal.end());
 }
@@ -83,7 +98,7 @@ fn key_to_output(terminal: &mut Terminal) -> Duration {
     took
 }
 
-fn read_for(terminal: &mut Terminal, period: Duration) {
+pub(crate) fn read_for(terminal: &mut Terminal, period: Duration) {
     let end = Instant::now() + period;
     while let Some(left) = end.checked_duration_since(Instant::now())
         && let Ok(output) = terminal.output.recv_timeout(left)
@@ -107,7 +122,7 @@ fn processor_seconds(pid: u32) -> f64 {
     ticks.sum::<f64>() / 100.0
 }
 
-fn peak_memory_mib(pid: u32) -> f64 {
+pub(crate) fn peak_memory_mib(pid: u32) -> f64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
     line.split_whitespace().nth(1).unwrap().parse::<f64>().unwrap() / 1024.0

@@ -12,7 +12,7 @@ pub(crate) const PARTITIONS: i32 = 10_000;
 pub(crate) const SEGMENTS: i32 = 10;
 const LOG_DIRS: usize = 2;
 /// Each segment has one batch of this many records.
-const RECORDS: i64 = 10;
+pub(crate) const RECORDS: i64 = 10;
 /// Every such partition ends in an incomplete batch, so that the panes have problems to sort.
 const TORN_EVERY: i32 = 100;
 
@@ -22,6 +22,10 @@ pub(crate) fn partition(number: i32) -> TopicPartition {
 
 /// Writes the log dirs into `folder` and returns them. Startup would read the last segment of each partition.
 pub(crate) fn write(folder: &Path) -> Vec<PathBuf> {
+    write_partitions(folder, PARTITIONS)
+}
+
+pub(crate) fn write_partitions(folder: &Path, partitions: i32) -> Vec<PathBuf> {
     let write_dir = |index: usize| {
         let dir = folder.join(format!("data{}", index + 1));
         fs::create_dir(&dir).unwrap();
@@ -30,7 +34,7 @@ pub(crate) fn write(folder: &Path) -> Vec<PathBuf> {
             index + 1
         );
         fs::write(dir.join("meta.properties"), identity).unwrap();
-        let numbers: Vec<i32> = (0..PARTITIONS).skip(index).step_by(LOG_DIRS).collect();
+        let numbers: Vec<i32> = (0..partitions).skip(index).step_by(LOG_DIRS).collect();
         let mut checkpoint = format!("0\n{}\n", numbers.len());
         let flushed = i64::from(SEGMENTS - 1) * RECORDS;
         for number in numbers {

@@ -13,6 +13,7 @@ use super::state::forms::service::ServiceEvent;
 use super::state::forms::{FormResult, Submission};
 use super::state::free_space::FreeFacts;
 use super::state::lifecycle::Lifecycle;
+use super::state::sample::HostSample;
 use super::state::{KilledJob, LogId, RetentionFacts, StoredReplicas, WorkKind};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
@@ -26,7 +27,6 @@ use crate::plan::volumes::{FileUsage, Pressure, SpaceFacts, UsedSample};
 use crate::plan::{BrokerResult, RecoveryPlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
-use crate::present::crash_cost::CrashCost;
 use crate::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts};
 use crate::present::mirror::MirrorRead;
 use crate::present::mirror::failover::ChecklistRequest;
@@ -201,7 +201,8 @@ pub(crate) enum AppEvent {
     Lifecycle(Lifecycle),
     StartupChecked(StartupCheck),
     Diagnosed(Vec<Diagnosis>),
-    CrashCosts(Vec<CrashCost>),
+    /// The files of the running broker were sampled.
+    Sampled(HostSample),
     /// What fills each volume, after a walk.
     Pressures(Vec<Pressure>),
     HostChanged,

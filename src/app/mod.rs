@@ -23,6 +23,7 @@ pub mod session;
 pub mod state;
 mod update;
 pub(crate) mod verdict;
+pub(crate) mod verdict_log;
 pub mod volume_pane;
 
 #[doc(hidden)]

@@ -133,7 +133,9 @@ impl Dashboard {
             let cause = "no broker is open".to_owned();
             return self.update(AppEvent::Retention(Err(cause)));
         };
-        read_retention(&self.context, host, &self.messages);
+        let world = &self.state.world;
+        let sampled = world.logs.sample.as_ref().and(world.retention.clone());
+        read_retention(&self.context, host, sampled, &self.messages);
     }
 
     /// Inspects the volumes, in a thread.

@@ -20,22 +20,37 @@ pub(super) struct Modified {
     layout: Vec<Option<u64>>,
     /// The mtimes of the configuration and the log dirs. A startup or another krescue changes them.
     times: Vec<Option<SystemTime>>,
+    /// The newest mtime of the partition dirs in each log dir. It shows a segment that was added or deleted by hand.
+    partition_times: Vec<Option<SystemTime>>,
 }
 
 impl Modified {
-    pub(super) fn read(candidate: &Candidate) -> Self {
+    /// Reads the host. The partitions of a broker that is known to run are left to the samples.
+    pub(super) fn read(candidate: &Candidate, is_running: bool) -> Self {
         let broker = &candidate.broker;
         let dirs = &broker.log_dirs.value;
         let time = |path: &PathBuf| unless_hung(path, |it| it.metadata().ok()?.modified().ok())?;
         Self {
             layout: dirs.iter().map(|dir| unless_hung(dir, layout)?).collect(),
             times: dirs.iter().chain(&broker.path).map(time).collect(),
+            partition_times: dirs.iter().filter(|_| !is_running).map(|dir| unless_hung(dir, partition_time)?).collect(),
         }
     }
 
     pub(super) fn differs_from(&self, other: &Self, is_running: bool) -> bool {
-        self.layout != other.layout || (!is_running && self.times != other.times)
+        self.layout != other.layout
+            || (!is_running && (&self.times, &self.partition_times) != (&other.times, &other.partition_times))
     }
+}
+
+fn partition_time(dir: &Path) -> Option<SystemTime> {
+    /// A larger log dir costs too much for each poll.
+    const MAX_ENTRIES: usize = 2_000;
+    let entries: Vec<_> = std::fs::read_dir(dir).ok()?.flatten().take(MAX_ENTRIES + 1).collect();
+    if entries.len() > MAX_ENTRIES {
+        return None;
+    }
+    entries.iter().filter_map(|it| it.metadata().ok().filter(std::fs::Metadata::is_dir)?.modified().ok()).max()
 }
 
 fn layout(dir: &Path) -> Option<u64> {

@@ -4,10 +4,14 @@
 //! may stall the event loop, which draws, watches jobs and handles signals.
 
 use std::io;
+use std::time::Duration;
 
 use crossterm::event::{Event, KeyEvent, KeyEventKind, MouseEvent, read};
-use rustix::event::{PollFd, PollFlags, poll};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+
+/// crossterm spins on a terminal that has hung up, so it gets no more than this for one wait.
+const KEY_WAIT: Duration = Duration::from_millis(250);
 
 /// An event from the terminal.
 #[derive(Debug)]
@@ -36,8 +40,12 @@ pub(super) fn spawn_input() -> io::Result<UnboundedReceiver<Input>> {
 }
 
 fn read_keys(to: &UnboundedSender<Input>) {
-    loop {
-        let input = match read() {
+    while !has_hung_up() {
+        let event = match crossterm::event::poll(KEY_WAIT) {
+            Ok(false) => continue,
+            ready => ready.and_then(|_| read()),
+        };
+        let input = match event {
             Ok(Event::Key(key)) if key.kind != KeyEventKind::Release => Input::Key(key),
             Ok(Event::Mouse(mouse)) => Input::Mouse(mouse),
             Ok(Event::Resize(..)) => Input::Resized,
@@ -51,19 +59,20 @@ fn read_keys(to: &UnboundedSender<Input>) {
     }
 }
 
+/// Checks whether the terminal is gone.
+pub(super) fn has_hung_up() -> bool {
+    poll_hang_up(Some(&Timespec::default())) == Ok(true)
+}
+
+fn poll_hang_up(timeout: Option<&Timespec>) -> rustix::io::Result<bool> {
+    let stdin = io::stdin();
+    // No event is requested, so only a hang-up or an error wakes the poll.
+    rustix::io::retry_on_intr(|| poll(&mut [PollFd::new(&stdin, PollFlags::empty())], timeout)).map(|ready| ready > 0)
+}
+
 /// Waits until the terminal is gone, as after a lost connection or a closed window.
 fn wait_for_hang_up(to: &UnboundedSender<Input>) {
-    let stdin = io::stdin();
-    loop {
-        // No event is requested, so only a hang-up or an error wakes the poll.
-        let mut fds = [PollFd::new(&stdin, PollFlags::empty())];
-        match poll(&mut fds, None) {
-            Err(rustix::io::Errno::INTR) => {}
-            Err(_) => return,
-            Ok(_) => {
-                let _ = to.send(Input::Gone);
-                return;
-            }
-        }
+    if poll_hang_up(None) == Ok(true) {
+        let _ = to.send(Input::Gone);
     }
 }

@@ -139,7 +139,7 @@ impl InspectionThread {
             Purpose::Again => reread(context, candidate),
             Purpose::First | Purpose::AfterJob => candidate,
         };
-        self.send(Message::Began(Box::new(candidate.clone()), Modified::read(&candidate)));
+        self.send(Message::Began(Box::new(candidate.clone()), Modified::read(&candidate, false)));
         let host = match Host::open(context, candidate.clone(), HostAccess::FILES) {
             Ok(host) => Arc::new(host),
             Err(error) => return self.without_log_dirs(candidate, error.to_string()),
@@ -238,8 +238,9 @@ pub(super) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, mes
 pub(super) fn poll_presence(candidate: &Candidate, host: Option<&Arc<Host>>, messages: &UnboundedSender<Message>) {
     let (candidate, host, messages) = (candidate.clone(), host.cloned(), messages.clone());
     std::thread::spawn(move || {
+        let is_running = host.as_ref().is_some_and(|it| !it.presence.is_down());
         let presence = host.map(|it| broker::presence_of(&it.candidate, &it.guarded));
-        let _ = messages.send(Message::Presence(presence, Modified::read(&candidate)));
+        let _ = messages.send(Message::Presence(presence, Modified::read(&candidate, is_running)));
     });
 }
 

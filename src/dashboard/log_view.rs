@@ -28,9 +28,18 @@ pub(super) fn capture() {
     let pane = tui_logger::TuiTracingSubscriberLayer.with_filter(pane_levels());
     let registry = tracing_subscriber::registry().with(pane);
     if registry.try_init().is_ok() {
-        // Without its thread the pane would stay empty; the program works all the same.
-        let _ = tui_logger::init_logger(tui_logger::LevelFilter::Debug);
+        // `init_logger` would start a thread that wakes 100 times a second. The event loop calls `flush` instead.
+        tui_logger::set_default_level(tui_logger::LevelFilter::Debug);
+        tui_logger::set_hot_buffer_depth(MAX_UNFLUSHED);
     }
+}
+
+/// The most events that are kept between two calls of [`flush`]. The pane holds no more either.
+const MAX_UNFLUSHED: usize = 10_000;
+
+/// Hands the new events to the Log pane.
+pub(super) fn flush() {
+    tui_logger::move_events();
 }
 
 /// Writes a line to the log.

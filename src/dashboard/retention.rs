@@ -16,8 +16,13 @@ use crate::ops::retention::extent::Extent;
 use crate::ops::retention::{HostLogs, host_logs::read_logs};
 use crate::ops::{Context, OpError};
 
-/// Reads all partitions of a broker in a thread of its own.
-pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &UnboundedSender<Message>) {
+/// Reads all partitions of a broker in a thread of its own. It takes the closed segments from the `sampled` facts.
+pub(super) fn read_retention(
+    context: &Arc<Context>,
+    opened: Opened,
+    sampled: Option<Arc<RetentionFacts>>,
+    messages: &UnboundedSender<Message>,
+) {
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let host = opened.for_pane(&context);
@@ -30,7 +35,8 @@ pub(super) fn read_retention(context: &Arc<Context>, opened: Opened, messages: &
                 Err(error) => (None, Some(error.in_one_line())),
             },
         };
-        let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Everything, &is_wanted);
+        let earlier: Vec<_> = sampled.iter().flat_map(|it| &it.host.logs).map(|it| &it.facts).collect();
+        let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Since(&earlier), &is_wanted);
         AppEvent::Retention(
             read.map(|mut read| {
                 read.sources.silence = failure;

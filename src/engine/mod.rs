@@ -65,6 +65,8 @@ pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
 pub(crate) use segments::{Frontier, last_timed_offset, read_retention_with_times, read_segment_time};
+#[cfg(feature = "tui")]
+pub(crate) use segments::{LogDirSampler, SampleRequest};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
 pub(crate) use store::damage_store::damaged_partitions;

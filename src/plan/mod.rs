@@ -37,6 +37,8 @@ mod replicas;
 pub mod retention;
 #[doc(hidden)]
 pub mod salvage;
+#[cfg(feature = "tui")]
+pub(crate) mod sample;
 mod step;
 mod truncation;
 mod undo_data;

@@ -1,6 +1,7 @@
 //! Puts the terminal into raw mode, and restores it on every exit, including a panic.
 
 use std::io::{self, IsTerminal as _, Stdout, Write as _};
+use std::mem::ManuallyDrop;
 use std::sync::{Mutex, Once, PoisonError};
 use std::thread::ThreadId;
 
@@ -28,7 +29,8 @@ pub(crate) fn copy(text: &str) {
 /// The terminal in raw mode on its alternate screen. Dropping this restores the terminal.
 #[derive(Debug)]
 pub struct Screen {
-    terminal: Terminal<CrosstermBackend<Stdout>>,
+    /// It is never dropped. ratatui would print an error to a terminal that has hung up, and that panics.
+    terminal: ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>,
     uses_mouse: bool,
 }
 
@@ -46,7 +48,7 @@ impl Screen {
         execute!(io::stdout(), EnterAlternateScreen, Hide)?;
         let terminal = Terminal::new(CrosstermBackend::new(io::stdout()))?;
         std::mem::forget(guard);
-        Ok(Self { terminal, uses_mouse: false })
+        Ok(Self { terminal: ManuallyDrop::new(terminal), uses_mouse: false })
     }
 
     /// Takes the mouse, or leaves it to the terminal.

@@ -4,6 +4,9 @@
 
 mod check;
 mod event_loop;
+#[expect(dead_code, reason = "the integration tests use the rest")]
+#[path = "../it/support/fixture.rs"]
+mod fixture;
 mod fixtures;
 mod flow;
 mod forms;
@@ -14,6 +17,7 @@ mod overview;
 #[path = "../it/support/random.rs"]
 mod random;
 mod recovery;
+mod sampler;
 #[path = "../it/support/screen_text.rs"]
 mod screen_text;
 mod screens;

@@ -4,7 +4,12 @@ use crossterm::event::KeyCode;
 
 use super::fixtures::crashed;
 use super::session::SIZES;
+use crate::app::state::sample::{HostSample, SampledDir};
 use crate::app::{AppEvent, Level, PaneId};
+use crate::plan::retention::CheckpointTimes;
+use crate::plan::sample::LogDirSample;
+use crate::present::facts::Presence;
+use crate::terms::Timestamp;
 
 const PANES: [(PaneId, &str); 4] = [
     (PaneId::Recovery, "2 Recovery"),
@@ -82,5 +87,30 @@ fn the_smallest_screen_still_shows_the_verdict() {
     for (width, height) in [(14, 1), (39, 9), (40, 10), (200, 3)] {
         let screen = session.screen(width, height);
         assert!(screen.contains("DO NOT START"), "{screen}");
+    }
+}
+
+#[test]
+fn sizes_that_are_older_than_five_seconds_show_their_age() {
+    let mut session = crashed();
+    session.state.world.broker.as_mut().unwrap().presence = Presence::Running { pid: None };
+    let now = session.state.now;
+    for (ages, mark) in [([0, 5], "─"), ([0, 6], "(data2 is 6 s old)"), ([7, 9], "(9 s old)")] {
+        let dirs = session.state.world.logs.dirs.iter().zip(ages).map(|(dir, age)| SampledDir {
+            at: Timestamp(now.0 - age * 1000),
+            files: LogDirSample {
+                path: dir.path.clone(),
+                partitions: Vec::new(),
+                checkpoints: CheckpointTimes::default(),
+            },
+            space: None,
+            crash_cost: None,
+            open_files: None,
+        });
+        session.event(AppEvent::Sampled(HostSample { dirs: dirs.map(Into::into).collect(), now }));
+        for (width, height) in SIZES {
+            let screen = session.screen(width, height);
+            assert!(PANES[..3].iter().all(|(_, title)| screen.contains(&format!("{title} {mark}"))), "{screen}");
+        }
     }
 }

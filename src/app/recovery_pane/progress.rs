@@ -263,10 +263,6 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
     if total.count(Status::NotScanned) > 0 {
         let (reads, size) = (text::bytes(total.startup_bytes), text::bytes(total.bytes));
         let cost = match world.presence() {
-            // The cost of a crash is kept current, and the sizes are not.
-            _ if !world.logs.crash_costs().is_empty() => {
-                world.listed.map(|at| format!("Sizes as of {}. Press r to refresh.", age(at, now)))
-            }
             _ if total.startup_bytes == 0 => None,
             Some(Presence::Running { .. }) => Some(format!("After a crash, Kafka would recover {reads} of {size}.")),
             _ => Some(format!("At startup, Kafka reads {reads} of {size}.")),

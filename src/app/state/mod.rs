@@ -14,6 +14,7 @@ pub(crate) mod mirror_text;
 pub(crate) mod mirror_view;
 pub(crate) mod overlay;
 pub(crate) mod replicas;
+pub(crate) mod sample;
 pub(crate) mod segments;
 pub(crate) mod table;
 mod view;

@@ -40,6 +40,11 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ef
         effects.push(log(Target::Krescue, Level::Warn, text.to_owned()));
     }
     state.world.broker = Some(broker);
+    if is_down && state.world.logs.sample.take().is_some() {
+        state.world.logs.on_crash_costs(Vec::new());
+        state.view.volumes.is_sampled = false;
+        volumes::read(state, effects);
+    }
 }
 
 /// Sums up a sample of the cluster, and logs it if it is the first or differs from the last one.

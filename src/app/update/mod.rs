@@ -13,6 +13,7 @@ mod mirror;
 mod overlays;
 mod recovery;
 mod replicas;
+mod sample;
 mod segments;
 mod sorting;
 mod tasks;
@@ -87,14 +88,17 @@ fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
         AppEvent::CheckFailed(cause) => check::on_failed(state, cause, effects),
         AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
         AppEvent::Diagnosed(found) => check::on_diagnosed(state, found, effects),
-        AppEvent::CrashCosts(costs) => state.world.logs.on_crash_costs(costs),
+        AppEvent::Sampled(new) => sample::on_sample(state, new),
         AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
         AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
         AppEvent::Pressures(all) => state.view.volumes.loads.on_pressures(all),
         AppEvent::RowClicked { pane, index, name } => {
             clicks::on_row(state, pane, index, &name, effects);
         }
-        AppEvent::HostChanged => volumes::read(state, effects),
+        AppEvent::HostChanged => {
+            state.view.segments.last_read.is_outdated = true;
+            volumes::read(state, effects);
+        }
         AppEvent::SpaceFreed(bytes) => {
             if let Some(work) = &mut state.world.work {
                 work.freed = Some(bytes);
@@ -151,7 +155,7 @@ fn on_listed(state: &mut State, listing: &[LogDirFacts], effects: &mut Effects) 
     state.world.logs.on_listed(listing);
     state.world.listed = Some(state.now);
     state.world.list_error = None;
-    state.view.table.touch();
+    sample::join_rows(state);
     volumes::read_if_missing(state, effects);
     segments::on_listed(state, effects);
 }

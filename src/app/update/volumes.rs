@@ -99,6 +99,7 @@ pub(super) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, Strin
                 state.view.volumes.counted = facts.report.rows.iter().filter_map(used).collect();
                 state.world.volumes = Some(facts);
                 state.view.volumes.touch();
+                super::sample::join_volumes(state);
             }
         }
         Err(cause) => notify(state, effects, Level::Error, &cause),
@@ -151,7 +152,7 @@ fn record_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, Space
     };
     let report = &mut Arc::make_mut(facts).report;
     let rows = std::mem::take(&mut report.rows);
-    // Only a walk can tell whose files grew.
+    // Only a count of the files can tell whose files grew.
     let other_bytes: Vec<Option<u64>> = rows.iter().map(|row| row.foreign).collect();
     let mut walked: Vec<_> = rows.into_iter().map(|row| row.facts).collect();
     for facts in &mut walked {

@@ -15,6 +15,7 @@ pub(crate) use self::stopped::StartText;
 pub(crate) use self::wording::{dir_label, gist, place, sentence, with_dir_labels};
 use super::state::lifecycle::Phase;
 use super::state::{State, Subject};
+use super::verdict_log::CauseKind;
 pub(crate) use crate::check::health::cluster::ClusterHealth;
 use crate::check::health::diagnosis::Harm;
 use crate::check::label::CheckProgress;
@@ -51,6 +52,7 @@ pub(crate) struct HostVerdict {
     /// One of a fixed set of labels, such as `DO NOT START`.
     pub(crate) label: &'static str,
     pub(crate) kind: Label,
+    pub(crate) cause: Option<CauseKind>,
     pub(crate) urgency: Urgency,
     /// Why, in full sentences.
     pub(crate) sentences: Vec<String>,
@@ -111,6 +113,7 @@ impl HostVerdict {
         Self {
             label: label.text(),
             kind: label,
+            cause: None,
             urgency: label.urgency(),
             brief: sentences.join(" "),
             sentences,

@@ -5,6 +5,7 @@ use super::{HostVerdict, Label};
 use crate::app::state::lifecycle::Phase;
 use crate::app::state::replicas::local_broker;
 use crate::app::state::{Boot, State, Subject, World};
+use crate::app::verdict_log::CauseKind;
 use crate::app::volume_pane::pressure;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::judge_process;
@@ -70,6 +71,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     let (world, facts) = (state.shown(), samples(state));
     let health = judge_process(&facts, world.logs.report().map(|it| it.problems.as_slice()));
     let mut verdict = HostVerdict::of_sentences(health.label, health_sentences(&health, &state.setup.zone));
+    verdict.cause = Some(CauseKind::of_health(&health.cause));
     if matches!(health.cause, HealthCause::EmergencySetting { .. }) && health.startup_losses == 0 {
         verdict.brief = statement(&health.cause, &state.setup.zone);
     }

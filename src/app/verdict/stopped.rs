@@ -5,6 +5,7 @@ use super::wording::{dir_label, gist, place, sentence, work_progress};
 use super::{CheckStage, HostVerdict, jobs, starting};
 use crate::app::State;
 use crate::app::state::{Logs, Subject, WorkKind, World};
+use crate::app::verdict_log::CauseKind;
 use crate::check::label::{CheckProgress, Label};
 use crate::check::report::{HostReport, Stage, StartRisk};
 use crate::check::step::{NextStep, StepKind};
@@ -116,6 +117,7 @@ fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVe
     };
     HostVerdict {
         brief,
+        cause: Some(CauseKind::of_start(&report.assessment)),
         has_more_problems: fatal.is_some() && report.problems.iter().any(|it| Impact::of(it) == Impact::DataLoss),
         ..HostVerdict::of_sentences(
             Label::of_check(Some(report.assessment.verdict), CheckProgress::Done),

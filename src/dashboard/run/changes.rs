@@ -24,7 +24,6 @@ const PAUSE_PER_FILE: Duration = Duration::from_millis(2);
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     pub(super) modified: Option<Modified>,
-    pub(super) crash_cost: super::crash_cost::CrashCostPoll,
     pub(super) diagnosis: super::diagnosis::DiagnosisPoll,
     rules: Option<RuleDigest>,
     /// When the rules run next. It is `None` while they run, so that a hanging disk does not collect threads.
@@ -93,7 +92,7 @@ impl Dashboard {
     fn inspect_changed_host(&mut self, interval: Duration) {
         let is_allowed = self.changes.inspected_at.is_none_or(|at| at.elapsed() >= interval);
         if is_allowed && self.is_idle() {
-            tracing::info!(target: "krescue", "The host has changed. Checking again.");
+            tracing::debug!(target: "krescue", "Inspecting the broker again after a change.");
             self.changes.inspected_at = Some(Instant::now());
             // A deleted topic can be saved only for a minute.
             self.changes.diagnosis.due = None;

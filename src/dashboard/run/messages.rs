@@ -75,7 +75,10 @@ impl Dashboard {
                     *chosen = *candidate;
                 }
             }
-            Message::Listed(host, listing) => self.on_listed(host, listing),
+            Message::Listed(host, listing) => {
+                self.start_sampling(&host);
+                self.on_listed(host, listing);
+            }
             Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_deref(), took),
             Message::Offered(offered) => self.offered = offered,
             Message::Check(id, message) => self.on_check_message(id, message),

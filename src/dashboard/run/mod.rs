@@ -2,10 +2,10 @@
 
 mod changes;
 mod check;
-mod crash_cost;
 mod diagnosis;
 mod messages;
 mod requests;
+mod sampling;
 mod signals;
 #[cfg(test)]
 #[path = "../../../tests/dashboard/mod.rs"]
@@ -23,6 +23,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use crate::app::effect::Target;
 use crate::app::state::{Overlay, Setup, Subject};
+use crate::app::verdict_log::VerdictLog;
 use crate::app::{Action, AppEvent, Level, PaneId, PlanRequest, State, handle};
 use crate::host::{Candidate, Host};
 use crate::ops::Context;
@@ -37,12 +38,13 @@ use crate::tui::{Appearance, Root};
 use self::changes::Changes;
 use self::check::AutoCheck;
 use self::messages::Inspections;
+use self::sampling::Sampling;
 use self::signals::Signals;
 use super::advice::Offered;
 use super::boot::BootObserver;
 use super::clock::now;
 use super::cluster::ClusterWatch;
-use super::input::{Input, spawn_input};
+use super::input::{Input, has_hung_up, spawn_input};
 use super::inspect::Message;
 use super::log_view;
 use super::planning::Task;
@@ -137,7 +139,9 @@ pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<Stri
         drop(screen);
         // A confirmed plan is applied even if the terminal is gone.
         dashboard.finish_gate();
-        shown?;
+        if !has_hung_up() {
+            shown?;
+        }
         let job = dashboard.job.take().filter(WatchedJob::runs);
         Ok(job.map(|job| job.id().to_string()))
     })
@@ -153,6 +157,8 @@ pub(super) struct Dashboard {
     inspections: Inspections,
     check: AutoCheck,
     changes: Changes,
+    sampling: Option<Sampling>,
+    verdicts: VerdictLog,
     /// The scan for which the broker is being inspected.
     requested: Option<PlanRequest>,
     scan: Option<RunningScan>,
@@ -248,6 +254,8 @@ impl Dashboard {
             inspections: Inspections::default(),
             check: AutoCheck::default(),
             changes: Changes::default(),
+            sampling: None,
+            verdicts: VerdictLog::default(),
             requested: None,
             scan: None,
             planning: None,
@@ -412,7 +420,8 @@ impl Dashboard {
         self.poll_presence();
         self.poll_rules();
         self.poll_diagnosis();
-        self.poll_crash_cost();
+        self.poll_sampling();
+        log_view::flush();
         self.poll_scan();
         for event in self.job.as_mut().map(WatchedJob::poll).unwrap_or_default() {
             self.update(event);
@@ -434,6 +443,10 @@ impl Dashboard {
         let (wall, shown) = (Timestamp(jiff::Timestamp::now().as_millisecond()), self.now());
         self.state.view.event_clock.observe(wall, shown);
         self.state.refresh();
+        if let Some(line) = self.verdicts.observe(&mut self.state) {
+            self.run_effect(line);
+        }
+        log_view::flush();
         let (root, state, drawn) = (&mut self.root, &self.state, &mut self.drawn);
         screen.use_mouse(!state.view.dialogs.is_mouse_off)?;
         screen.terminal().draw(|frame| {

@@ -74,6 +74,7 @@ pub(super) struct Files {
 }
 
 /// Reads the facts that retention depends on, and the modification time of each segment. `listed` is the partition directory's listing.
+/// A closed segment that has its size of the `earlier` read is not opened again.
 pub(in crate::engine) fn log_facts(
     files: &LogFiles<'_>,
     log_dir: &Path,
@@ -81,6 +82,7 @@ pub(in crate::engine) fn log_facts(
     listed: &[Listed],
     context: LogContext,
     frontier: Option<Frontier<'_>>,
+    earlier: Option<&LogFacts>,
 ) -> (LogFacts, Vec<Timestamp>) {
     let dir = log_dir.join(dir_name);
     let mut reader = LogRead::new(files, &dir);
@@ -91,7 +93,9 @@ pub(in crate::engine) fn log_facts(
         frontier.log_start = frontier.log_start.max(log_start_offset);
         reader.segments_up_to(frontier, &groups, context.recovered_from)
     } else {
-        let read = reader.segments(&groups, context.recovered_from);
+        // Only a new read would repeat the findings.
+        let closed = earlier.filter(|it| it.findings.is_empty()).and_then(|it| it.segments.split_last());
+        let read = reader.segments(&groups, context.recovered_from, closed.map_or(&[], |it| it.1));
         let gaps = reader.gaps(listed, &groups, context.gaps);
         let gaps = without_compaction_gaps(files.storage, &dir, listed, gaps);
         reader.findings.extend(gaps.findings());
@@ -228,11 +232,19 @@ impl<'a> LogRead<'a> {
         &mut self,
         groups: &[Files],
         recovered_from: Option<Offset>,
+        closed: &[SegmentFacts],
     ) -> (Vec<SegmentFacts>, Option<HeaderTimes>) {
         let mut segments = Vec::with_capacity(groups.len());
         let mut end = None;
         for (number, group) in groups.iter().enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
+            if let (Some(known), Some(log), Some(_)) = (SegmentFacts::find(closed, group.base_offset), group.log, next)
+                && known.bytes == log.len
+                && known.time_source != TimeSource::FileTime
+            {
+                segments.push(SegmentFacts { allocated: log.allocated, freed: group.allocated, ..*known });
+                continue;
+            }
             let way = TimestampMethod::of(group, next, recovered_from);
             let tail = (way != TimestampMethod::TimeIndex || next.is_none()).then(|| self.tail(group, way)).flatten();
             if next.is_none() {

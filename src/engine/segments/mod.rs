@@ -9,6 +9,8 @@ mod log_facts;
 mod offset_gaps;
 mod open_transactions;
 mod read_logs;
+#[cfg(feature = "tui")]
+mod sampler;
 
 pub(crate) use frontier::{Frontier, read_segment_time};
 pub(crate) use index_end::last_timed_offset;
@@ -16,3 +18,5 @@ pub(in crate::engine) use index_end::{last_position_before, last_written_time};
 pub(in crate::engine) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 pub(crate) use read_logs::read_retention_with_times;
 pub use read_logs::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
+#[cfg(feature = "tui")]
+pub(crate) use sampler::{LogDirSampler, SampleRequest};

@@ -1,6 +1,6 @@
 //! Reads the retention facts of all partitions, in parallel by volume.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -81,16 +81,18 @@ pub fn read_retention(
     spec: &RetentionSpec,
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<RetentionReading, EngineError> {
-    read_retention_with_times(storage, spec, &|_, _| None, is_wanted).map(|(reading, _)| reading)
+    read_retention_with_times(storage, spec, &|_, _| None, &[], is_wanted).map(|(reading, _)| reading)
 }
 
 /// Like [`read_retention`], but also returns the modification times of the segments of each partition.
 ///
 /// `frontier` takes a partition and its dir name, and returns how far to read; `None` reads everything.
+/// `earlier` has the partitions of an earlier read, whose closed segments need not be opened again.
 pub(crate) fn read_retention_with_times<'a>(
     storage: &dyn Storage,
     spec: &RetentionSpec,
     frontier: &(dyn Fn(&TopicPartition, &str) -> Option<Frontier<'a>> + Sync),
+    earlier: &[&LogFacts],
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<(RetentionReading, Vec<Vec<Timestamp>>), EngineError> {
     let (mut reading, mut write_times) = (RetentionReading::default(), Vec::new());
@@ -132,6 +134,7 @@ pub(crate) fn read_retention_with_times<'a>(
         BrokerActivity::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
     };
     let files = LogFiles { storage, pace: &pace, is_live, is_wanted };
+    let earlier: HashMap<_, _> = earlier.iter().map(|it| ((&it.log_dir, &it.dir_name), *it)).collect();
     let done = Mutex::new(Vec::with_capacity(targets.len()));
     let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();
     let read = |number: usize| -> Result<(), EngineError> {
@@ -148,7 +151,7 @@ pub(crate) fn read_retention_with_times<'a>(
                 let context = target.context.clone();
                 let (dir, name) = (&target.log_dir, &target.dir_name);
                 let frontier = frontier(&context.topic_partition, name);
-                let log = log_facts(&files, dir, name, &listed, context, frontier);
+                let log = log_facts(&files, dir, name, &listed, context, frontier, earlier.get(&(dir, name)).copied());
                 Ok((log, newest.map(of_ns)))
             }
             Err(error) => Err(error),

@@ -159,8 +159,7 @@ fn split_entries(path: &Path, entries: Vec<Listed>) -> (DirUsage, Vec<Listed>) {
     let mut dirs = Vec::new();
     for entry in entries {
         let is_dir = entry.stat.kind == EntryKind::Dir;
-        let parsed = DirName::parse(&entry.name);
-        if is_dir && (parsed != DirName::Invalid && entry.is_utf8) {
+        if is_kafka_dir(&entry) {
             dirs.push(entry);
             continue;
         }
@@ -180,6 +179,10 @@ fn split_entries(path: &Path, entries: Vec<Listed>) -> (DirUsage, Vec<Listed>) {
     (usage, dirs)
 }
 
+pub(in crate::engine) fn is_kafka_dir(entry: &Listed) -> bool {
+    entry.stat.kind == EntryKind::Dir && entry.is_utf8 && DirName::parse(&entry.name) != DirName::Invalid
+}
+
 fn of_file(entry: &Listed) -> Usage {
     Usage { files: 1, len: entry.stat.len, allocated: entry.stat.allocated }
 }
@@ -194,23 +197,7 @@ fn measure_dir(
     is_wanted: &(dyn Fn() -> bool + Sync),
     now: Timestamp,
 ) -> LogUsage {
-    let kind = UsageKind::of_dir(&DirName::parse(&entry.name));
-    let path = log_dir.join(&entry.name);
-    let mut log = LogUsage {
-        name: entry.name.clone(),
-        kind,
-        usage: crate::log::UsageByKind::default(),
-        segments: 0,
-        data: Usage::default(),
-        indexes: Usage::default(),
-        holes: 0,
-        written_at: None,
-        written: Written::default(),
-        elsewhere: entry.stat.device != device && pool_of(&path) != pool_of(log_dir),
-        error: None,
-        gaps: GapSearch::default(),
-    };
-    log.usage.add(kind, Usage { allocated: entry.stat.allocated, ..Usage::default() });
+    let (path, mut log) = (log_dir.join(&entry.name), empty_usage(log_dir, entry, device));
     match storage.list(&path) {
         Ok(files) => {
             let partition = DirName::parse(&entry.name);
@@ -218,7 +205,7 @@ fn measure_dir(
                 let partition = partition.partition();
                 partition.is_none_or(|partition| cleaned.contains(partition))
             };
-            if kind == UsageKind::Topics && cleaned.is_some_and(|cleaned| !was_compacted(cleaned)) {
+            if log.kind == UsageKind::Topics && cleaned.is_some_and(|cleaned| !was_compacted(cleaned)) {
                 log.gaps = offset_gaps(storage, &path, &files, is_wanted);
             }
             add_files(&mut log, &path, files, now);
@@ -230,7 +217,28 @@ fn measure_dir(
     log
 }
 
-fn add_files(log: &mut LogUsage, path: &Path, files: Vec<Listed>, now: Timestamp) {
+/// Returns the usage of a subdirectory without its files. `device` is that of the log dir.
+pub(in crate::engine) fn empty_usage(log_dir: &Path, entry: &Listed, device: u64) -> LogUsage {
+    let kind = UsageKind::of_dir(&DirName::parse(&entry.name));
+    let mut log = LogUsage {
+        name: entry.name.clone(),
+        kind,
+        usage: crate::log::UsageByKind::default(),
+        segments: 0,
+        data: Usage::default(),
+        indexes: Usage::default(),
+        holes: 0,
+        written_at: None,
+        written: Written::default(),
+        elsewhere: entry.stat.device != device && pool_of(&log_dir.join(&entry.name)) != pool_of(log_dir),
+        error: None,
+        gaps: GapSearch::default(),
+    };
+    log.usage.add(kind, Usage { allocated: entry.stat.allocated, ..Usage::default() });
+    log
+}
+
+pub(in crate::engine) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<Listed>, now: Timestamp) {
     let mut segments: Vec<SegmentTimes> = Vec::new();
     let mut indexes: Vec<(i64, Usage)> = Vec::new();
     let mut created = None;

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use super::EffectiveConfig;
 use crate::engine::{Frontier, Reading};
 use crate::ops::cluster::ReportedLogs;
-use crate::plan::retention::{BrokerRules, RetentionLimits, WhatIf};
+use crate::plan::retention::{BrokerRules, LogFacts, RetentionLimits, WhatIf};
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::terms::{Timestamp, TopicPartition};
 
@@ -15,6 +15,9 @@ use crate::terms::{Timestamp, TopicPartition};
 pub(crate) enum Extent<'a> {
     /// Every segment gets its verdict and the reason.
     Everything,
+    /// The same, but the closed segments of these partitions were read already.
+    #[cfg_attr(not(feature = "tui"), expect(dead_code, reason = "only the dashboard reads repeatedly"))]
+    Since(&'a [&'a LogFacts]),
     /// Only what the next retention pass deletes is needed. Segments that the plan has scanned are not read again.
     NextPass(Option<&'a RecoveryPlan>),
     /// The log ends are needed too, and what other limits would delete from the named topics and partitions.
@@ -22,6 +25,10 @@ pub(crate) enum Extent<'a> {
 }
 
 impl<'a> Extent<'a> {
+    pub(super) fn earlier(self) -> &'a [&'a LogFacts] {
+        if let Self::Since(logs) = self { logs } else { &[] }
+    }
+
     /// Returns the engine's lookup of how far to read.
     pub(super) fn frontiers(
         self,
@@ -42,7 +49,7 @@ impl<'a> Extent<'a> {
         move |partition, dir_name| {
             let topic = partition.topic.as_str();
             let what_if = match self {
-                Self::Everything => return None,
+                Self::Everything | Self::Since(_) => return None,
                 Self::Cleanup(names, limits) if names.is_empty() || names.iter().any(|it| it.starts_with(topic)) => {
                     limits
                 }

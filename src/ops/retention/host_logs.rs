@@ -184,7 +184,8 @@ pub(crate) fn read_logs(
     });
     let spec = retention_spec(context, host, &config, selection);
     let frontiers = extent.frontiers(&config, live, context.now, host.skips_batches());
-    let (reading, write_times) = read_retention_with_times(host.disk(), &spec, &frontiers, is_wanted)?;
+    let (reading, write_times) =
+        read_retention_with_times(host.disk(), &spec, &frontiers, extent.earlier(), is_wanted)?;
     let cleaner = cleaner_log(host);
     let broker = config.broker_rules();
     let mut by_topic: BTreeMap<String, Arc<LogConfig>> = BTreeMap::new();

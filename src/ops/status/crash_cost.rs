@@ -8,11 +8,9 @@ use crate::format::file_name::{FileKind, segment_file_name};
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::volumes::usage::has_disk_errors;
-use crate::plan::preflight::{
-    ASSUMED_RATES, DirReads, LogDirFacts, PartitionFacts, StartupFacts, StartupRates, estimate_startup_time,
-};
+use crate::plan::preflight::{ASSUMED_RATES, DirReads, LogDirFacts, StartupFacts, StartupRates, estimate_startup_time};
 use crate::present::crash_cost::{CrashCost, RecoveryCost, SavedScanCost};
-use crate::terms::{KafkaVersion, Timestamp};
+use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// Kafka loads a recovered partition without the syncs of its own recovery.
 const RECOVERED_RATES: StartupRates = StartupRates { per_log: 0.01, ..ASSUMED_RATES };
@@ -22,30 +20,56 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
     let unreadable = host.unreadable_dirs(facts);
     let is_readable =
         |dir: &&LogDirFacts| dir.has_logs && host.log_dirs.contains(&dir.path) && !unreadable.contains(&dir.path);
-    let of_dir = |dir: &LogDirFacts| CrashCost {
-        kafka_alone: estimate(host, dir, None),
-        saved: saved_scan(context, host, dir),
-        dir: dir.path.clone(),
+    let of_dir = |dir: &LogDirFacts| {
+        let is_unclean = host.presence.is_running() || !dir.is_clean();
+        let logs = dir.logs().filter(|_| is_unclean).map(|log| Unflushed {
+            dir_name: &log.dir_name,
+            segments: log.scanned().iter().map(|it| (it.base_offset, it.bytes)).collect(),
+        });
+        crash_cost(context, host, &dir.path, &logs.collect::<Vec<_>>())
     };
     facts.dirs.iter().filter(is_readable).map(of_dir).collect()
 }
 
-fn saved_scan(context: &Context, host: &Host, dir: &LogDirFacts) -> Option<SavedScanCost> {
-    let saved = SavedFolders::find(&context.settings.state_dir.as_ref()?.value, &dir.path);
-    let last_pass = jiff::Timestamp::try_from(saved.last_pass(&dir.path)?).ok()?;
-    (!has_disk_errors(&dir.path)).then(|| SavedScanCost {
-        rest: estimate(host, dir, Some(&saved)),
+/// Returns the cost for a log dir of a running broker, unless a partition could not be listed.
+#[cfg(feature = "tui")]
+pub(crate) fn sampled_crash_cost(host: &Host, dir: &crate::plan::sample::LogDirSample) -> Option<CrashCost> {
+    let logs = dir.partitions.iter().filter(|it| it.partition.is_some()).map(|log| Unflushed {
+        dir_name: &log.usage.name,
+        segments: log.unflushed().map(|it| (it.base_offset, it.bytes)).collect(),
+    });
+    let is_readable = dir.partitions.iter().all(|it| it.usage.error.is_none());
+    is_readable.then(|| crash_cost(host.context(), host, &dir.path, &logs.collect::<Vec<_>>()))
+}
+
+/// The segments of one partition that Kafka would recover, with their sizes.
+struct Unflushed<'a> {
+    dir_name: &'a str,
+    segments: Vec<(Offset, u64)>,
+}
+
+fn crash_cost(context: &Context, host: &Host, dir: &Path, logs: &[Unflushed<'_>]) -> CrashCost {
+    CrashCost {
+        kafka_alone: estimate(host, dir, logs, None),
+        saved: saved_scan(context, host, dir, logs),
+        dir: dir.to_owned(),
+    }
+}
+
+fn saved_scan(context: &Context, host: &Host, dir: &Path, logs: &[Unflushed<'_>]) -> Option<SavedScanCost> {
+    let saved = SavedFolders::find(&context.settings.state_dir.as_ref()?.value, dir);
+    let last_pass = jiff::Timestamp::try_from(saved.last_pass(dir)?).ok()?;
+    (!has_disk_errors(dir)).then(|| SavedScanCost {
+        rest: estimate(host, dir, logs, Some(&saved)),
         last_pass: Timestamp(last_pass.as_millisecond()),
     })
 }
 
-fn estimate(host: &Host, dir: &LogDirFacts, saved: Option<&SavedFolders>) -> RecoveryCost {
-    let is_unclean = host.presence.is_running() || !dir.is_clean();
-    let logs = dir.logs().filter(|_| is_unclean);
+fn estimate(host: &Host, dir: &Path, logs: &[Unflushed<'_>], saved: Option<&SavedFolders>) -> RecoveryCost {
     let reads = DirReads {
-        dir: dir.path.clone(),
-        logs: logs.map(|log| (log.dir_name.clone(), unscanned_bytes(&dir.path, log, saved))).collect(),
-        count: dir.logs().count() as u64,
+        dir: dir.to_owned(),
+        logs: logs.iter().map(|log| (log.dir_name.to_owned(), unscanned_bytes(dir, log, saved))).collect(),
+        count: logs.len() as u64,
     };
     let bytes = reads.logs.iter().map(|it| it.1).sum();
     let rates = saved.map_or(ASSUMED_RATES, |_| RECOVERED_RATES);
@@ -56,11 +80,10 @@ fn estimate(host: &Host, dir: &LogDirFacts, saved: Option<&SavedFolders>) -> Rec
     }
 }
 
-fn unscanned_bytes(log_dir: &Path, log: &PartitionFacts, saved: Option<&SavedFolders>) -> u64 {
-    let rests = log.scanned().into_iter().map(|segment| {
-        let name = segment_file_name(segment.base_offset, FileKind::Log);
-        let covered = saved.map_or(0, |it| it.covered_bytes(&log_dir.join(&log.dir_name).join(name)));
-        segment.bytes.saturating_sub(covered)
+fn unscanned_bytes(log_dir: &Path, log: &Unflushed<'_>, saved: Option<&SavedFolders>) -> u64 {
+    let rests = log.segments.iter().map(|(base_offset, bytes)| {
+        let path = || log_dir.join(log.dir_name).join(segment_file_name(*base_offset, FileKind::Log));
+        bytes.saturating_sub(saved.map_or(0, |it| it.covered_bytes(&path())))
     });
     rests.sum()
 }

@@ -33,6 +33,13 @@ pub struct SegmentFacts {
     pub time_source: TimeSource,
 }
 
+impl SegmentFacts {
+    /// Returns the one of a log's `segments` that has this base offset.
+    pub(crate) fn find(segments: &[Self], base_offset: Offset) -> Option<&Self> {
+        segments.get(segments.binary_search_by_key(&base_offset, |it| it.base_offset).ok()?)
+    }
+}
+
 /// The high watermark that the next retention pass will see, by source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum HighWatermark {

@@ -11,7 +11,7 @@ use ratatui::symbols::merge::MergeStrategy;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Padding, Widget as _};
 
-use crate::app::PaneId;
+use crate::app::{PaneId, State};
 use crate::tui::canvas::{cut_middle, width};
 use crate::tui::theme::Theme;
 
@@ -24,6 +24,7 @@ pub(crate) struct PaneFrame {
     title: String,
     headline: Option<Span<'static>>,
     border: Option<Style>,
+    age: Option<String>,
 }
 
 impl PaneFrame {
@@ -32,8 +33,13 @@ impl PaneFrame {
         Self::titled(format!("{} {}", pane.digit(), pane.title()))
     }
 
+    /// Returns the frame of a pane that shows sizes. Its title gives their age once they are no longer live.
+    pub(crate) fn of_sizes(pane: PaneId, state: &State) -> Self {
+        Self { age: state.sample_age(), ..Self::of(pane) }
+    }
+
     pub(crate) fn titled(title: impl Into<String>) -> Self {
-        Self { title: title.into(), headline: None, border: None }
+        Self { title: title.into(), headline: None, border: None, age: None }
     }
 
     /// Appends the name of what is open in the pane: `3 Segments › orders-1`.
@@ -62,7 +68,8 @@ impl PaneFrame {
     /// Draws the frame and returns the area inside it.
     pub(crate) fn render(self, theme: &Theme, area: Rect, buf: &mut Buffer) -> Rect {
         let area = area.intersection(buf.area);
-        let available = Self::inner_width(area.width);
+        let age = self.age.map(|it| format!("({it}) ")).unwrap_or_default();
+        let available = Self::inner_width(area.width).saturating_sub(width(&age));
         // The headline and the gap before it may shorten a long title down to a third of the frame.
         let least_title = width(&self.title).min(available / 3);
         let needed = |span: &Span<'_>| width(&span.content).saturating_add(3);
@@ -75,7 +82,10 @@ impl PaneFrame {
             .merge_borders(MergeStrategy::Exact)
             .padding(Padding::horizontal(1))
             .border_style(Style::reset().patch(self.border.unwrap_or(theme.border)))
-            .title(Line::styled(title, Style::reset().patch(title_style)));
+            .title(Line::from(vec![
+                Span::styled(title, Style::reset().patch(title_style)),
+                Span::styled(age, Style::reset().patch(theme.warn)),
+            ]));
         if let Some(span) = headline {
             let style = Style::reset().patch(span.style);
             block = block.title(Line::styled(format!(" {span} "), style).right_aligned());

@@ -6,16 +6,16 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Span;
 
 use crate::app::cluster_volumes::rows;
-use crate::app::{Action, State};
+use crate::app::{Action, PaneId, State};
 use crate::observe::cluster::{BrokerVolume, DirState};
 use crate::present::text;
 use crate::present::volumes::{CAVEAT, TITLES, cells};
 use crate::tui::keymap::{self, Binding};
-use crate::tui::kit::{Cell, Column, DataTable, Prose, Row, Rows, stacked_bar};
+use crate::tui::kit::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, stacked_bar};
 use crate::tui::pane::{KeyHint, Pane};
 use crate::tui::theme::Theme;
 
-use super::volumes::{frame, usage_style};
+use super::volumes::usage_style;
 
 /// The log dirs of the whole cluster.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ impl Pane for ClusterVolumesPane {
         let filter = &state.view.volumes.filter;
         let facts = state.shown().cluster.facts.as_ref();
         let age = facts.map(|it| Span::raw(format!("updated {}", text::age(it.at, state.now))));
-        let mut frame = frame(theme).inside("all brokers").headline(age);
+        let mut frame = PaneFrame::of(PaneId::Volumes).border(theme.key).inside("all brokers").headline(age);
         if filter.is_active() {
             frame = frame.inside(&format!("/{}", filter.text()));
         }

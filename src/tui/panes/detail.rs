@@ -44,7 +44,7 @@ impl DetailView {
     pub(super) fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let world = state.shown();
         let Some((detail, row)) = state.view.detail.as_ref().zip(state.selected_log()) else {
-            let frame = PaneFrame::of(PaneId::Recovery).border(theme.key);
+            let frame = PaneFrame::of_sizes(PaneId::Recovery, state).border(theme.key);
             let note = Note::new("", "This partition no longer exists. Press Esc to go back.");
             notes::prose(&[note], theme).render(frame.render(theme, area, buf), buf);
             return;
@@ -59,7 +59,7 @@ impl DetailView {
 
         let dir = world.logs.dir_of(row).map(|dir| format!(" on {}", dir.label));
         let status = notes::style(recovery_pane::loss_urgency(&world.logs, row), theme);
-        let inner = PaneFrame::of(PaneId::Recovery)
+        let inner = PaneFrame::of_sizes(PaneId::Recovery, state)
             .inside(&format!("{}{}", row.dir_name, dir.unwrap_or_default()))
             .headline(Span::styled(row.label(), status))
             .border(theme.key)

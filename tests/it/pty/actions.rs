@@ -238,10 +238,12 @@ fn the_job_of_another_krescue_is_not_a_broker() {
 
 #[test]
 #[ignore = "slow"]
-fn a_job_outlives_the_screen_and_is_shown_again() {
+fn a_job_outlives_a_hang_up_and_is_shown_again() {
     let temp = tempfile::tempdir().unwrap();
     let (words, _, terminal, job) = halted(temp.path());
-    leave_it_running(terminal);
+    let group = nix::unistd::Pid::from_raw(terminal.child.process_id().unwrap().cast_signed());
+    nix::sys::signal::killpg(group, Signal::SIGHUP).unwrap();
+    assert!(terminal.end());
     // Another krescue finds it, with its lock held, and shows it to its end.
     let mut terminal = open_terminal(&as_str(&words), temp.path(), (120, 32));
     terminal.see("krescue is recovering partitions");

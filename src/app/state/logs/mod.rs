@@ -11,6 +11,7 @@ use std::sync::Arc;
 use self::rates::Rates;
 use self::results::Results;
 use super::boot::BootRow;
+use super::sample::HostSample;
 use crate::app::kit::natural;
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
@@ -216,6 +217,8 @@ pub struct Logs {
     results: Results,
     /// The read rates of the running scan or startup.
     pub(crate) rates: Rates,
+    /// The source of all sizes while the broker is running.
+    pub(crate) sample: Option<HostSample>,
 }
 
 impl Logs {
@@ -310,6 +313,33 @@ impl Logs {
         }
         self.refresh_damage(listing);
         self.name_dirs();
+    }
+
+    /// Gives the rows the sizes of the sample, and returns whether it has a new partition. A startup keeps the totals
+    /// that its progress is measured against.
+    pub(crate) fn take_sampled_sizes(&mut self, is_starting: bool) -> bool {
+        let mut has_new = false;
+        for sampled in self.sample.clone().iter().flat_map(|it| &it.dirs) {
+            let files = &sampled.files;
+            let Some(dir) = self.dir_at(&files.path) else { continue };
+            for row in self.rows.iter_mut().filter(|it| it.dir == dir && !is_starting) {
+                // The sample leaves out a dir with an invalid name, which has a row for its finding.
+                if row.severity() != Some(Severity::Fatal) && files.partition(&row.dir_name).is_none() {
+                    row.place = Place::Gone;
+                }
+            }
+            for log in files.partitions.iter().filter(|it| it.partition.is_some()) {
+                let known = self.id(dir, &log.usage.name);
+                let id = known.unwrap_or_else(|| self.add(dir, &log.usage.name));
+                let Some(row) = self.row_mut(id) else { continue };
+                has_new |= known.is_none() || row.place == Place::Gone;
+                (row.place, row.segments, row.bytes) = (Place::Listed, Some(log.usage.segments), Some(log.bytes()));
+                if !is_starting {
+                    row.boot_reads = Some(log.unflushed().map(|it| it.bytes).sum());
+                }
+            }
+        }
+        has_new
     }
 
     /// Removes the log dirs that the broker no longer has. Their rows keep their ids, and belong to no log dir.

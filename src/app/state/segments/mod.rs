@@ -127,6 +127,8 @@ pub(crate) struct LastRead {
     /// The end of the newest job at the start of the read.
     pub(crate) after_job: Option<Timestamp>,
     pub(crate) broker_was_stopped: bool,
+    /// Whether the log dirs have changed since, in a way that no sample covers.
+    pub(crate) is_outdated: bool,
 }
 
 /// The state of the Segments pane.

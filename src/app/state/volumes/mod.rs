@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::log::UsageKind;
 use crate::plan::volumes::{FileUsage, VolumeReport, VolumeRow};
 use crate::terms::Timestamp;
 
@@ -75,6 +76,8 @@ pub struct VolumesView {
     /// The used bytes of the volume of each log dir when its files were counted.
     pub(crate) counted: BTreeMap<PathBuf, u64>,
     pub(crate) reclaimable: BTreeMap<PathBuf, u64>,
+    /// Whether samples keep the count of the files current.
+    pub(crate) is_sampled: bool,
     dir_selected: Option<PathBuf>,
     selected: Option<UsageKey>,
     marks: BTreeMap<(PathBuf, Vec<UsageKey>), u64>,
@@ -108,6 +111,7 @@ impl Default for VolumesView {
             loads: Loads::default(),
             counted: BTreeMap::new(),
             reclaimable: BTreeMap::new(),
+            is_sampled: false,
             dir_selected: None,
             selected: None,
             marks: BTreeMap::new(),
@@ -136,6 +140,17 @@ impl VolumesView {
     /// Makes the next refresh update the space and the histories.
     pub(crate) fn touch_space(&mut self) {
         self.outdated = self.outdated.max(Outdated::Space);
+    }
+
+    /// Follows a sample. Kafka may have deleted the stale files that were proved safe to delete.
+    pub(crate) fn on_sampled(&mut self, report: &VolumeReport) {
+        for row in &report.rows {
+            if let Some(proved) = self.reclaimable.get_mut(&row.facts.dir) {
+                *proved = (row.leftovers().allocated + row.kinds.of(UsageKind::IndexCache).allocated).min(*proved);
+            }
+        }
+        self.is_sampled = true;
+        self.touch();
     }
 
     /// Sets the segments from whose timestamps the histories are estimated.
@@ -228,9 +243,10 @@ impl VolumesView {
         for volume in &mut self.volumes {
             volume.update(report, &self.samples, self.writes.as_ref());
             let counted = volume.dirs(report).find_map(|row| self.counted.get(&row.facts.dir));
-            volume.has_shrunk = volume.space.zip(counted).is_some_and(|(space, counted)| {
-                counted.saturating_sub(space.used()) > space.total / Self::RECOUNT_SHARE
-            });
+            volume.has_shrunk = !self.is_sampled
+                && volume.space.zip(counted).is_some_and(|(space, counted)| {
+                    counted.saturating_sub(space.used()) > space.total / Self::RECOUNT_SHARE
+                });
         }
         let notes = report.rows.iter().map(|row| DirNotes::of(report, row));
         self.notes = notes.collect();
@@ -398,7 +414,7 @@ pub fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::log::{Usage, UsageByKind, UsageKind};
+    use crate::log::{Usage, UsageByKind};
     use crate::plan::volumes::{DirUsage, ForeignEntry, LogUsage, VolumeFacts, Written};
 
     fn log(name: &str, kind: UsageKind, allocated: u64) -> LogUsage {

@@ -15,7 +15,7 @@ use crate::terms::Timestamp;
 
 /// A listing this soon after a read does not cause another one. Several listings arrive at launch.
 const FRESH_MS: i64 = 10_000;
-/// The pause between two reads while the broker is running.
+/// The pause between two reads while the broker is running. They renew the settings; the sizes come from the samples.
 const RUNNING_PAUSE_MS: i64 = 60_000;
 /// The pause while the broker is stopped, when only the clock changes a verdict.
 const STOPPED_PAUSE_MS: i64 = 300_000;
@@ -24,6 +24,8 @@ const PAUSE_PER_READ: i64 = 200;
 /// The same two values while the retention form shows a preview.
 const FORM_PAUSE_MS: i64 = 5_000;
 const FORM_PAUSE_PER_READ: i64 = 5;
+/// The factor for facts that are known to be outdated, as by a new partition.
+const OUTDATED_PAUSE_PER_READ: i64 = 20;
 
 /// Reads the facts unless they are there or being read.
 pub(in crate::app::update) fn read_if_missing(state: &mut State, effects: &mut Effects) {
@@ -43,6 +45,7 @@ pub(in crate::app::update) fn read(state: &mut State, effects: &mut Effects) {
         ended: None,
         after_job: last_job(state),
         broker_was_stopped: is_stopped(state),
+        is_outdated: false,
     };
     state.view.segments.is_reading = true;
     effects.push(AppEffect::ReadRetention);
@@ -52,7 +55,8 @@ pub(in crate::app::update) fn read(state: &mut State, effects: &mut Effects) {
 pub(in crate::app::update) fn on_listed(state: &mut State, effects: &mut Effects) {
     let ended = state.view.segments.last_read.ended;
     let is_fresh = ended.is_some_and(|at| state.now.0.saturating_sub(at.0) < FRESH_MS);
-    if (!is_fresh || host_has_changed(state)) && !waits_for_pane(state) {
+    let is_outdated = state.view.segments.last_read.is_outdated && is_stopped(state);
+    if (!is_fresh || is_outdated || host_has_changed(state)) && !waits_for_pane(state) {
         read(state, effects);
     }
 }
@@ -65,6 +69,8 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
     };
     let (pause, per_read) = if state.view.segments.form.is_some() {
         (FORM_PAUSE_MS, FORM_PAUSE_PER_READ)
+    } else if last.is_outdated {
+        (FRESH_MS, OUTDATED_PAUSE_PER_READ)
     } else if is_stopped(state) {
         (STOPPED_PAUSE_MS, PAUSE_PER_READ)
     } else {
@@ -99,6 +105,7 @@ pub(in crate::app::update) fn on_read(
             }));
             state.world.retention = Some(facts);
             view.error = None;
+            crate::app::update::sample::join_segments(state);
         }
         Err(cause) if view.error.as_ref() == Some(&cause) => {}
         Err(cause) => {

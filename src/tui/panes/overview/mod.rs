@@ -55,7 +55,8 @@ impl Pane for OverviewPane {
         let focus = state.view.focus.pane();
         let mut focused_area = Rect::ZERO;
         for ((pane, summary), area) in Focus::PANES.into_iter().zip(summaries).zip(layout.panes) {
-            let mut frame = PaneFrame::of(pane).headline(summary.headline(state, theme));
+            let frame = if pane == PaneId::Replicas { PaneFrame::of(pane) } else { PaneFrame::of_sizes(pane, state) };
+            let mut frame = frame.headline(summary.headline(state, theme));
             if pane == focus {
                 frame = frame.border(theme.key);
                 focused_area = area;

@@ -86,7 +86,7 @@ impl Pane for RecoveryPane {
             let [main, bottom] = Layout::vertical(heights).spacing(Spacing::Overlap(1)).areas(area);
             (main, bottom)
         };
-        let frame = PaneFrame::of(PaneId::Recovery).border(theme.key);
+        let frame = PaneFrame::of_sizes(PaneId::Recovery, state).border(theme.key);
         let inner = frame.headline(head::headline(state, theme)).render(theme, main, buf);
         self.render_main(state, theme, inner, area.height >= TALL, buf);
         for (text, area) in boxes.into_iter().zip(columns.split(bottom).iter()) {
@@ -165,7 +165,7 @@ impl RecoveryPane {
             Page::Broker => ("Broker".to_owned(), [broker::startup_alerts(state), broker::facts(state)].concat()),
             Page::Selected => selected(state).unwrap_or_default(),
         };
-        let frame = PaneFrame::of(PaneId::Recovery).inside(&title).border(theme.key);
+        let frame = PaneFrame::of_sizes(PaneId::Recovery, state).inside(&title).border(theme.key);
         let inner = frame.render(theme, area, buf);
         let mut lines = notes::prose(&notes, theme).lines(inner.width);
         if let (Page::Broker, Some(cost)) = (page, crash_cost::text_box(state, theme)) {

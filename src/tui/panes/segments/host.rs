@@ -57,7 +57,7 @@ impl<'a> HostMap<'a> {
     /// Draws the full pane.
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let (view, theme) = (&self.state.view.segments, self.theme);
-        let mut frame = PaneFrame::of(PaneId::Segments).border(theme.key);
+        let mut frame = PaneFrame::of_sizes(PaneId::Segments, self.state).border(theme.key);
         let mut tally = self.outlook.total;
         if let Some(topic) = view.listed_topic() {
             frame = frame.inside(topic);
@@ -115,7 +115,9 @@ impl<'a> HostMap<'a> {
             let backlog = text::bytes(self.outlook.compaction_backlog);
             line = format!("{line} The compaction backlog is {backlog}.");
         }
-        let age = if self.state.view.segments.is_reading {
+        let age = if self.state.shown().logs.sample.is_some() {
+            format!("Settings read {}.", text::recent_age(self.facts.at, self.state.now))
+        } else if self.state.view.segments.is_reading {
             "Refreshing…".to_owned()
         } else {
             format!("Updated {}.", text::age(self.facts.at, self.state.now))

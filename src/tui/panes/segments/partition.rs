@@ -58,7 +58,7 @@ impl<'a> PartitionView<'a> {
 
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let (view, theme, log) = (&self.state.view.segments, self.theme, &self.log.facts);
-        let mut area = PaneFrame::of(PaneId::Segments)
+        let mut area = PaneFrame::of_sizes(PaneId::Segments, self.state)
             .inside(&log.dir_name)
             .headline(headline(&self.tally, view.is_preview(), theme))
             .border(theme.key)

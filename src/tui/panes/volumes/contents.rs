@@ -21,7 +21,7 @@ pub(super) fn render(table: &mut DataTable, state: &State, theme: &Theme, area: 
     let dir = view.open.iter().map(|dir| words::label(state.shown(), dir));
     let filter = view.filter.is_active().then(|| format!("/{}", view.filter.text()));
     let names = dir.chain(view.path.iter().map(UsageKey::name)).chain(filter);
-    let top = names.fold(frame(theme), |frame, name| frame.inside(&name));
+    let top = names.fold(frame(state, theme), |frame, name| frame.inside(&name));
     let total = format!("{} on disk", text::bytes(view.items_total()));
     let top = top.headline(match view.marked() {
         (0, _) => Span::raw(total),

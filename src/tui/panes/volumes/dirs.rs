@@ -31,7 +31,7 @@ pub(super) struct Page<'a> {
 impl<'a> Page<'a> {
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let (view, theme) = (&self.state.view.volumes, self.theme);
-        let mut top = frame(theme).headline(parts::headline(self.state, theme));
+        let mut top = frame(self.state, theme).headline(parts::headline(self.state, theme));
         if view.filter.is_active() {
             top = top.inside(&format!("/{}", view.filter.text()));
         }
@@ -174,7 +174,9 @@ impl<'a> Page<'a> {
             return Span::styled(format!("counting, {done} of {total} dirs"), self.theme.busy);
         }
         let is_old = self.state.now.0 - facts.at.0 >= OLD_COUNT_MS;
-        let age = if view.is_reading {
+        let age = if view.is_sampled {
+            None
+        } else if view.is_reading {
             Some("counting again".to_owned())
         } else {
             is_old.then(|| format!("counted {}", text::age(facts.at, self.state.now)))

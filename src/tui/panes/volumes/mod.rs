@@ -71,7 +71,7 @@ impl Pane for VolumesPane {
         let view = &state.view.volumes;
         let facts = state.shown().volumes.as_deref();
         let Some(facts) = facts.filter(|it| !it.report.rows.is_empty()) else {
-            let inner = frame(theme).render(theme, area, buf);
+            let inner = frame(state, theme).render(theme, area, buf);
             parts::empty_text(state, theme).render(inner, buf);
             return;
         };
@@ -110,8 +110,8 @@ impl Pane for VolumesPane {
     }
 }
 
-pub(super) fn frame(theme: &Theme) -> PaneFrame {
-    PaneFrame::of(PaneId::Volumes).border(theme.key)
+pub(super) fn frame(state: &State, theme: &Theme) -> PaneFrame {
+    PaneFrame::of_sizes(PaneId::Volumes, state).border(theme.key)
 }
 
 /// Returns the direction in which the table is sorted by `column`, if it is.

@@ -1,0 +1,194 @@
+//! Follows one partition dir from sample to sample.
+
+use std::path::{Path, PathBuf};
+
+use super::modified;
+use crate::disk::{FileStat, Listed};
+use crate::engine::segments::log_facts::{Files, LogFiles, LogRead, TimestampMethod, group};
+use crate::engine::survey::volume_survey::{add_files, empty_usage};
+use crate::format::file_name::{DirName, FileKind, PartitionFile};
+use crate::log::Usage;
+use crate::plan::retention::{SegmentFacts, TimeSource};
+use crate::plan::sample::{LogTail, PartitionSample};
+use crate::plan::volumes::{SegmentTimes, Written};
+use crate::terms::{Offset, Timestamp};
+
+/// File times are coarse, so a dir can change again for this many ms without getting a new time.
+const TIME_STEP_MS: u64 = 2_000;
+
+/// What all partitions of one sample are read with.
+pub(super) struct Pass<'a> {
+    pub(super) files: &'a LogFiles<'a>,
+    pub(super) log_dir: &'a Path,
+    pub(super) device: u64,
+    pub(super) now: Timestamp,
+    pub(super) number: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct Tracked {
+    /// The dir as it was before it was listed.
+    pub(super) entry: Listed,
+    /// The number of the sample that listed it.
+    pub(super) read_in: u64,
+    /// Whether the active segment has batches whose headers are still to be read.
+    pub(super) has_unread_tail: bool,
+    /// Whether the `stat` calls on the dir and on the active segment would show Kafka's next change.
+    is_settled: bool,
+    active: Option<(PathBuf, FileStat)>,
+    writes: Vec<SegmentTimes>,
+    created: Option<Timestamp>,
+    pub(super) sample: PartitionSample,
+}
+
+impl Tracked {
+    /// Lists the dir, and reads the ends of the segments that differ from those `before`.
+    pub(super) fn read(pass: &Pass<'_>, entry: Listed, before: Option<&Self>) -> Self {
+        let dir = pass.log_dir.join(&entry.name);
+        let mut usage = empty_usage(pass.log_dir, &entry, pass.device);
+        let listed = pass.files.storage.list(&dir);
+        usage.error = listed.as_ref().err().filter(|it| !it.is_not_found()).map(crate::disk::DiskError::message);
+        let partition = match DirName::parse(&entry.name) {
+            name if name.is_cluster_metadata() || listed.is_err() => None,
+            DirName::Normal(partition) | DirName::Future(partition) => Some(partition),
+            _ => None,
+        };
+        let mut is_settled = listed.is_ok() && pass.now.0.abs_diff(modified(&entry.stat).0) >= TIME_STEP_MS;
+        let (listed, mut created) = (listed.unwrap_or_default(), None);
+        for file in &listed {
+            match PartitionFile::parse(&file.name) {
+                PartitionFile::PartitionMetadata => created = Some(modified(&file.stat)),
+                // These grow beside the active segment.
+                PartitionFile::Cleaned { .. } | PartitionFile::MetadataSnapshotPart => is_settled = false,
+                _ => {}
+            }
+        }
+        let (groups, stale) = group(&listed);
+        add_files(&mut usage, &dir, listed, pass.now);
+        let mut reader = LogRead::new(pass.files, &dir);
+        let (segments, tail) = match partition {
+            Some(_) => read_segments(&mut reader, &groups, before.filter(|it| it.sample.partition.is_some())),
+            None => (Vec::new(), None),
+        };
+        Self {
+            entry,
+            read_in: pass.number,
+            has_unread_tail: false,
+            is_settled,
+            active: groups.last().and_then(|it| Some((reader.path(it.base_offset, FileKind::Log), it.log?))),
+            writes: groups.iter().filter_map(|it| Some(write_of(it.base_offset.0, &it.log?))).collect(),
+            created,
+            sample: PartitionSample {
+                usage,
+                partition,
+                segments,
+                stale,
+                tail,
+                recovery_point: None,
+                high_watermark: None,
+                log_start: None,
+            },
+        }
+    }
+
+    /// Returns the partition as it is now. `entry` is its dir in the new listing of the log dir.
+    pub(super) fn follow(mut self, pass: &Pass<'_>, entry: Listed) -> Self {
+        let is_current = self.is_settled && entry.stat == self.entry.stat && self.follow_active(pass);
+        if is_current { self } else { Self::read(pass, entry, Some(&self)) }
+    }
+
+    /// Adds what was appended to the active segment. Returns `false` after any other change, such as a truncation or a
+    /// write into a preallocated segment.
+    fn follow_active(&mut self, pass: &Pass<'_>) -> bool {
+        let Some((path, known)) = &mut self.active else { return true };
+        let Ok(new) = pass.files.storage.stat(path) else { return false };
+        if new.len <= known.len || new.allocated < known.allocated {
+            return new == *known;
+        }
+        let old = std::mem::replace(known, new);
+        let added = Usage { files: 0, len: new.len - old.len, allocated: new.allocated - old.allocated };
+        let usage = &mut self.sample.usage;
+        usage.data.add(added);
+        usage.usage.add(usage.kind, added);
+        usage.holes = usage.holes.saturating_sub(holes(&old)).saturating_add(holes(&new));
+        usage.written_at = usage.written_at.max(Some(modified(&new)));
+        if let Some(last) = self.writes.last_mut() {
+            *last = write_of(last.base_offset, &new);
+        }
+        if let Some(last) = self.sample.segments.last_mut() {
+            *last = unread(last.base_offset, &new, last.freed.saturating_add(added.allocated));
+        }
+        (self.sample.tail, self.has_unread_tail) = (None, true);
+        true
+    }
+
+    pub(super) fn sample(&mut self, now: Timestamp) -> PartitionSample {
+        self.sample.usage.written = Written::of(&mut self.writes, self.created, now);
+        self.sample.clone()
+    }
+
+    /// Returns the facts of a segment, unless its `.log` has changed since the dir was listed.
+    fn unchanged(&self, base_offset: Offset, log: &FileStat) -> Option<&SegmentFacts> {
+        let index = self.writes.binary_search_by_key(&base_offset.0, |it| it.base_offset).ok()?;
+        let known = SegmentFacts::find(&self.sample.segments, base_offset)?;
+        let is_same = if index + 1 == self.writes.len() {
+            !self.has_unread_tail && self.active.as_ref()?.1 == *log
+        } else {
+            known.bytes == log.len && self.writes.get(index)?.written_at == modified(log)
+        };
+        is_same.then_some(known)
+    }
+}
+
+fn read_segments(
+    reader: &mut LogRead<'_>,
+    groups: &[Files],
+    before: Option<&Tracked>,
+) -> (Vec<SegmentFacts>, Option<LogTail>) {
+    let (mut segments, mut tail) = (Vec::with_capacity(groups.len()), None);
+    let active_before = before.and_then(|it| it.sample.segments.last()).map(|it| it.base_offset);
+    for (index, files) in groups.iter().enumerate() {
+        let Some(log) = &files.log else { continue };
+        let (base, is_active) = (files.base_offset, index + 1 == groups.len());
+        let may_be_preallocated = is_active && holes(log) > 0;
+        let known = before.and_then(|it| it.unchanged(base, log));
+        segments.push(match known {
+            Some(known) if !is_active || active_before == Some(base) => {
+                tail = before.filter(|_| is_active).and_then(|it| it.sample.tail);
+                SegmentFacts { allocated: log.allocated, freed: files.allocated, ..*known }
+            }
+            _ if before.is_none() && !may_be_preallocated => unread(base, log, files.allocated),
+            _ => {
+                // The indexes of a segment that was just closed may not be trimmed yet.
+                let method = TimestampMethod::of(files, None, Some(Offset::ZERO));
+                let headers = reader.tail(files, method);
+                tail = headers.filter(|_| is_active).map(|it| LogTail {
+                    log_end: it.next_offset.unwrap_or(base),
+                    active_since: reader.first_timestamp(files),
+                });
+                let bytes = headers.filter(|_| may_be_preallocated).map_or(log.len, |it| it.end.0.min(log.len));
+                SegmentFacts { bytes, ..reader.segment(files, method, headers) }
+            }
+        });
+    }
+    (segments, tail)
+}
+
+fn unread(base_offset: Offset, log: &FileStat, freed: u64) -> SegmentFacts {
+    SegmentFacts {
+        base_offset,
+        bytes: log.len,
+        allocated: log.allocated,
+        freed,
+        largest_timestamp: modified(log),
+        time_source: TimeSource::FileTime,
+    }
+}
+
+fn holes(log: &FileStat) -> u64 {
+    log.len.saturating_sub(log.allocated)
+}
+
+fn write_of(base_offset: i64, log: &FileStat) -> SegmentTimes {
+    SegmentTimes { base_offset, bytes: log.len - holes(log), written_at: modified(log) }
+}

@@ -1,0 +1,72 @@
+//! The panes follow a running broker's files without a key press, and agree with each other.
+
+use std::fs;
+use std::io::Write as _;
+
+use super::*;
+use crate::support::fixture::segment;
+use crate::support::lock::hold_lock_as_broker;
+
+fn open(tree: &Tree, dirs: &[&str]) -> Terminal {
+    let dirs: Vec<_> = dirs.iter().map(|it| tree.path(it).display().to_string()).collect();
+    let state = tree.path("state").display().to_string();
+    let options = ["--log-dirs", &dirs.join(","), "--state-dir", &state, "--kafka-version", "4.4.0"];
+    open_terminal(&options, &tree.path("."), (200, 50))
+}
+
+fn append_segment(tree: &Tree, file: i64, base: i64) {
+    let mut file = fs::File::options().create(true).append(true).open(tree.t0(file, "log")).unwrap();
+    file.write_all(&segment(base)).unwrap();
+}
+
+/// Waits until Recovery and Segments give `t-0` this size. No frame may give it two.
+fn see_size(terminal: &mut Terminal, size: &str) -> String {
+    let pattern = regex::Regex::new(r"t-0 +([\d.]+ KiB)").unwrap();
+    terminal.wait_for(size, |screen| {
+        let sizes: Vec<_> = pattern.captures_iter(screen).map(|it| it[1].to_owned()).collect();
+        assert!(sizes.iter().all(|it| *it == sizes[0]), "{screen}");
+        sizes == [size, size]
+    })
+}
+
+#[test]
+fn growth_a_roll_and_a_deletion_show_in_all_panes_at_once() {
+    let tree = Tree::t4();
+    let _lock = hold_lock_as_broker(&tree.path("d1"));
+    let mut terminal = open(&tree, &["d1"]);
+    see_size(&mut terminal, "450 KiB");
+    append_segment(&tree, 3000, 4000);
+    let screen = see_size(&mut terminal, "562 KiB");
+    assert!(screen.contains("recover 225 KiB of 562 KiB"), "{screen}");
+    append_segment(&tree, 5000, 5000);
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 5000\n");
+    see_size(&mut terminal, "674 KiB");
+    terminal.see("recover 112 KiB of 674 KiB");
+    fs::remove_file(tree.t0(0, "log")).unwrap();
+    see_size(&mut terminal, "562 KiB");
+    // The Volumes pane follows too, down to the segments of the open partition.
+    terminal.type_keys("4\r\r");
+    terminal.see("562 KiB");
+    terminal.type_keys("\r");
+    terminal.see("225 KiB");
+    append_segment(&tree, 5000, 6000);
+    append_segment(&tree, 5000, 7000);
+    terminal.see("337 KiB");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
+fn a_stopped_brokers_panes_follow_a_deletion_and_events_lists_each_verdict() {
+    let tree = Tree::t4();
+    let mut terminal = open(&tree, &["d1"]);
+    terminal.see("Verdict: start with care.");
+    terminal.see("450 KiB");
+    fs::remove_file(tree.t0(0, "log")).unwrap();
+    terminal.wait_for("only the new size", |it| it.contains("337 KiB") && !it.contains("450 KiB"));
+    let _lock = hold_lock_as_broker(&tree.path("d1"));
+    let screen = terminal.see("Verdict: unknown.");
+    assert!(screen.contains("Verdict: start with care."), "{screen}");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
