@@ -16,12 +16,20 @@ use crate::present::startup::last_stop::LastStop;
 /// What is cheap to read of the configuration and the log dirs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Modified {
-    /// The mounts, owners and partitions of the log dirs. A running broker changes them only with its topics.
-    layout: Vec<Option<u64>>,
+    layout: Vec<Option<Layout>>,
     /// The mtimes of the configuration and the log dirs. A startup or another krescue changes them.
     times: Vec<Option<SystemTime>>,
     /// The newest mtime of the partition dirs in each log dir. It shows a segment that was added or deleted by hand.
     partition_times: Vec<Option<SystemTime>>,
+}
+
+/// Two hashes of a log dir.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Layout {
+    /// Its mount, owner and mode.
+    disk: u64,
+    /// The names of its partitions. A running broker changes them only with its topics.
+    partitions: u64,
 }
 
 impl Modified {
@@ -35,6 +43,11 @@ impl Modified {
             times: dirs.iter().chain(&broker.path).map(time).collect(),
             partition_times: dirs.iter().filter(|_| !is_running).map(|dir| unless_hung(dir, partition_time)?).collect(),
         }
+    }
+
+    pub(super) fn has_same_disks(&self, other: &Self) -> bool {
+        let disk = |layout: &Option<Layout>| layout.map(|it| it.disk);
+        self.layout.iter().map(disk).eq(other.layout.iter().map(disk))
     }
 
     pub(super) fn differs_from(&self, other: &Self, is_running: bool) -> bool {
@@ -53,7 +66,7 @@ fn partition_time(dir: &Path) -> Option<SystemTime> {
     entries.iter().filter_map(|it| it.metadata().ok().filter(std::fs::Metadata::is_dir)?.modified().ok()).max()
 }
 
-fn layout(dir: &Path) -> Option<u64> {
+fn layout(dir: &Path) -> Option<Layout> {
     let meta = dir.metadata().ok()?;
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let partitions = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()));
@@ -61,8 +74,10 @@ fn layout(dir: &Path) -> Option<u64> {
     names.sort_unstable();
     let is_read_only = Volume::of(dir).ok().map(|it| it.read_only);
     let mut hasher = DefaultHasher::new();
-    (meta.dev(), meta.ino(), meta.uid(), meta.mode(), is_read_only, names).hash(&mut hasher);
-    Some(hasher.finish())
+    (meta.dev(), meta.ino(), meta.uid(), meta.mode(), is_read_only).hash(&mut hasher);
+    let disk = hasher.finish();
+    names.hash(&mut hasher);
+    Some(Layout { disk, partitions: hasher.finish() })
 }
 
 /// What the preflight rules found, without the numbers that change by themselves.

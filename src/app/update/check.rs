@@ -43,7 +43,6 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ef
     if is_down && state.world.logs.sample.take().is_some() {
         state.world.logs.on_crash_costs(Vec::new());
         state.view.volumes.is_sampled = false;
-        volumes::read(state, effects);
     }
 }
 

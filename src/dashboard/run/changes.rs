@@ -11,7 +11,7 @@ use crate::host::{Host, Network};
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INTERVAL: Duration = Duration::from_secs(3);
-/// The same while the broker is running, when topics may come and go all the time.
+/// The same for the partitions of a running broker, whose topics may come and go all the time.
 const MIN_INTERVAL_RUNNING: Duration = Duration::from_secs(15);
 /// The shortest pause between two runs of the preflight rules on a stopped broker.
 const MIN_RULES_PAUSE: Duration = Duration::from_secs(5);
@@ -48,8 +48,9 @@ impl Dashboard {
     pub(super) fn on_modified(&mut self, modified: &Modified) {
         let is_running = self.host.is_some() && !self.is_broker_down();
         let seen = self.changes.modified.as_ref();
-        if seen.is_some_and(|seen| seen.differs_from(modified, is_running)) {
-            self.inspect_changed_host(if is_running { MIN_INTERVAL_RUNNING } else { MIN_INTERVAL });
+        if let Some(seen) = seen.filter(|seen| seen.differs_from(modified, is_running)) {
+            let is_routine = is_running && seen.has_same_disks(modified);
+            self.inspect_changed_host(if is_routine { MIN_INTERVAL_RUNNING } else { MIN_INTERVAL });
         }
     }
 

@@ -70,3 +70,20 @@ fn a_stopped_brokers_panes_follow_a_deletion_and_events_lists_each_verdict() {
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
+
+#[test]
+fn the_verdict_follows_a_log_dir_that_vanishes_returns_and_goes_offline() {
+    let tree = Tree::t4();
+    tree.add_log_dir("d2", 2);
+    let [_first, second] = ["d1", "d2"].map(|it| hold_lock_as_broker(&tree.path(it)));
+    let mut terminal = open(&tree, &["d1", "d2"]);
+    terminal.see("UNKNOWN");
+    fs::rename(tree.path("d2"), tree.path("away")).unwrap();
+    terminal.see("DEGRADED");
+    fs::rename(tree.path("away"), tree.path("d2")).unwrap();
+    terminal.see("UNKNOWN");
+    drop(second);
+    terminal.see("DEGRADED");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
