@@ -5,6 +5,8 @@ use super::event::{BootEvent, capped};
 
 /// The JVM gives the reason on the next line.
 pub(super) const VM_FAILED: &str = "Error occurred during initialization of VM";
+/// Part of the only line that a JVM without memory writes to stderr. That line has the word INFO.
+pub(super) const COMMIT_FAILED: &str = "os::commit_memory(";
 /// Parts of the lines with which a shell, an image's entry point or the `java` launcher gives up.
 const LAUNCH_ERRORS: [&str; 18] = [
     "Error: ",
@@ -13,7 +15,7 @@ const LAUNCH_ERRORS: [&str; 18] = [
     VM_FAILED,
     "Could not reserve enough space",
     "Could not allocate compressed class space",
-    "os::commit_memory(",
+    COMMIT_FAILED,
     "Unrecognized VM option",
     "Invalid maximum heap size",
     "Initial heap size set to a larger value",

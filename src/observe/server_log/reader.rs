@@ -2,7 +2,7 @@
 
 use super::cause::{cause, detail, jvm_failure};
 use super::event::BootEvent;
-use super::excerpt::Excerpt;
+use super::excerpt::{COMMIT_FAILED, Excerpt};
 use super::layout::{Entry, FIRST_MESSAGE, Splitter, pattern};
 use super::line::{LineTime, LogLine};
 use super::metadata_log::TruncationFilter;
@@ -183,6 +183,7 @@ impl Events {
                 }
                 self.line(LineTime::UNKNOWN, line, emit);
             }
+            None if line.message.contains(COMMIT_FAILED) => self.excerpt.script_output(line.message),
             None => self.check_landmark(line.message),
         }
     }

@@ -108,7 +108,7 @@ impl State {
         let of_t = |partitions: Vec<Vec<u8>>| list([fields![text("t"), long_list(&partitions)]]);
         // Each request has some fixed fields, and then the one topic with partitions of a fixed size.
         let (entries, message) = match key {
-            METADATA => return self.metadata(body[0] == 0),
+            METADATA => return self.metadata(!body.starts_with(&list([]))),
             REASSIGNMENTS => return [short(0), vec![0], list([])].concat(),
             LIST_OFFSETS => {
                 let answer = |it: &[u8]| fields![it[..4], short(0), long(-1), long((100 * id).into()), int(1)];

@@ -9,7 +9,7 @@ use crate::support::sweep;
 
 const VERSIONS: [&str; 2] = ["3.9.1", "4.4.0"];
 /// Each fault, a part of Kafka's output that must be quoted, and a part of the step.
-const FAULTS: [(&str, &str, &str); 21] = [
+const FAULTS: [(&str, &str, &str); 17] = [
     ("node-id", "DUPLICATE_BROKER", "node.id"),
     ("cluster-id", "INCONSISTENT_CLUSTER", "another cluster id"),
     ("controller-name", "controller.invalid", "not resolve"),
@@ -25,12 +25,15 @@ const FAULTS: [(&str, &str, &str); 21] = [
     ("agent-config", "missing.yml", "-javaagent"),
     ("agent-port", "already in use", "port of a -javaagent"),
     ("tls-self-test", "PKIX path", "ssl.truststore.location"),
-    ("stored-id", "Stored node id 1", "another broker"),
     ("quota", "Disk quota exceeded", "disk quota"),
+    ("no-quorum", "controller quorum", "majority"),
+];
+/// `preflight` compares the ids in the files itself, and a JVM without memory writes no `server.log`.
+const WATCHED_FAULTS: [(&str, &str, &str); 4] = [
+    ("stored-id", "Stored node id 1", "another broker"),
     ("memory-reserve", "object heap", "could not get its heap"),
     ("memory-classes", "class space", "could not get memory"),
     ("memory-commit", "insufficient memory", "could not get memory"),
-    ("no-quorum", "controller quorum", "majority"),
 ];
 
 fn real(version: &str, fault: &str) -> String {
@@ -44,7 +47,7 @@ fn only_lines(log: &str, mut keep: impl FnMut(&str) -> bool) -> String {
 
 #[test]
 fn watch_quotes_each_cause_and_gives_its_step() {
-    for (fault, cause, step) in sweep::slice(FAULTS, 5) {
+    for (fault, cause, step) in sweep::slice(FAULTS.into_iter().chain(WATCHED_FAULTS), 5) {
         for version in VERSIONS {
             let plain = real(version, fault);
             let composed = format!("kafka-1  | {}\n", plain.trim_end().replace('\n', "\nkafka-1  | "));
@@ -138,4 +141,10 @@ fn a_lost_quorum_is_named_until_the_node_has_a_leader_again() {
         let elected = only_lines(&log, |it| it.contains("Completed transition to Leader"));
         assert!(!is_named(&(log + &elected)), "{version}");
     }
+}
+
+#[test]
+fn the_stderr_of_a_jvm_without_memory_is_enough() {
+    let stderr = only_lines(&real("4.4.0", "memory-commit"), |it| !it.starts_with('#'));
+    assert!(outcome(stderr, 1).1.contains("could not get memory"));
 }
