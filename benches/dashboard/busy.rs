@@ -28,6 +28,7 @@ const ROUND: Duration = Duration::from_millis(500);
 /// A partition rolls and loses its oldest segment every five minutes.
 const ROUNDS_PER_ROLL: i64 = 600;
 const ROUNDS_PER_CHECKPOINT: i64 = 10;
+const BATCHES_PER_ENTRY: u64 = 30;
 const INDEX_BYTES: [(&str, u64); 2] = [("index", 10_485_760), ("timeindex", 10_485_756)];
 const CHANGE_TARGET: Duration = Duration::from_secs(5);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -54,6 +55,7 @@ pub(crate) fn run(folder: &Path) {
     // The first reads include a measurement of the write rate.
     read_for(&mut terminal, Duration::from_secs(15));
     print_idle_load(&mut terminal);
+    println!("verdict: {}", terminal.text().lines().nth(1).unwrap().trim());
     let changes: [(&str, &dyn Fn(i64)); 3] = [
         ("growth", &|it| grow((CHANGES - 1) * RECORDS, (CHANGES + it) * RECORDS)),
         ("a roll", &|it| grow((2 * CHANGES + it) * RECORDS, (2 * CHANGES + it) * RECORDS)),
@@ -79,7 +81,7 @@ fn time_until_shown(terminal: &mut Terminal, probe: &Path) -> Option<Duration> {
     let size = bytes(fs::read_dir(probe).unwrap().map(|it| it.unwrap().metadata().unwrap().len()).sum());
     let begin = Instant::now();
     // Recovery lists the partition, and Segments its topic.
-    let rows = ["probe-0", "probe"].map(|it| regex::Regex::new(&format!("(?m)^│ {it} +{size}")).unwrap());
+    let rows = ["probe-0", "probe"].map(|it| regex::Regex::new(&format!("(?m)^│[ ·✓]+{it} +{size}")).unwrap());
     while begin.elapsed() < CHANGE_TIMEOUT {
         read_for(terminal, Duration::from_millis(50));
         if rows.iter().all(|it| it.is_match(&terminal.text())) {
@@ -144,13 +146,13 @@ fn roll(dir: &Path, segments: &mut Vec<i64>, offset: i64) {
     segments.push(offset);
 }
 
-/// Appends a batch, and an index entry for each 4 KiB as Kafka does.
+/// Appends a small batch, so that the volume does not fill, and an index entry for each 4 KiB as Kafka does.
 fn write_batch(dir: &Path, segment: i64, offset: i64) {
-    let position = append(dir, segment, BatchSpec::new(offset));
+    let position = append(dir, segment, BatchSpec { value_len: 1, ..BatchSpec::new(offset) });
     let number = u64::try_from((offset - segment) / RECORDS).unwrap();
-    if number > 0 && number % 4 == 0 {
+    if number > 0 && number % BATCHES_PER_ENTRY == 0 {
         let entry = u64::try_from(offset - segment + RECORDS - 1).unwrap() << 32 | position;
         let index = File::options().write(true).open(dir.join(file_name(segment, "index"))).unwrap();
-        index.write_all_at(&entry.to_be_bytes(), (number / 4 - 1) * 8).unwrap();
+        index.write_all_at(&entry.to_be_bytes(), (number / BATCHES_PER_ENTRY - 1) * 8).unwrap();
     }
 }

@@ -1,7 +1,7 @@
 //! Parses the command line, sets up output and logging, and dispatches to a command.
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal as _, Write};
 
 use super::admin_run::run_request;
 use super::args::command::Command;
@@ -108,12 +108,14 @@ fn execute(invocation: &mut Invocation, out: &mut dyn Write) -> Result<Exit, OpE
         "Starting"
     );
     let unreported = check_options(invocation)?;
+    let is_terminal = io::stdout().is_terminal();
     let exit = narrow(invocation).and_then(|()| match &invocation.command {
         Some(command) => dispatch(command, invocation, out),
         None => without_command(&invocation.global, out),
     });
     let exit = exit.inspect_err(|_| unreported.iter().for_each(warn))?;
-    out.flush()?;
+    // A terminal refuses the rest only after it has hung up, which is no failure of the command.
+    out.flush().or_else(|error| if is_terminal { Ok(()) } else { Err(error) })?;
     Ok(exit)
 }
 

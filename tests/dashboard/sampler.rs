@@ -185,3 +185,13 @@ fn renewing_the_settings_opens_no_closed_segment() {
     let opened = disk.opened.into_inner().unwrap().into_iter().filter(|it| it.starts_with(broker.tree.path("d1/t-0")));
     assert_eq!(opened.collect::<Vec<_>>(), ["index", "log", "timeindex"].map(|it| broker.tree.t0(3000, it)));
 }
+
+#[test]
+fn a_large_segment_without_an_index_is_not_opened() {
+    let mut broker = Broker::new(0);
+    let batch = BatchSpec::new(4000).encode();
+    fs::write(broker.tree.t0(4000, "log"), batch.repeat(2000)).unwrap();
+    broker.touch(1);
+    let (sample, cost) = broker.sample(None);
+    assert_eq!((sample.partition("t-0").unwrap().bytes(), cost), ((4 * SEGMENT + 2000 * BATCH) as u64, (2, 0)));
+}

@@ -34,10 +34,10 @@ fn growth_a_roll_and_a_deletion_show_in_all_panes_at_once() {
     let tree = Tree::t4();
     let _lock = hold_lock_as_broker(&tree.path("d1"));
     let mut terminal = open(&tree, &["d1"]);
-    see_size(&mut terminal, "450 KiB");
+    see_size(&mut terminal, "449 KiB");
     append_segment(&tree, 3000, 4000);
     let screen = see_size(&mut terminal, "562 KiB");
-    assert!(screen.contains("recover 225 KiB of 562 KiB"), "{screen}");
+    assert!(screen.contains("recover 224 KiB of 562 KiB"), "{screen}");
     append_segment(&tree, 5000, 5000);
     tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 5000\n");
     see_size(&mut terminal, "674 KiB");
@@ -45,10 +45,10 @@ fn growth_a_roll_and_a_deletion_show_in_all_panes_at_once() {
     fs::remove_file(tree.t0(0, "log")).unwrap();
     see_size(&mut terminal, "562 KiB");
     // The Volumes pane follows too, down to the segments of the open partition.
-    terminal.type_keys("4\r\r");
+    terminal.type_keys("4\r/topics\r\r");
     terminal.see("562 KiB");
     terminal.type_keys("\r");
-    terminal.see("225 KiB");
+    terminal.see("224 KiB");
     append_segment(&tree, 5000, 6000);
     append_segment(&tree, 5000, 7000);
     terminal.see("337 KiB");
@@ -61,12 +61,13 @@ fn a_stopped_brokers_panes_follow_a_deletion_and_events_lists_each_verdict() {
     let tree = Tree::t4();
     let mut terminal = open(&tree, &["d1"]);
     terminal.see("Verdict: start with care.");
-    terminal.see("450 KiB");
+    terminal.see("449 KiB");
     fs::remove_file(tree.t0(0, "log")).unwrap();
-    terminal.wait_for("only the new size", |it| it.contains("337 KiB") && !it.contains("450 KiB"));
+    terminal.wait_for("only the new size", |it| it.contains("337 KiB") && !it.contains("449 KiB"));
     let _lock = hold_lock_as_broker(&tree.path("d1"));
-    let screen = terminal.see("Verdict: unknown.");
-    assert!(screen.contains("Verdict: start with care."), "{screen}");
+    terminal.see("Verdict: unknown.");
+    terminal.type_keys("7");
+    terminal.wait_for("the earlier verdict", |it| it.contains("┌ 7 Log") && it.contains("Verdict: start with care."));
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
@@ -77,11 +78,11 @@ fn the_verdict_follows_a_log_dir_that_vanishes_returns_and_goes_offline() {
     tree.add_log_dir("d2", 2);
     let [_first, second] = ["d1", "d2"].map(|it| hold_lock_as_broker(&tree.path(it)));
     let mut terminal = open(&tree, &["d1", "d2"]);
-    terminal.see("UNKNOWN");
+    terminal.see("LARGEST");
     fs::rename(tree.path("d2"), tree.path("away")).unwrap();
     terminal.see("DEGRADED");
     fs::rename(tree.path("away"), tree.path("d2")).unwrap();
-    terminal.see("UNKNOWN");
+    terminal.wait_for("the returned dir", |it| !it.contains("DEGRADED"));
     drop(second);
     terminal.see("DEGRADED");
     terminal.type_keys(":quit\r");

@@ -152,15 +152,17 @@ fn read_segments(
         let (base, is_active) = (files.base_offset, index + 1 == groups.len());
         let may_be_preallocated = is_active && holes(log) > 0;
         let known = before.and_then(|it| it.unchanged(base, log));
+        // The indexes of a segment that was just closed may not be trimmed yet.
+        let method = TimestampMethod::of(files, None, Some(Offset::ZERO));
         segments.push(match known {
             Some(known) if !is_active || active_before == Some(base) => {
                 tail = before.filter(|_| is_active).and_then(|it| it.sample.tail);
                 SegmentFacts { allocated: log.allocated, freed: files.allocated, ..*known }
             }
-            _ if before.is_none() && !may_be_preallocated => unread(base, log, files.allocated),
+            _ if !may_be_preallocated && (before.is_none() || has_long_tail(reader, files, method, log)) => {
+                unread(base, log, files.allocated)
+            }
             _ => {
-                // The indexes of a segment that was just closed may not be trimmed yet.
-                let method = TimestampMethod::of(files, None, Some(Offset::ZERO));
                 let headers = reader.tail(files, method);
                 tail = headers.filter(|_| is_active).map(|it| LogTail {
                     log_end: it.next_offset.unwrap_or(base),
@@ -172,6 +174,12 @@ fn read_segments(
         });
     }
     (segments, tail)
+}
+
+/// Checks whether so much follows the last index entry that walking its headers would delay the sample.
+fn has_long_tail(reader: &mut LogRead<'_>, files: &Files, method: TimestampMethod, log: &FileStat) -> bool {
+    const MAX_TAIL_BYTES: u64 = 2 << 20;
+    log.len > MAX_TAIL_BYTES && reader.walk_from(files, method).is_none_or(|it| it.0 < log.len - MAX_TAIL_BYTES)
 }
 
 fn unread(base_offset: Offset, log: &FileStat, freed: u64) -> SegmentFacts {
