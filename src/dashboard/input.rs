@@ -10,8 +10,9 @@ use crossterm::event::{Event, KeyEvent, KeyEventKind, MouseEvent, read};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-/// crossterm spins on a terminal that has hung up, so it gets no more than this for one wait.
-const KEY_WAIT: Duration = Duration::from_millis(250);
+/// crossterm spins on a terminal that has hung up, so it gets no more than this for one wait. It also spins
+/// through the last millisecond of each wait, so short ones are costly.
+const KEY_WAIT: Duration = Duration::from_secs(2);
 
 /// An event from the terminal.
 #[derive(Debug)]

@@ -158,7 +158,11 @@ impl VolumesView {
         if self.retention.as_ref().map(Arc::as_ptr) == retention.map(Arc::as_ptr) {
             return;
         }
-        self.retention = retention.cloned();
+        let before = std::mem::replace(&mut self.retention, retention.cloned());
+        // The estimate spans hours, so it need not follow each sample.
+        if self.is_sampled && before.map(|it| it.at) == retention.map(|it| it.at) {
+            return;
+        }
         self.writes =
             retention.and_then(|facts| Writes::of(facts.host.logs.iter().map(|log| &log.facts), facts.host.now));
         self.touch_space();
