@@ -21,8 +21,6 @@ pub(crate) enum Label {
     DiskFull,
     Degraded,
     Healthy,
-    /// This host shows no problem, and the cluster was not asked.
-    Running,
     /// The facts that any other verdict needs are not available.
     Unknown,
     /// The host has no broker, and only MirrorMaker 2 is shown.
@@ -47,7 +45,6 @@ impl Label {
             Self::DiskFull => "DISK FULL",
             Self::Degraded => "DEGRADED",
             Self::Healthy => "HEALTHY",
-            Self::Running => "RUNNING",
             Self::Unknown => "UNKNOWN",
             Self::NoBroker => "NO BROKER",
         }
@@ -55,15 +52,15 @@ impl Label {
 
     /// Returns the name in JSON and in the metrics, which is a contract. It has one value for a broker without a problem.
     pub(crate) fn name(self) -> String {
-        let label = if matches!(self, Self::Healthy | Self::Unknown) { Self::Running } else { self };
-        label.text().to_lowercase().replace(' ', "_")
+        match self {
+            Self::Healthy | Self::Unknown => "running".to_owned(),
+            label => label.text().to_lowercase().replace(' ', "_"),
+        }
     }
 
     pub(crate) fn urgency(self) -> Urgency {
         match self {
-            Self::Healthy | Self::Running | Self::Started | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => {
-                Urgency::Fine
-            }
+            Self::Healthy | Self::Started | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,
             Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
             Self::Start(StartVerdict::StartWithCare)
             | Self::CatchingUp

@@ -42,6 +42,8 @@ pub(crate) enum StepKind {
         purpose: String,
         then: String,
     },
+    /// Finds out why the state of the replicas is unknown.
+    SeeWhyUnknown,
     /// Frees a volume. Kafka runs no retention in a log dir that it no longer serves.
     FreeSpace {
         is_served: bool,

@@ -310,6 +310,9 @@ impl MetadataImage {
         if let Some(leader) = record.leader {
             partition.leader = some_broker(leader);
             partition.leader_epoch = LeaderEpoch(partition.leader_epoch.0.wrapping_add(1));
+            for follower in partition.replicas.iter().filter(|it| !partition.isr.contains(it)) {
+                self.isr_exits.add_chance(*follower, self.timestamp);
+            }
         }
         if let Some(replicas) = record.replicas {
             partition.replicas = replicas;
@@ -364,7 +367,10 @@ impl MetadataImage {
         let broker = self.brokers.get_mut(&record.broker_id)?;
         match record.fenced {
             FencingChange::Fence => broker.fenced = true,
-            FencingChange::Unfence => broker.fenced = false,
+            FencingChange::Unfence => {
+                broker.fenced = false;
+                self.isr_exits.add_chance(record.broker_id, self.timestamp);
+            }
             FencingChange::None => {}
         }
         if !record.log_dirs.is_empty() {

@@ -13,7 +13,6 @@ use super::inspect::Message;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{AppEvent, Level};
 use crate::host::Host;
-use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
 use crate::ops::check::{Bans, StartupChecker};
@@ -59,7 +58,7 @@ impl BootObserver {
                 process,
                 stop: &stop,
                 emit: &|report: &BootReport| {
-                    if report.phase > BootPhase::Loading {
+                    if report.end.is_some() {
                         checker.set(None);
                     }
                     send(AppEvent::Boot(Box::new(report.clone())));

@@ -15,6 +15,7 @@ use super::inspect::Message;
 use super::planning::Task;
 use crate::app::AppEvent;
 use crate::app::state::advice::Advice;
+use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::HostReport;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
 use crate::host::HostAccess;
@@ -53,6 +54,8 @@ pub(super) struct Reported {
     pub(super) offered: Option<Box<Offered>>,
     pub(super) plan: Option<Arc<RecoveryPlan>>,
     pub(super) bans: Option<Bans>,
+    /// It is `None` if the cluster gave no answer.
+    pub(super) basis: Option<ClusterBasis>,
 }
 
 /// The handle of the thread. Dropping it cancels the check.
@@ -218,7 +221,14 @@ impl CheckObserver for CheckWorker {
             offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
             plan: checked.plan.clone(),
             bans: checked.bans.clone(),
+            basis: basis_of(&self.host),
         }));
         Ok(())
     }
+}
+
+fn basis_of(host: &Host) -> Option<ClusterBasis> {
+    let (id, metadata) = (host.node_id()?, &host.has_cluster_answer().then(|| host.cluster())??.metadata);
+    let own = metadata.partitions.values().filter(|it| it.replicas.contains(&id));
+    Some(ClusterBasis::of(id, metadata.brokers.len(), own.map(|it| (it.leader, it.isr.as_slice()))))
 }

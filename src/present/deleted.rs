@@ -110,3 +110,10 @@ pub(crate) fn lowered_retention<'a>(topics: impl Iterator<Item = &'a str>, comma
     Diagnosis::new("retention_lowered", Harm::Note, reason, step)
         .on_screen(None, format!("Press {SAVE_KEY} to save the records."))
 }
+
+/// Describes a `topic` with its new limit, which Kafka has yet to apply. `command` sets the old limit.
+pub(crate) fn pending_retention(topic: &str, command: &str) -> Diagnosis {
+    let reason = format!("A lowered retention is about to delete records of {topic}.");
+    let step = format!("If that is a mistake, set the old limit before Kafka's next retention check: {command}");
+    Diagnosis::new("retention_lowered", Harm::Note, reason, &step).on_screen(None, step)
+}

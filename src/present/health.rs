@@ -5,15 +5,13 @@ use jiff::tz::TimeZone;
 use super::pressure::{cause_text, filling_state};
 use super::replicas;
 use super::start_verdict::disk_damage_text;
-use super::text::{age, bytes, clock, count, plural, progress, sentence};
+use super::text::{age, bytes, clock, count, duration, plural, progress, sentence};
 use crate::check::health::cluster::{ClusterHealth, Membership};
-use crate::check::health::{Health, HealthCause, StartupProgress};
+use crate::check::health::{Health, HealthCause, PartitionState, StartupProgress};
 use crate::check::step::{NextStep, StepKind};
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::DirState;
 use crate::terms::CommandLine;
-
-const WAIT_FOR_SYNC: &str = "wait until the replicas are in sync.";
 
 /// Returns the verdict and its reason, with the times of this host's zone.
 pub(crate) fn health_headline(health: &Health) -> String {
@@ -29,6 +27,11 @@ pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> 
     sentences.filter(|it| !it.is_empty()).collect()
 }
 
+/// Says why the cluster gave no answer, whatever the verdict is.
+pub(crate) fn unreachable_text(health: &Health) -> Option<String> {
+    Some(sentence(&format!("the cluster could not be reached: {}", health.unreachable.as_ref()?)))
+}
+
 /// Returns what a cause is.
 pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
     let fixed = match cause {
@@ -39,8 +42,6 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::Absent(Membership::Fenced) => "The process is up, but the cluster sees this broker as down.",
         HealthCause::Absent(_) => "The process is up, but this broker does not answer requests.",
         HealthCause::Stuck(None) => "The replicas here do not catch up.",
-        HealthCause::NotAsked => "The cluster was not asked about the replicas.",
-        HealthCause::OutOfSync => "Some replicas are out of sync, which is normal during a reassignment.",
         HealthCause::Awaited => "The broker is running.",
         HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
         HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
@@ -61,21 +62,32 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         }
         HealthCause::OtherKrescue(pid) => return format!("Another krescue (process {pid}) is changing the log dirs."),
         HealthCause::StartupLosses(losses) => return losses_text(*losses),
-        HealthCause::Diagnosed(found) => return found.reason.clone(),
+        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.reason.clone(),
+        HealthCause::StalledStartup { seconds, .. } => {
+            return format!("The startup has made no progress for {}.", duration(*seconds));
+        }
+        HealthCause::UnconfirmedIsr(id) => {
+            return format!("Neither broker {id} nor the controller quorum answers, so the ISR may be old.");
+        }
         HealthCause::Full { dir, free, .. } => return format!("{dir} has {} free.", bytes(*free)),
         HealthCause::FailedDir { dir, state } => {
             return format!("The log dir {dir} is {}.", state.label().to_lowercase());
         }
         HealthCause::Filling { worst: (dir, pressure), .. } => return filling_state(dir, pressure),
-        HealthCause::Leaderless(offline) => return format!("{} offline, without a leader.", partitions_are(*offline)),
-        HealthCause::BelowMinIsr(below) => return format!("{} below min.insync.replicas.", partitions_are(*below)),
+        HealthCause::PeerFault { peer, dir: None, .. } => return format!("Broker {peer} is down."),
+        HealthCause::PeerFault { peer, dir: Some(dir), .. } => {
+            return format!("The log dir {dir} of broker {peer} is offline.");
+        }
+        HealthCause::Unavailable(state) => return state_text(*state),
         HealthCause::Stuck(Some((id, cause))) => {
             return format!("Broker {id} does not catch up: {}.", replicas::cause(cause));
         }
-        HealthCause::CatchingUp { replicas, seconds_left, dead_peer } => {
-            let behind = plural(*replicas, "replica here is", "replicas here are");
-            let peer = dead_peer.map_or_else(String::new, |id| format!(", and broker {id} is down"));
-            return format!("{behind} not in sync yet{}{peer}.", progress(None, *seconds_left));
+        HealthCause::CatchingUp { peer, replicas, seconds_left } => {
+            let behind = match peer {
+                None => plural(*replicas, "replica here is", "replicas here are"),
+                Some(id) => format!("Broker {id} is up, and {}", plural(*replicas, "replica is", "replicas are")),
+            };
+            return format!("{behind} not in sync yet{}.", progress(None, *seconds_left));
         }
         HealthCause::CatchingUpOnDisk(seen) => match seen.fenced {
             None => "The broker is up, but has not registered with the controller.",
@@ -84,9 +96,6 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
                 return format!("{} of {} not in sync yet.", count(seen.not_in_sync), partitions_are(seen.partitions));
             }
         },
-        HealthCause::UnderReplicated { partitions, .. } => {
-            return format!("{} under-replicated.", partitions_are(*partitions));
-        }
         HealthCause::EmergencySetting { first, more } => {
             let others = if *more == 0 { String::new() } else { format!(" (and {more} more)") };
             return format!(
@@ -104,6 +113,10 @@ fn details(cause: &HealthCause) -> Vec<String> {
     match cause {
         HealthCause::ForbiddenStartup { hazard, .. } => vec![hazard.clone()],
         HealthCause::KillAhead { progress, .. } => vec![startup_text(*progress)],
+        HealthCause::StalledStartup { progress, .. } => {
+            vec![startup_text(StartupProgress { seconds_left: None, ..*progress })]
+        }
+        HealthCause::PeerFault { effect, .. } => vec![state_text(*effect)],
         HealthCause::CrashLoop { .. } => vec!["This one may succeed.".to_owned()],
         HealthCause::FailuresOvercome { failed, .. } => {
             vec![format!("The cause of the {failed} failed startups before it is gone.")]
@@ -132,7 +145,11 @@ pub(crate) fn health_step(health: &Health) -> NextStep {
         |purpose: &str, then: &str| StepKind::SeeReplicas { purpose: purpose.to_owned(), then: then.to_owned() };
     let fix_replicas = |then: &str| see_replicas("to see the replicas.", then);
     let kind = match &health.cause {
-        HealthCause::Diagnosed(found) => return found.step.clone(),
+        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.step.clone(),
+        HealthCause::StalledStartup { progress, .. } => StepKind::Plain(match progress.phase {
+            BootPhase::Loading => "check the disks (dmesg, iostat -x 1) and the broker's GC log.".to_owned(),
+            _ => "read Kafka's server.log, and check the connection to the controllers.".to_owned(),
+        }),
         HealthCause::ForbiddenStartup { stop, pid, .. } => {
             return NextStep::stop(StepKind::StopNow { command: stop.clone(), pid: *pid });
         }
@@ -153,28 +170,25 @@ pub(crate) fn health_step(health: &Health) -> NextStep {
         HealthCause::Filling { .. } => StepKind::FreeSpace { is_served: true },
         HealthCause::FailedDir { state, .. } => StepKind::RepairDisk { is_offline: *state == DirState::Offline },
         HealthCause::Absent(_) => fix_replicas("read Kafka's server.log, and check the broker's network."),
-        HealthCause::Leaderless(_) | HealthCause::BelowMinIsr(_) => {
-            fix_replicas("bring back the replicas that are down or behind.")
-        }
+        HealthCause::Unavailable(_) => fix_replicas("bring back the replicas that are down or behind."),
         HealthCause::Stuck(Some((_, cause))) => fix_replicas(replicas::remedy(cause)),
         HealthCause::Stuck(None) => fix_replicas("select a replica to see its cause."),
-        HealthCause::CatchingUp { .. } | HealthCause::CatchingUpOnDisk(_) => {
-            let warning = "Do not stop another broker yet.";
-            see_replicas(&format!("to watch the lag. {warning}"), &format!("{WAIT_FOR_SYNC} {warning}"))
-        }
-        HealthCause::UnderReplicated { dead_peer, .. } => {
-            let (purpose, then) = match dead_peer {
-                Some(id) => (format!("to see broker {id}, which is down."), format!("start broker {id}.")),
-                None => ("to see who is behind.".to_owned(), WAIT_FOR_SYNC.to_owned()),
+        HealthCause::CatchingUp { peer, seconds_left, .. } => lag_step(*peer, seconds_left.is_some()),
+        HealthCause::CatchingUpOnDisk(_) => lag_step(None, false),
+        HealthCause::PeerFault { peer, dir, .. } => {
+            let then = match dir {
+                None => format!("run {} on broker {peer}, then start it.", CommandLine::preflight()),
+                Some(_) => format!("run {} on the host of broker {peer}.", CommandLine::status()),
             };
             let warning = "Do not stop this broker yet.";
-            see_replicas(&format!("{purpose} {warning}"), &format!("{then} {warning}"))
+            see_replicas(&format!("to see broker {peer}. {warning}"), &format!("{then} {warning}"))
         }
         HealthCause::EmergencySetting { .. } => StepKind::RestoreSetting,
         HealthCause::Damaged(_) => StepKind::SeeDamage,
-        HealthCause::Unreachable | HealthCause::HiddenTopics | HealthCause::NotListed => {
-            see_replicas("to see why.", "fix the cause. The verdict then changes by itself.")
-        }
+        HealthCause::Unreachable
+        | HealthCause::UnconfirmedIsr(_)
+        | HealthCause::HiddenTopics
+        | HealthCause::NotListed => StepKind::SeeWhyUnknown,
         HealthCause::InSync { only_here: Some(0), .. } => {
             StepKind::Plain(format!("nothing to do. Before a stop, run {}.", CommandLine::preflight().stop()))
         }
@@ -182,12 +196,24 @@ pub(crate) fn health_step(health: &Health) -> NextStep {
             "nothing to do. Stopping this broker takes {} offline.",
             plural(*only, "partition", "partitions")
         )),
-        HealthCause::NotAsked
-        | HealthCause::OutOfSync
-        | HealthCause::Awaited
-        | HealthCause::InSync { only_here: None, .. } => StepKind::Nothing,
+        HealthCause::Awaited | HealthCause::InSync { only_here: None, .. } => StepKind::Nothing,
     };
     kind.into()
+}
+
+/// Waiting is a step only once the lag is measured to shrink.
+fn lag_step(peer: Option<i32>, is_shrinking: bool) -> StepKind {
+    let warning = if peer.is_some() { "Do not stop this broker yet." } else { "Do not stop another broker yet." };
+    let then = if is_shrinking { "wait until the replicas are in sync." } else { "check that the lag shrinks." };
+    StepKind::SeeReplicas { purpose: format!("to watch the lag. {warning}"), then: format!("{then} {warning}") }
+}
+
+fn state_text(state: PartitionState) -> String {
+    match state {
+        PartitionState::Leaderless(count) => format!("{} offline, without a leader.", partitions_are(count)),
+        PartitionState::BelowMinIsr(count) => format!("{} below min.insync.replicas.", partitions_are(count)),
+        PartitionState::UnderReplicated(count) => format!("{} under-replicated.", partitions_are(count)),
+    }
 }
 
 const NOT_LOADING: &str = "Kafka has not begun to load its partitions.";

@@ -43,6 +43,7 @@ impl NextStep {
             }
             StepKind::NameVersion => "Name the Kafka version with --kafka-version.".to_owned(),
             StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
+            StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),
             StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
             StepKind::RepairDisk { .. } => {
                 run("Repair or replace the disk. See the cause", CommandLine::volumes().build())

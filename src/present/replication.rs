@@ -1,13 +1,60 @@
 //! Words the causes that keep replicas out of sync or make a partition refuse writes.
 
 use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::check::health::progress::OutOfSyncReplica;
+use crate::check::health::quorum::QuorumFacts;
 use crate::format::quantity::short_list;
 use crate::observe::server_log::{ConnectFailure, FailedFetches};
-use crate::present::text::{capitalized, duration, plural, rate, sentence};
+use crate::present::text::{capitalized, duration, plural, rate, sentence, with_period};
 use crate::terms::{CommandLine, Recurrence, TopicPartition, shell};
 
 /// The dashboard's log has the whole step of each diagnosis.
 const SEE_LOG: &str = "Press 7 for details.";
+
+pub(crate) fn quorum_lost(facts: &QuorumFacts) -> Diagnosis {
+    let (why, what) = match facts.unreachable.as_slice() {
+        [] => (String::new(), format!("run {} on each controller's host.", CommandLine::status())),
+        down => (
+            format!(
+                " {} of {} cannot be reached.",
+                down.len(),
+                plural(facts.controllers as u64, "controller", "controllers")
+            ),
+            format!("bring back the controllers at {}.", short_list(down, 3)),
+        ),
+    };
+    let reason = format!(
+        "This node has no controller quorum.{why} Its leaders and ISRs are {} old, and cannot change.",
+        duration(facts.silent_seconds)
+    );
+    let step = format!(
+        "{} Run {} on a stopped one before you start it. Keep this broker running.",
+        capitalized(&what),
+        CommandLine::preflight()
+    );
+    Diagnosis::new(Diagnosis::QUORUM_LOST, Harm::Outage, reason, step).on_screen(None, what)
+}
+
+/// `replicas` is the command that samples the cluster.
+pub(crate) fn follower_stalled(stalled: &[OutOfSyncReplica], replicas: &str) -> Option<Diagnosis> {
+    let names = short_list(stalled.iter().map(|it| &it.partition).collect::<Vec<_>>(), 3);
+    let Some(error) = &stalled.first()?.failure else {
+        let idle = duration(stalled.iter().map(|it| it.idle_seconds).min()?);
+        let reason = format!("This broker does not catch up: it has fetched nothing of {names} for {idle}.");
+        let step = format!("Search server.log for errors of the ReplicaFetcher, and check the leader: {replicas}");
+        let found = Diagnosis::new(Diagnosis::FOLLOWER_STALLED, Harm::Risk, reason, step);
+        return Some(found.on_screen(None, "search server.log for errors of the ReplicaFetcher."));
+    };
+    let reason = format!("Kafka has marked {names} as failed here, and fetches no more. Cause: {}", with_period(error));
+    let step = format!(
+        "Remove the cause, then restart this broker when preflight --stop allows it. Run {} before the start.",
+        CommandLine::preflight()
+    );
+    Some(
+        Diagnosis::new("follower_failed", Harm::Risk, reason, step)
+            .on_screen(None, "remove the cause, then restart this broker."),
+    )
+}
 
 pub(crate) fn flapping(follower: i32, stalls: &Recurrence) -> Diagnosis {
     let span = match stalls.seconds() {
@@ -31,7 +78,7 @@ pub(crate) fn follower_behind(follower: i32, seconds: Option<u64>) -> Diagnosis 
         None => format!("Broker {follower} fell behind and left the ISR."),
     };
     let step = format!("run {} on the host of broker {follower}.", CommandLine::status());
-    Diagnosis::new("follower_behind", Harm::Risk, reason, capitalized(&step)).on_screen(None, step)
+    Diagnosis::new(Diagnosis::FOLLOWER_BEHIND, Harm::Risk, reason, capitalized(&step)).on_screen(None, step)
 }
 
 pub(crate) fn cannot_connect(leader: i32, fetches: &FailedFetches) -> Diagnosis {

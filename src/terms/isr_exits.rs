@@ -9,7 +9,10 @@ const ONE_STALL_MS: i64 = 2000;
 
 /// The stalls of each follower. A stall counts once, however many partitions it affects.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct IsrExits(BTreeMap<i32, Stalls>);
+pub(crate) struct IsrExits {
+    stalls: BTreeMap<i32, Stalls>,
+    chances: BTreeMap<i32, Timestamp>,
+}
 
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the bools are independent facts")]
@@ -33,12 +36,12 @@ impl IsrExits {
     /// Takes a change of the ISR of one partition.
     pub(crate) fn change(&mut self, topic: &str, number: i32, before: &[i32], after: &[i32], at: Timestamp) {
         for follower in after.iter().filter(|it| !before.contains(it)) {
-            if let Some(stalls) = self.0.get_mut(follower) {
+            if let Some(stalls) = self.stalls.get_mut(follower) {
                 stalls.has_rejoined = true;
             }
         }
         for follower in before.iter().filter(|it| !after.contains(it)) {
-            let stalls = self.0.entry(*follower).or_default();
+            let stalls = self.stalls.entry(*follower).or_default();
             let is_same_partition = stalls.partition.0 == topic && stalls.partition.1 == number;
             let is_later = at.0.saturating_sub(stalls.times.last().0) >= ONE_STALL_MS;
             if stalls.times.count() == 0 || is_same_partition || stalls.has_rejoined && is_later {
@@ -49,29 +52,39 @@ impl IsrExits {
         }
     }
 
+    /// Takes a change after which `broker` can join an ISR: it was unfenced, or a partition of it got a leader.
+    pub(crate) fn add_chance(&mut self, broker: i32, at: Timestamp) {
+        self.chances.insert(broker, at);
+    }
+
+    /// Returns the time of the last such change.
+    pub(crate) fn last_chance(&self, broker: i32) -> Option<Timestamp> {
+        self.chances.get(&broker).copied()
+    }
+
     /// Forgets the stalls of a broker that has restarted.
     pub(crate) fn forget(&mut self, broker: i32) {
         let none = Stalls { has_rejoined: true, has_restarted: true, ..Stalls::default() };
-        self.0.insert(broker, none);
+        self.stalls.insert(broker, none);
     }
 
     /// Checks whether this history includes a restart of `broker`, and so every stall of its current process.
     pub(crate) fn has_restarted(&self, broker: i32) -> bool {
-        self.0.get(&broker).is_some_and(|it| it.has_restarted)
+        self.stalls.get(&broker).is_some_and(|it| it.has_restarted)
     }
 
     /// Returns each follower with the times of its stalls.
     pub(crate) fn all(&self) -> impl Iterator<Item = (i32, &Recurrence)> {
-        self.0.iter().map(|(id, it)| (*id, &it.times))
+        self.stalls.iter().map(|(id, it)| (*id, &it.times))
     }
 
     /// Returns each follower that has rejoined no ISR since its last stall, with the time of that stall.
     pub(crate) fn still_out(&self) -> impl Iterator<Item = (i32, Timestamp)> {
-        let out = self.0.iter().filter(|(_, it)| !it.has_rejoined);
+        let out = self.stalls.iter().filter(|(_, it)| !it.has_rejoined);
         out.map(|(id, it)| (*id, it.times.last()))
     }
 
     pub(crate) fn times_mut(&mut self) -> impl Iterator<Item = &mut Recurrence> {
-        self.0.values_mut().map(|it| &mut it.times)
+        self.stalls.values_mut().map(|it| &mut it.times)
     }
 }

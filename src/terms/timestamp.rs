@@ -13,6 +13,11 @@ impl Timestamp {
     /// The value for a missing timestamp (`RecordBatch.NO_TIMESTAMP`).
     pub const NONE: Self = Self(-1);
 
+    /// Returns the whole seconds since `earlier`, or 0 if that is later.
+    pub(crate) fn seconds_since(self, earlier: Self) -> u64 {
+        u64::try_from(self.0.saturating_sub(earlier.0) / 1000).unwrap_or(0)
+    }
+
     /// Formats the time as RFC 3339 in UTC with milliseconds, or as the plain number if it is out of the calendar's
     /// range.
     pub fn rfc3339(self) -> String {

@@ -4,6 +4,7 @@ mod replica;
 
 use crate::app::state::replicas::{BrokerState, BrokerSummary, ClusterSummary, LagSource, ReplicaPage, TotalLag};
 use crate::app::state::{State, Subject};
+use crate::check::health::diagnosis::Diagnosis;
 use crate::observe::cluster::InSyncIn;
 use crate::present::admin;
 use crate::present::facts::Presence;
@@ -60,6 +61,7 @@ pub(crate) fn freshness(state: &State) -> Option<Note> {
     Some(match &cluster.lost {
         _ if sample.is_from_disk() => Tone::Warn.note(format!("from disk, {}", sample.age())),
         Some(_) => Tone::Warn.note(format!("last answer {when}")),
+        None if sample.lacks_quorum() => Tone::Danger.note("no quorum, old ISR"),
         None if is_recorded => Tone::Plain.note("recorded answers"),
         None if now.0.saturating_sub(at.0) > LIVE_MS => Tone::Warn.note(format!("sampled {when}")),
         None => Tone::Good.note(format!("live, {when}")),
@@ -133,6 +135,13 @@ impl<'a> Sample<'a> {
         !self.is_from_disk() && self.state.shown().cluster.lost.is_none()
     }
 
+    /// Returns whether the brokers answer, but no controller keeps their ISRs up to date.
+    pub(crate) fn lacks_quorum(self) -> bool {
+        let world = self.state.shown();
+        let is_diagnosed = world.logs.diagnoses().iter().any(|it| it.code == Diagnosis::QUORUM_LOST);
+        self.is_current() && self.facts.quorum.is_none() && (is_diagnosed || world.health.unconfirmed_peer.is_some())
+    }
+
     fn age(self) -> String {
         match self.facts.at.0 {
             ..0 => "age unknown".to_owned(),
@@ -165,7 +174,7 @@ impl<'a> Sample<'a> {
     /// Returns the time until a broker or a replica is in sync. Only one that answers can have an estimate.
     pub(crate) fn eta_label(self, eta: InSyncIn, lag: TotalLag) -> String {
         match eta {
-            _ if !self.is_current() => "-".to_owned(),
+            _ if !self.is_current() || self.lacks_quorum() => "-".to_owned(),
             InSyncIn::Unknown if lag.unknown == 0 && lag.source == LagSource::Answer => "measuring".to_owned(),
             InSyncIn::Unknown => "-".to_owned(),
             eta => eta_text(eta),
@@ -188,6 +197,9 @@ impl<'a> Sample<'a> {
     fn counts(self) -> Note {
         let (summary, sums) = (self.summary, &self.summary.sums);
         let under = summary.under_replicated;
+        if self.lacks_quorum() {
+            return Tone::Danger.note("No controller answers, so the ISR is old.");
+        }
         if !self.is_current() {
             let text = format!("{} of {} were under-replicated.", count(under), count(sums.partitions));
             return Tone::Plain.note(text);

@@ -47,17 +47,10 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ef
 }
 
 /// Sums up a sample of the cluster, and logs it if it is the first or differs from the last one.
-///
-/// The verdict on a stopped broker depends on who would lead, so an election starts a new check.
 pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects: &mut Effects) {
     let world = &mut state.world;
     let before = std::mem::replace(&mut world.health, ClusterHealth::of(facts));
     let is_first = world.cluster.facts.is_none() || world.cluster.lost.is_some();
-    let is_stopped = world.presence() == Some(&Presence::Down);
-    let has_job = world.running().is_some_and(Work::is_apply);
-    if is_stopped && !has_job && !is_first && world.health.has_other_leaders(&before) {
-        effects.push(AppEffect::List);
-    }
     if is_first || world.health.differs_from(&before) {
         let verb = if is_first { "answers" } else { "changed" };
         let text = format!("The cluster {verb}: {}.", world.health.summary());

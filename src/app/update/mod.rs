@@ -177,9 +177,11 @@ fn shows_cluster(state: &State) -> bool {
         || cluster_volumes::is_in_front(state)
 }
 
-/// Checks whether the cluster must be polled. The verdict on a running broker depends on it in every pane.
+/// Checks whether the cluster must be polled. The verdict depends on it in every pane.
 fn watches_cluster(state: &State) -> bool {
-    shows_cluster(state) || matches!(state.world.presence(), Some(Presence::Running { .. }))
+    shows_cluster(state)
+        || state.world.logs.has_check()
+        || matches!(state.world.presence(), Some(Presence::Running { .. }))
 }
 
 /// Advances the clock, and expires write mode and the notice.

@@ -15,7 +15,7 @@ use crate::present::health::{health_sentences, health_step, statement};
 
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::{
-    ClusterAnswer, DirSample, EmergencySetting, HealthCause, HealthFacts, ProcessPhase, Startup,
+    ClusterAnswer, DirSample, EmergencySetting, HealthCause, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
 use crate::present::facts::Presence;
 use crate::present::text::{clock, recent_age};
@@ -24,8 +24,6 @@ use crate::terms::Timestamp;
 
 /// The ms after a startup in which the cluster need not have answered yet.
 const ANSWER_MS: i64 = 15_000;
-/// A JVM that has shown no startup after this many ms is judged like any running broker.
-const MAX_LAUNCH_MS: i64 = 120_000;
 /// A shutdown that takes longer than this many ms needs attention.
 const SLOW_STOP_MS: i64 = 300_000;
 
@@ -107,7 +105,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
     let boot = world.boot.as_ref().filter(is_current);
     // No broker answers while the only one is starting.
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
-    let is_lost = world.cluster.lost.is_some() && !world.logs.is_before_startup(asked_at);
+    let lost = world.cluster.lost.as_ref().filter(|_| !world.logs.is_before_startup(asked_at));
     let volumes = world.volumes.iter().map(|it| &it.report);
     let dirs = volumes.flat_map(|all| &all.rows).map(|row| DirSample {
         path: row.facts.dir.clone(),
@@ -118,6 +116,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
     });
     let settings = state.emergency_settings();
     let settings = settings.map(|it| EmergencySetting {
+        plan: it.plan.hash(),
         since: it.since,
         seen_at: state.now,
         description: readable_description(&it.plan),
@@ -133,20 +132,21 @@ fn samples(state: &State) -> HealthFacts<'_> {
             report: &it.report,
             history: &it.history,
             problems: &it.once.troubles,
+            watched_since: it.seen,
+            now: state.now,
         }),
         check: world.logs.startup_check(),
         startup_losses: boot.map_or(0, Boot::losses),
         dirs: dirs.collect(),
-        is_single_answer: false,
         cluster: match health(world) {
             Some(health) => ClusterAnswer::Current(health),
-            None if is_lost => ClusterAnswer::Unreachable,
-            None => ClusterAnswer::Awaited,
+            None => lost.map_or(ClusterAnswer::Awaited, |(_, why)| ClusterAnswer::Unreachable(why)),
         },
         is_remote: world.broker.is_none(),
         has_hidden_topics: world.cluster.hidden.affects_verdict(),
         in_sync_in: local_broker(state).map(|broker| broker.eta),
         replicas: world.cluster.facts.as_ref().map(|it| &*it.rows).unwrap_or_default(),
+        volumes: world.cluster.facts.as_ref().map(|it| &*it.volumes).unwrap_or_default(),
         diagnoses: world.logs.diagnoses(),
         catch_up: catch_up(world).cloned(),
         emergency_settings: settings.collect(),

@@ -63,6 +63,9 @@ pub(super) fn words(state: &State, step: &NextStep) -> Words {
         }
         StepKind::FollowStartup => press_after("wait, or", '2', "to watch each partition."),
         StepKind::SeeReplicas { purpose, then } => open(PaneId::Replicas, purpose, then),
+        StepKind::SeeWhyUnknown => {
+            open(PaneId::Replicas, "to see why.", "fix the cause. The verdict then changes by itself.")
+        }
         StepKind::FreeSpace { is_served: true } => free_served_volume(state),
         StepKind::FreeSpace { is_served: false } => {
             open(PaneId::Volumes, "to see what fills it.", "press F to free space, or enlarge the volume.")

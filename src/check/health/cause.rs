@@ -38,6 +38,14 @@ impl StartupProgress {
     }
 }
 
+/// The worst state of any partition, and how many partitions are in it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PartitionState {
+    Leaderless(u64),
+    BelowMinIsr(u64),
+    UnderReplicated(u64),
+}
+
 /// What a health rule has found. A `stop` is the command that stops the broker's service, and a `dir` is a name.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum HealthCause {
@@ -70,6 +78,13 @@ pub(crate) enum HealthCause {
         failed: usize,
         progress: StartupProgress,
     },
+    /// The startup has made no progress for this long.
+    StalledStartup {
+        seconds: u64,
+        progress: StartupProgress,
+    },
+    /// The startup cannot go on without a controller.
+    AwaitsQuorum(Box<Diagnosis>),
     Starting(StartupProgress),
     Launching,
     Stopping,
@@ -93,31 +108,33 @@ pub(crate) enum HealthCause {
     },
     /// The cluster does not use this broker.
     Absent(Membership),
-    Leaderless(u64),
-    BelowMinIsr(u64),
+    /// Another broker is down, or only its log dir `dir` is.
+    PeerFault {
+        peer: i32,
+        dir: Option<String>,
+        effect: PartitionState,
+    },
+    /// Partitions reject writes, although every broker is up.
+    Unavailable(PartitionState),
     /// A follower does not catch up. It is named with its cause if that is known.
     Stuck(Option<(i32, Cause)>),
+    /// The replicas are those of this broker, or else of `peer`. Only measured progress gives `seconds_left`.
     CatchingUp {
+        peer: Option<i32>,
         replicas: u64,
         seconds_left: Option<u64>,
-        dead_peer: Option<i32>,
     },
     /// Only the local metadata log shows that the broker is not in sync.
     CatchingUpOnDisk(CatchUp),
-    UnderReplicated {
-        partitions: u64,
-        dead_peer: Option<i32>,
-    },
     EmergencySetting {
         first: EmergencySetting,
         more: usize,
     },
     Damaged(DiskDamage),
-    NotAsked,
-    /// A single answer shows replicas of live brokers out of sync.
-    OutOfSync,
     Awaited,
     Unreachable,
+    /// Neither this broker nor a controller answers, so the ISR may be old.
+    UnconfirmedIsr(i32),
     HiddenTopics,
     /// All replicas are in sync, but the cluster does not list this node as a broker.
     NotListed,
@@ -132,9 +149,11 @@ impl HealthCause {
     pub(super) fn verdict(&self) -> (Label, Urgency) {
         let usual = |label: Label| (label, label.urgency());
         match self {
-            Self::ForbiddenStartup { .. } | Self::KillAhead { .. } | Self::CannotRegister { .. } => {
-                (Label::Starting, Urgency::Danger)
-            }
+            Self::ForbiddenStartup { .. }
+            | Self::KillAhead { .. }
+            | Self::CannotRegister { .. }
+            | Self::StalledStartup { .. }
+            | Self::AwaitsQuorum(_) => (Label::Starting, Urgency::Danger),
             Self::DoomedLoop { .. } | Self::CrashLoop { .. } => usual(Label::CrashLoop),
             Self::FailuresOvercome { .. } | Self::Starting(_) | Self::Launching => usual(Label::Starting),
             Self::Stopping => usual(Label::Stopping),
@@ -145,32 +164,28 @@ impl HealthCause {
             Self::StartupLosses(_)
             | Self::FailedDir { .. }
             | Self::Absent(_)
-            | Self::Leaderless(_)
-            | Self::BelowMinIsr(_) => (Label::Degraded, Urgency::Danger),
+            | Self::PeerFault { effect: PartitionState::Leaderless(_) | PartitionState::BelowMinIsr(_), .. }
+            | Self::Unavailable(_) => (Label::Degraded, Urgency::Danger),
             Self::Diagnosed(_)
             | Self::Stuck(_)
-            | Self::UnderReplicated { .. }
+            | Self::PeerFault { .. }
             | Self::EmergencySetting { .. }
             | Self::Damaged(_) => usual(Label::Degraded),
             Self::CatchingUp { .. } | Self::CatchingUpOnDisk(_) => usual(Label::CatchingUp),
-            Self::NotAsked | Self::OutOfSync => usual(Label::Running),
             Self::Awaited => usual(Label::Checking),
-            Self::Unreachable | Self::HiddenTopics | Self::NotListed => usual(Label::Unknown),
+            Self::Unreachable | Self::UnconfirmedIsr(_) | Self::HiddenTopics | Self::NotListed => usual(Label::Unknown),
             Self::InSync { .. } => usual(Label::Healthy),
         }
     }
 
     /// Checks whether a rule has found this, and not only how much of the cluster is known.
     pub(crate) fn is_problem(&self) -> bool {
-        !matches!(
-            self,
-            Self::NotAsked
-                | Self::OutOfSync
-                | Self::Awaited
-                | Self::Unreachable
-                | Self::HiddenTopics
-                | Self::NotListed
-                | Self::InSync { .. }
-        )
+        !matches!(self.verdict().0, Label::Checking | Label::Unknown | Label::Healthy)
+    }
+
+    /// Checks whether this host's broker is in danger. The state of the other brokers does not count.
+    pub(crate) fn is_local_danger(&self) -> bool {
+        self.verdict().1 == Urgency::Danger
+            && !matches!(self, Self::Absent(_) | Self::PeerFault { .. } | Self::Unavailable(_))
     }
 }

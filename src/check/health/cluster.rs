@@ -28,6 +28,10 @@ pub struct ClusterHealth {
     pub(crate) behind_here: u64,
     /// The lowest id of another broker that holds replicas and is not alive.
     pub(crate) dead_peer: Option<i32>,
+    /// A listed broker that does not answer while no controller does either. Only a controller can shrink an ISR.
+    pub(crate) unconfirmed_peer: Option<i32>,
+    /// The lowest id of a live broker with a replica outside the ISR.
+    pub(crate) lagging_broker: Option<i32>,
 }
 
 impl ClusterHealth {
@@ -39,7 +43,12 @@ impl ClusterHealth {
             partitions.filter(|rows| rows.iter().any(|row| row.concerns(facts.node_id) && !row.is_in_sync()));
         let is_alive = |id: &i32| facts.brokers.iter().any(|(alive, _)| alive == id);
         let holders = facts.judged_rows().map(|row| row.broker);
+        let silent = facts.brokers.iter().find(|(_, failure)| failure.is_some());
+        let lacks_controller = facts.quorum.is_none() && facts.features.contains_key("metadata.version");
+        let lagging = facts.judged_rows().filter(|row| !row.is_in_sync()).map(|row| row.broker);
         Self {
+            unconfirmed_peer: silent.filter(|_| lacks_controller).map(|(id, _)| *id),
+            lagging_broker: lagging.filter(is_alive).min(),
             dead_peer: holders.filter(|id| Some(*id) != facts.node_id && !is_alive(id)).min(),
             node_id: facts.node_id,
             sums: facts.judged_sums(),
@@ -59,9 +68,25 @@ impl ClusterHealth {
     pub(crate) fn differs_from(&self, other: &Self) -> bool {
         self.brokers_up != other.brokers_up || (self.under_replicated == 0) != (other.under_replicated == 0)
     }
+}
 
-    /// Checks whether partitions have gained or lost their leader.
-    pub(crate) fn has_other_leaders(&self, other: &Self) -> bool {
-        self.sums.without_leader != other.sums.without_leader
+/// What the verdict on a stopped broker takes from the cluster. The verdict is old once that has changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[cfg(feature = "tui")]
+pub(crate) struct ClusterBasis {
+    brokers: usize,
+    in_isr: usize,
+    leaderless: usize,
+}
+
+#[cfg(feature = "tui")]
+impl ClusterBasis {
+    /// `partitions` has the leader and the ISR of each partition of broker `id`.
+    pub(crate) fn of<'a>(id: i32, brokers: usize, partitions: impl Iterator<Item = (Option<i32>, &'a [i32])>) -> Self {
+        partitions.fold(Self { brokers, ..Self::default() }, |sum, (leader, isr)| Self {
+            in_isr: sum.in_isr + usize::from(isr.contains(&id)),
+            leaderless: sum.leaderless + usize::from(leader.is_none()),
+            ..sum
+        })
     }
 }

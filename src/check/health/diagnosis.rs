@@ -29,6 +29,8 @@ pub(crate) struct Diagnosis {
     pub(crate) step: NextStep,
     /// The key and the words of the step in the dashboard, if they differ from its text.
     pub(crate) on_screen: Option<(Option<char>, String)>,
+    /// The hash of the plan that it is about.
+    pub(crate) plan: Option<String>,
 }
 
 /// A diagnosis in JSON.
@@ -42,8 +44,25 @@ pub(crate) struct DiagnosisFields {
 }
 
 impl Diagnosis {
+    pub(crate) const QUORUM_LOST: &str = "quorum_lost";
+    pub(crate) const FOLLOWER_BEHIND: &str = "follower_behind";
+    pub(crate) const FOLLOWER_STALLED: &str = "follower_stalled";
+    pub(crate) const SETTING_REPLACED: &str = "setting_replaced";
+
     pub(crate) fn new(code: &'static str, harm: Harm, reason: impl Into<String>, step: impl Into<String>) -> Self {
-        Self { code, harm, reason: reason.into(), step: NextStep::outside(Some(code), step), on_screen: None }
+        Self {
+            code,
+            harm,
+            reason: reason.into(),
+            step: NextStep::outside(Some(code), step),
+            on_screen: None,
+            plan: None,
+        }
+    }
+
+    /// Checks whether it only says that a follower lags, which another rule may explain.
+    pub(super) fn is_symptom(&self) -> bool {
+        [Self::FOLLOWER_BEHIND, Self::FOLLOWER_STALLED].contains(&self.code)
     }
 
     pub(crate) fn with_step(self, step: NextStep) -> Self {
@@ -66,4 +85,9 @@ impl Diagnosis {
     pub(crate) fn fields(&self) -> DiagnosisFields {
         DiagnosisFields { code: self.code, harm: self.harm, text: self.reason.clone(), next: self.step.fields() }
     }
+}
+
+/// Checks whether someone else has replaced the values that the plan `hash` had set.
+pub(crate) fn is_replaced(diagnoses: &[Diagnosis], hash: &str) -> bool {
+    diagnoses.iter().any(|it| it.code == Diagnosis::SETTING_REPLACED && it.plan.as_deref() == Some(hash))
 }

@@ -7,12 +7,15 @@ use super::diagnosis::Diagnosis;
 use super::startup::StartupCheck;
 use crate::check::problems::DiskDamage;
 use crate::log::{FindingCode, Severity};
-use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::cluster::{BrokerVolume, InSyncIn, ReplicaRow};
 use crate::observe::server_log::BootProblem;
 use crate::observe::{BootReport, CatchUp, History};
 use crate::plan::preflight::{Problem, ProblemKind, is_exhausted};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::terms::Timestamp;
+
+/// A JVM that has shown no startup after this many ms is judged like any running broker.
+pub(crate) const MAX_LAUNCH_MS: i64 = 120_000;
 
 /// What the process that holds the log dirs shows by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -33,15 +36,17 @@ pub(crate) struct Startup<'a> {
     pub(crate) history: &'a History,
     /// The problems that Kafka has logged in it.
     pub(crate) problems: &'a [BootProblem],
+    pub(crate) watched_since: Timestamp,
+    pub(crate) now: Timestamp,
 }
 
 /// What the cluster says about the replicas.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) enum ClusterAnswer<'a> {
     #[default]
-    NotAsked,
     Awaited,
-    Unreachable,
+    /// The request failed, for this reason.
+    Unreachable(&'a str),
     Current(&'a ClusterHealth),
 }
 
@@ -60,6 +65,8 @@ pub(crate) struct DirSample {
 /// A temporary change of the cluster that is still in effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EmergencySetting {
+    /// The hash of the plan that made it.
+    pub(crate) plan: String,
     pub(crate) since: Timestamp,
     pub(crate) seen_at: Timestamp,
     pub(crate) description: String,
@@ -76,15 +83,15 @@ pub(crate) struct HealthFacts<'a> {
     pub(crate) startup_losses: u64,
     pub(crate) dirs: Vec<DirSample>,
     pub(crate) cluster: ClusterAnswer<'a>,
-    /// Whether the cluster was asked only once, so that a passing state cannot be told from a lasting one.
-    pub(crate) is_single_answer: bool,
     /// Whether only a cluster is known, and no broker on this host.
     pub(crate) is_remote: bool,
     pub(crate) has_hidden_topics: bool,
-    /// The time until this broker's replicas are in sync.
+    /// The time until this broker's replicas are in sync, from many samples.
     pub(crate) in_sync_in: Option<InSyncIn>,
     /// The replicas in the cluster's answer.
     pub(crate) replicas: &'a [ReplicaRow],
+    /// The log dirs in that answer.
+    pub(crate) volumes: &'a [BrokerVolume],
     pub(crate) diagnoses: &'a [Diagnosis],
     /// What the local metadata log shows. It stands in for the cluster's answer.
     pub(crate) catch_up: Option<CatchUp>,

@@ -4,12 +4,18 @@ mod cause;
 pub(crate) mod cluster;
 pub(crate) mod diagnosis;
 mod facts;
+pub(crate) mod progress;
+pub(crate) mod quorum;
 mod rules;
 pub(crate) mod startup;
+#[cfg(test)]
+mod tests;
 
-pub(crate) use self::cause::{HealthCause, StartupProgress};
+pub(crate) use self::cause::{HealthCause, PartitionState, StartupProgress};
 use self::diagnosis::Diagnosis;
-pub(crate) use self::facts::{ClusterAnswer, DirSample, EmergencySetting, HealthFacts, ProcessPhase, Startup};
+pub(crate) use self::facts::{
+    ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
+};
 use super::label::Label;
 use crate::present::urgency::Urgency;
 
@@ -23,13 +29,15 @@ pub(crate) struct Health {
     pub(crate) also: Option<HealthCause>,
     /// How many data losses Kafka reported in this startup, unless they are the cause.
     pub(crate) startup_losses: u64,
+    /// Why the cluster gave no answer.
+    pub(crate) unreachable: Option<String>,
 }
 
 impl Health {
     /// Returns the diagnosis that gave the verdict.
     pub(crate) fn diagnosis(&self) -> Option<&Diagnosis> {
         match &self.cause {
-            HealthCause::Diagnosed(found) => Some(found),
+            HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => Some(found),
             _ => None,
         }
     }

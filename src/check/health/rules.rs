@@ -1,14 +1,16 @@
 //! Decides the verdict on a starting or running broker.
 
 use super::cluster::Membership;
-use super::diagnosis::Harm;
+use super::diagnosis::{Diagnosis, Harm, is_replaced};
 use super::facts::Known;
+use super::progress::startup_stall;
 use super::startup::{is_overcome, may_recover, registration_remedy};
-use super::{ClusterAnswer, Health, HealthCause, HealthFacts, ProcessPhase, Startup, StartupProgress};
+use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
 use crate::check::problems::DiskDamage;
 use crate::observe::CatchUp;
-use crate::observe::cluster::{Cause, InSyncIn};
+use crate::observe::cluster::{self, BrokerVolume, Cause, InSyncIn};
+use crate::observe::server_log::BootPhase;
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::urgency::Urgency;
@@ -21,30 +23,42 @@ enum Area {
     Space,
     Disk,
     Cluster,
+    Lag,
     Settings,
     Records,
 }
 
+impl Area {
+    fn explains(self, other: Self) -> bool {
+        self == other || other == Self::Lag && matches!(self, Self::Disk | Self::Cluster)
+    }
+}
+
 type Rule = fn(Known<'_>) -> Option<HealthCause>;
 
-/// The rules, worst first. The first that applies gives the verdict.
+/// The rules, worst first. The first that applies gives the verdict, so a cause comes before its symptoms.
 const RULES: &[(Area, Rule)] = &[
     (Area::Process, forbidden_startup),
     (Area::Process, doomed_recovery),
     (Area::Process, cannot_register),
+    (Area::Process, awaits_quorum),
+    (Area::Process, stalled_startup),
     (Area::Process, after_failures),
     (Area::Process, not_serving),
     (Area::Records, |known| diagnosed(known, Harm::Loss)),
     (Area::Space, full_volume),
     (Area::Disk, failed_volume),
+    (Area::Disk, dir_reported_offline),
+    (Area::Cluster, |known| diagnosis(known, |it| it.code == Diagnosis::QUORUM_LOST)),
     (Area::Cluster, |known| diagnosed(known, Harm::Outage).filter(|_| soon_full(known).is_none())),
     (Area::Cluster, absent),
     (Area::Cluster, unavailable),
     (Area::Space, soon_full),
     (Area::Cluster, |known| diagnosed(known, Harm::Risk)),
-    (Area::Cluster, stuck),
-    (Area::Cluster, catching_up),
-    (Area::Cluster, under_replicated),
+    (Area::Cluster, |known| peer_fault(known, PartitionState::UnderReplicated(known.facts.answer()?.under_replicated))),
+    (Area::Lag, stuck),
+    (Area::Lag, |known| diagnosis(known, Diagnosis::is_symptom)),
+    (Area::Lag, catching_up),
     (Area::Space, |known| filling(known, Pressure::is_tight)),
     (Area::Settings, emergency_setting),
     (Area::Records, damaged),
@@ -57,12 +71,20 @@ impl Health {
         let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(known)?)));
         let (cause, also, startup_losses) = match found.next() {
             Some((Area::Process, worst)) => (worst, None, facts.startup_losses),
-            Some((area, worst)) => (worst, found.find(|it| it.0 != area).map(|it| it.1), facts.startup_losses),
+            Some((area, worst)) => (worst, found.find(|it| !area.explains(it.0)).map(|it| it.1), facts.startup_losses),
             None if facts.startup_losses > 0 => (HealthCause::StartupLosses(facts.startup_losses), None, 0),
             None => (without_problems(facts), None, 0),
         };
         let (label, urgency) = cause.verdict();
-        Self { label, urgency: if startup_losses > 0 { Urgency::Danger } else { urgency }, cause, also, startup_losses }
+        let unreachable = if let ClusterAnswer::Unreachable(why) = facts.cluster { Some(why.to_owned()) } else { None };
+        Self {
+            unreachable,
+            label,
+            urgency: if startup_losses > 0 { Urgency::Danger } else { urgency },
+            cause,
+            also,
+            startup_losses,
+        }
     }
 }
 
@@ -107,6 +129,19 @@ fn cannot_register(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     Some(HealthCause::CannotRegister { remedy: registration_remedy(facts.starting()?)? })
 }
 
+fn awaits_quorum(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+    let is_waiting = facts.phase == ProcessPhase::Launching || facts.starting()?.report.phase != BootPhase::Loading;
+    Some(HealthCause::AwaitsQuorum(Box::new(facts.check.filter(|_| is_waiting)?.lost_quorum.clone()?)))
+}
+
+fn stalled_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+    let startup = facts.starting()?;
+    Some(HealthCause::StalledStartup {
+        seconds: startup_stall(startup)?,
+        progress: StartupProgress::of(startup.report),
+    })
+}
+
 /// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.
 fn after_failures(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let Startup { report, history, .. } = facts.starting()?;
@@ -140,6 +175,18 @@ fn failed_volume(known: Known<'_>) -> Option<HealthCause> {
     Some(HealthCause::FailedDir { dir: dir.name.clone(), state })
 }
 
+/// The files of a dead disk may show nothing, but the broker knows what it has taken offline.
+fn dir_reported_offline(known: Known<'_>) -> Option<HealthCause> {
+    let id = known.facts.answer()?.node_id.filter(|_| full_volume(known).is_none())?;
+    let path = &offline_volumes(known.facts).find(|it| it.broker == id)?.dir;
+    let local = known.facts.dirs.iter().find(|it| it.path.as_os_str() == path.as_str());
+    Some(HealthCause::FailedDir { dir: local.map_or(path, |it| &it.name).clone(), state: DirState::Offline })
+}
+
+fn offline_volumes<'a>(facts: &HealthFacts<'a>) -> impl Iterator<Item = &'a BrokerVolume> + use<'a> {
+    facts.volumes.iter().filter(|it| it.state == cluster::DirState::Offline)
+}
+
 fn filling(known: Known<'_>, applies: fn(&Pressure) -> bool) -> Option<HealthCause> {
     let served = known.facts.dirs.iter().filter(|it| known.state(it) != DirState::Offline);
     let tight = served.filter_map(|it| Some((it.name.clone(), it.pressure.clone().filter(Pressure::is_tight)?)));
@@ -153,10 +200,23 @@ fn soon_full(known: Known<'_>) -> Option<HealthCause> {
 }
 
 /// Returns the first diagnosis with this `harm`. An outage ranks as a risk beside a filling volume.
-fn diagnosed(Known { facts, .. }: Known<'_>, harm: Harm) -> Option<HealthCause> {
-    let is_due = |it: Harm| it == harm || (it, harm) == (Harm::Outage, Harm::Risk);
-    let found = facts.diagnoses.iter().find(|it| is_due(it.harm))?;
-    Some(HealthCause::Diagnosed(Box::new(found.clone())))
+fn diagnosed(known: Known<'_>, harm: Harm) -> Option<HealthCause> {
+    diagnosis(known, |it| !it.is_symptom() && (it.harm == harm || (it.harm, harm) == (Harm::Outage, Harm::Risk)))
+}
+
+fn diagnosis(Known { facts, .. }: Known<'_>, matches: impl Fn(&Diagnosis) -> bool) -> Option<HealthCause> {
+    Some(HealthCause::Diagnosed(Box::new(facts.diagnoses.iter().find(|it| matches(it))?.clone())))
+}
+
+/// Returns the other broker that is down or has lost a log dir, if partitions suffer from it.
+fn peer_fault(Known { facts, .. }: Known<'_>, effect: PartitionState) -> Option<HealthCause> {
+    let health = facts.answer().filter(|_| effect != PartitionState::UnderReplicated(0))?;
+    let is_missed =
+        |id| Some(id) != health.node_id && facts.replicas.iter().any(|it| it.broker == id && it.concerns(health.node_id) && it.needs_attention());
+    let with_dir =
+        || offline_volumes(facts).find(|it| is_missed(it.broker)).map(|it| (it.broker, Some(it.dir.clone())));
+    let (peer, dir) = health.dead_peer.map(|id| (id, None)).or_else(with_dir)?;
+    Some(HealthCause::PeerFault { peer, dir, effect })
 }
 
 /// A follower does not catch up, so waiting is no step.
@@ -183,37 +243,34 @@ fn absent(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 /// Some partitions reject writes.
-fn unavailable(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let sums = facts.answer()?.sums;
-    match (sums.without_leader, sums.under_min_isr) {
-        (0, 0) => None,
-        (0, below) => Some(HealthCause::BelowMinIsr(below)),
-        (offline, _) => Some(HealthCause::Leaderless(offline)),
-    }
+fn unavailable(known: Known<'_>) -> Option<HealthCause> {
+    let sums = known.facts.answer()?.sums;
+    let effect = match (sums.without_leader, sums.under_min_isr) {
+        (0, 0) => return None,
+        (0, below) => PartitionState::BelowMinIsr(below),
+        (offline, _) => PartitionState::Leaderless(offline),
+    };
+    peer_fault(known, effect).or(Some(HealthCause::Unavailable(effect)))
 }
 
+/// A live broker's replica is out of sync after a restart, and while a reassignment adds it.
 fn catching_up(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let Some(health) = facts.answer() else {
         return facts.catch_up.clone().filter(CatchUp::is_behind).map(HealthCause::CatchingUpOnDisk);
     };
-    let seconds_left = match facts.in_sync_in {
-        Some(InSyncIn::Seconds(seconds)) => Some(seconds),
-        _ => None,
-    };
-    let cause = HealthCause::CatchingUp { replicas: health.behind_here, seconds_left, dead_peer: health.dead_peer };
-    (health.membership == Membership::Active && health.behind_here > 0).then_some(cause)
-}
-
-fn under_replicated(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    // A live broker's replica is also out of sync while a reassignment adds it.
-    let health = facts.answer().filter(|it| it.under_replicated > 0);
-    let health = health.filter(|it| it.dead_peer.is_some() || !facts.is_single_answer)?;
-    Some(HealthCause::UnderReplicated { partitions: health.under_replicated, dead_peer: health.dead_peer })
+    let of_all = health.sums.in_sync_in;
+    Some(if health.behind_here > 0 {
+        let seconds_left = facts.in_sync_in.map_or(of_all, InSyncIn::seconds);
+        HealthCause::CatchingUp { peer: None, replicas: health.behind_here, seconds_left }
+    } else {
+        let peer = Some(health.lagging_broker?);
+        HealthCause::CatchingUp { peer, replicas: health.sums.out_of_sync, seconds_left: of_all }
+    })
 }
 
 fn emergency_setting(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let (first, others) = facts.emergency_settings.split_first()?;
-    Some(HealthCause::EmergencySetting { first: first.clone(), more: others.len() })
+    let mut active = facts.emergency_settings.iter().filter(|it| !is_replaced(facts.diagnoses, &it.plan));
+    Some(HealthCause::EmergencySetting { first: active.next()?.clone(), more: active.count() })
 }
 
 fn damaged(known: Known<'_>) -> Option<HealthCause> {
@@ -223,65 +280,14 @@ fn damaged(known: Known<'_>) -> Option<HealthCause> {
 /// HEALTHY needs a current and complete answer from the cluster.
 fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
     match facts.cluster {
-        ClusterAnswer::NotAsked => HealthCause::NotAsked,
         ClusterAnswer::Awaited => HealthCause::Awaited,
-        ClusterAnswer::Unreachable => HealthCause::Unreachable,
-        ClusterAnswer::Current(it) if it.under_replicated > 0 => HealthCause::OutOfSync,
+        ClusterAnswer::Unreachable(_) => HealthCause::Unreachable,
+        ClusterAnswer::Current(it) if let Some(peer) = it.unconfirmed_peer => HealthCause::UnconfirmedIsr(peer),
         ClusterAnswer::Current(_) if facts.has_hidden_topics => HealthCause::HiddenTopics,
         ClusterAnswer::Current(it) if !facts.is_remote && it.membership != Membership::Active => HealthCause::NotListed,
         ClusterAnswer::Current(it) => HealthCause::InSync {
             partitions: it.sums.partitions,
             only_here: (!facts.is_remote).then_some(it.sums.only_here),
         },
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::check::health::DirSample;
-    use crate::check::health::cluster::ClusterHealth;
-    use crate::check::judge_process;
-    use crate::check::label::Label;
-
-    fn with_answer(answer: &ClusterHealth) -> Health {
-        judge_process(&HealthFacts { cluster: ClusterAnswer::Current(answer), ..HealthFacts::default() }, None)
-    }
-
-    #[test]
-    fn under_replication_names_the_broker_that_is_down() {
-        let health =
-            with_answer(&ClusterHealth { under_replicated: 4, dead_peer: Some(2), ..ClusterHealth::default() });
-        assert_eq!(health.label, Label::Degraded);
-        assert_eq!(health.cause, HealthCause::UnderReplicated { partitions: 4, dead_peer: Some(2) });
-    }
-
-    #[test]
-    fn a_single_answer_shows_under_replication_only_if_a_broker_is_down() {
-        for (dead_peer, label) in [(None, Label::Running), (Some(2), Label::Degraded)] {
-            let answer = ClusterHealth { under_replicated: 1, dead_peer, ..ClusterHealth::default() };
-            let cluster = ClusterAnswer::Current(&answer);
-            let facts = HealthFacts { cluster, is_single_answer: true, ..HealthFacts::default() };
-            assert_eq!(judge_process(&facts, None).label, label);
-        }
-    }
-
-    #[test]
-    fn a_fenced_broker_outranks_the_under_replication_that_follows_from_it() {
-        let health = with_answer(&ClusterHealth {
-            membership: Membership::Fenced,
-            under_replicated: 4,
-            ..ClusterHealth::default()
-        });
-        assert_eq!((health.cause, health.also), (HealthCause::Absent(Membership::Fenced), None));
-    }
-
-    #[test]
-    fn the_preflight_rules_overrule_the_measured_space() {
-        let dir =
-            DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(0), pressure: None };
-        let facts = HealthFacts { dirs: vec![dir], ..HealthFacts::default() };
-        assert_eq!(judge_process(&facts, None).label, Label::DiskFull);
-        assert_eq!(judge_process(&facts, Some(&[])).label, Label::Running);
     }
 }

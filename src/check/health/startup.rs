@@ -1,6 +1,7 @@
 //! What the rules know about a startup besides its progress: what forbids it, and whether earlier failures still count.
 
-use crate::check::health::Startup;
+use super::Startup;
+use super::diagnosis::Diagnosis;
 use crate::observe::server_log::{BootEnd, BootPhase, CauseKind, Signature};
 use crate::observe::{Attempt, BootReport};
 
@@ -9,8 +10,17 @@ use crate::observe::{Attempt, BootReport};
 pub(crate) struct Hazard {
     /// The harm and its cause, in full sentences.
     pub(crate) reason: String,
-    /// Whether only a recovery meets it. Kafka deletes the clean shutdown marker first, so the files do not show that.
-    pub(crate) needs_recovery: bool,
+    pub(crate) reach: Reach,
+}
+
+/// The part of a startup that meets a hazard.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Only a recovery does. Kafka deletes the clean shutdown marker first, so the files do not show whether one runs.
+    Recovery,
+    Loading,
+    /// The broker fails even after it has loaded its partitions.
+    Whole,
 }
 
 /// What the check has found on a starting broker.
@@ -23,13 +33,17 @@ pub(crate) struct StartupCheck {
     /// The command that stops the broker's service.
     pub(crate) stop_command: Option<String>,
     pub(crate) pid: Option<u32>,
+    pub(crate) lost_quorum: Option<Diagnosis>,
 }
 
 impl StartupCheck {
     /// Returns the worst harm that a stop can still prevent.
     pub(crate) fn hazard_at(&self, report: &BootReport) -> Option<&Hazard> {
-        let mut hazards = self.hazards.iter().filter(|_| report.phase <= BootPhase::Loading);
-        hazards.find(|it| !it.needs_recovery || may_recover(report, Some(self)))
+        self.hazards.iter().find(|it| match it.reach {
+            Reach::Recovery => may_recover(report, Some(self)),
+            Reach::Loading => report.phase <= BootPhase::Loading,
+            Reach::Whole => true,
+        })
     }
 }
 
@@ -45,23 +59,28 @@ pub(super) fn may_recover(report: &BootReport, check: Option<&StartupCheck>) -> 
 
 /// Checks for evidence that the startup of `report` will not end as `earlier` did. Nothing forbids that startup.
 pub(super) fn is_overcome(earlier: &Attempt, report: &BootReport, check: Option<&StartupCheck>) -> bool {
-    // A broker loads its partitions even while the controller refuses it.
-    if matches!(&earlier.end, BootEnd::Died { cause } if CauseKind::of(cause) == CauseKind::Registration) {
-        return report.phase > BootPhase::CatchingUp;
-    }
     let (done, total) = earlier.logs;
     let was_loaded = total > 0 && done >= total;
     let is_further = !was_loaded && (report.phase > BootPhase::Loading || total == 0 && report.logs().0 > 0);
-    is_further
-        || match &earlier.end {
-            // The preflight rules see each of these causes while it lasts.
-            BootEnd::Died { cause } => {
-                use CauseKind::{Access, Files, Lock, MapCount, OpenFiles, Volume};
-                check.is_some() && matches!(CauseKind::of(cause), Volume | Lock | Access | Files | OpenFiles | MapCount)
-            }
-            BootEnd::Stopped { .. } if total == 0 => true,
-            _ => done < total && !may_recover(report, check),
-        }
+    match &earlier.end {
+        BootEnd::Died { cause } => match CauseKind::of(cause) {
+            // A broker loads its partitions even while the controller refuses it.
+            CauseKind::Registration => report.phase > BootPhase::CatchingUp,
+            // Only the check measures the free space. A startup may get further on a volume that is still full.
+            CauseKind::Volume => check.is_some(),
+            CauseKind::Lock => is_further || check.is_some(),
+            // The preflight rules miss some causes, such as an ACL, so their silence proves nothing.
+            _ => is_further,
+        },
+        BootEnd::Stopped { .. } if total == 0 => true,
+        _ => is_further || done < total && !may_recover(report, check),
+    }
+}
+
+/// Returns the free bytes that show that a volume of `total` bytes has been freed since it ran out of space. A failed
+/// startup frees a little by itself, because it trims torn tails and deletes stale files.
+pub(crate) fn freed_threshold(total: u64) -> u64 {
+    (total / 32).min(64 << 20)
 }
 
 /// Returns the remedy for a known exception of the broker's registration, while the startup has got no further.

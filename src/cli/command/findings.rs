@@ -53,14 +53,17 @@ fn impact_style(impact: Impact) -> Style {
     }
 }
 
-/// Returns the verdict of a report with its color, unless it only says that the broker is running.
-pub(super) fn headline(report: &HostReport) -> Option<(Style, String)> {
-    let style = match report.health.as_ref().map(|it| it.urgency) {
-        None => return Some((verdict_style(report.assessment.verdict), start_headline(report))),
-        Some(Urgency::Danger) => Style::Danger,
-        Some(_) => Style::Warning,
+/// Returns the verdict of a report with its color.
+pub(super) fn headline(report: &HostReport) -> (Style, String) {
+    let Some(health) = &report.health else {
+        return (verdict_style(report.assessment.verdict), start_headline(report));
     };
-    Some((style, health_headline(report.notable_health()?)))
+    let style = match health.urgency {
+        Urgency::Danger => Style::Danger,
+        Urgency::Fine => Style::Good,
+        _ => Style::Warning,
+    };
+    (style, health_headline(health))
 }
 
 /// Prints what has filled a volume of a stopped broker.

@@ -62,7 +62,9 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     if args.json {
         write_json(run.out, &result)?;
     } else {
-        if let Some((style, text)) = report.as_ref().and_then(headline) {
+        // HEALTHY is about the replicas, and must not be read as the result of the verification.
+        let notable = report.as_ref().filter(|it| it.health.is_none() || it.notable_health().is_some());
+        if let Some((style, text)) = notable.map(headline) {
             write_answer(run.out, style, &text)?;
         }
         write_text(run.out, &result)?;

@@ -377,6 +377,9 @@ pub(crate) struct Advice {
     health: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     health_text: Option<String>,
+    /// Whether the verdict is HEALTHY. `health` has one value for that and for UNKNOWN.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    healthy: Option<bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     diagnoses: Vec<DiagnosisFields>,
     /// The bytes that were not read, because `prescan` had checked them.
@@ -395,6 +398,7 @@ impl Advice {
         Self {
             last_stop: report.last_stop.clone().map(Box::new),
             health: report.health.as_ref().map(|it| it.label.name()),
+            healthy: report.health.as_ref().map(|it| it.label == crate::check::label::Label::Healthy),
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             skipped_bytes: report.skipped_bytes.try_into().ok(),

@@ -156,7 +156,8 @@ pub(crate) fn write_next(
         None if is_uneven(report) => {
             ("The log dirs are uneven. Preview the moves that even them out:", CommandLine::balance().build())
         }
-        None if rows.iter().any(|row| row.leftovers().allocated > 0) => {
+        // A running broker deletes its stale files by itself.
+        None if is_stopped && rows.iter().any(|row| row.leftovers().allocated > 0) => {
             ("Preview which stale files can be deleted:", CommandLine::cleanup().stale_files().build())
         }
         None => return Ok(()),

@@ -11,6 +11,7 @@ use crate::app::state::Pending;
 use crate::app::verdict::CheckStage;
 use crate::app::volume_pane::pressure;
 use crate::app::{AppEvent, PlanRequest};
+use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
 use crate::dashboard::advice::Offered;
 use crate::dashboard::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
@@ -24,6 +25,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::DirState;
 use crate::present::facts::LogDirFacts;
+use crate::terms::Timestamp;
 
 /// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
@@ -53,12 +55,23 @@ pub(in crate::dashboard) struct AutoCheck {
     /// The next step that the screen names.
     pub(super) advised: Option<Box<Offered>>,
     started_at: Option<Instant>,
+    cluster: ClusterChange,
     /// When the step for a running broker's volume is out of date.
     renew_at: Option<Instant>,
     /// The request that is planned when the check has ended.
     pub(super) waiting: Option<PlanRequest>,
     /// The log dirs that were tight, full or offline when the advice was last compared with them, and whether each was full.
     short_of_space: Vec<(PathBuf, bool)>,
+}
+
+/// Compares the cluster's samples with the answer that the last check used.
+#[derive(Default)]
+struct ClusterChange {
+    checked: Option<ClusterBasis>,
+    /// Only a sample from after this time is compared.
+    compared_at: Option<Timestamp>,
+    /// What the last compared sample showed. A check that cannot get the same answer is not repeated for it.
+    sampled: Option<ClusterBasis>,
 }
 
 impl Dashboard {
@@ -133,6 +146,31 @@ impl Dashboard {
         }
     }
 
+    /// Checks a stopped broker again when the cluster has changed, because that decides who has a copy and who would
+    /// lead. The check reuses its scan.
+    pub(super) fn follow_cluster(&mut self) {
+        let is_free = self.check.worker.is_none() && !self.is_inspecting() && self.state.view.overlays.is_empty();
+        if !is_free || self.check.scanned.is_none() || !self.is_broker_down() {
+            return;
+        }
+        let (cluster, change) = (&self.state.world.cluster, &mut self.check.cluster);
+        let sampled = match (&cluster.lost, &cluster.facts) {
+            (Some(_), _) => None,
+            (None, Some(facts))
+                if Some(facts.at) > change.compared_at
+                    && let Some(id) = facts.node_id =>
+            {
+                change.compared_at = Some(facts.at);
+                let own = facts.rows.iter().filter(|it| it.broker == id);
+                Some(ClusterBasis::of(id, facts.brokers.len(), own.map(|it| (it.leader, it.isr.as_slice()))))
+            }
+            (None, _) => return,
+        };
+        if std::mem::replace(&mut change.sampled, sampled) != sampled && sampled != change.checked {
+            self.check.due = self.host.as_ref().map(|it| Arc::new(it.with_access(it.access())));
+        }
+    }
+
     pub(super) fn on_check_message(&mut self, id: u64, message: CheckMessage) {
         match message {
             _ if id != self.check.id => {}
@@ -159,6 +197,7 @@ impl Dashboard {
 
     fn on_report(&mut self, reported: Reported) {
         let (stage, pending) = (reported.report.stage, self.state.view.pending);
+        (self.check.cluster.checked, self.check.cluster.compared_at) = (reported.basis, Some(now()));
         self.list_problems(&reported.report.problems);
         if self.host.as_ref().is_some_and(|it| it.presence.is_running()) {
             // The step on screen stays until the new one is known.

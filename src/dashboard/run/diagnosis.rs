@@ -5,40 +5,49 @@ use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use crate::app::AppEvent;
-use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::dashboard::inspect::with_current_time;
 use crate::host::Host;
 use crate::host::HostAccess;
 use crate::ops::diagnosis::diagnose;
 
 /// The pause between two runs is this many times as long as the last run, within the two limits.
-const PAUSE_PER_RUN: u32 = 50;
+const PAUSE_PER_RUN: u32 = 200;
 const MIN_PAUSE: Duration = Duration::from_secs(10);
-const MAX_PAUSE: Duration = Duration::from_mins(1);
+const MAX_PAUSE: Duration = Duration::from_secs(45);
+/// The same while there is a sign of trouble, when the cause and its end must show soon.
+const ALERT_PAUSE_PER_RUN: u32 = 4;
+const MIN_ALERT_PAUSE: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub(super) struct DiagnosisPoll {
     /// Only one runs at a time, so that a hanging disk does not collect threads.
     thread: Option<JoinHandle<(Vec<Diagnosis>, Duration)>>,
     pub(super) due: Option<Instant>,
+    alert_due: Option<Instant>,
+    has_seen_quorum: bool,
 }
 
 impl Dashboard {
     pub(super) fn poll_diagnosis(&mut self) {
         let is_serving = self.replay.is_none() && self.state.world.booting().is_none();
         let running = self.host.clone().filter(|it| is_serving && it.presence.is_running());
-        let poll = &mut self.changes.diagnosis;
+        let (poll, world) = (&mut self.changes.diagnosis, &self.state.world);
+        let has_quorum = world.cluster.lost.is_none() && world.cluster.facts.iter().any(|it| it.quorum.is_some());
+        poll.has_seen_quorum |= has_quorum;
+        let is_alert = poll.has_seen_quorum && !has_quorum
+            || world.health.under_replicated > 0
+            || world.logs.diagnoses().iter().any(|it| it.harm < Harm::Note);
         if let Some(thread) = poll.thread.take_if(|it| it.is_finished()) {
             let (found, took) = thread.join().unwrap_or_default();
-            // An operator who follows a step wants to see its effect soon.
-            let longest = if found.is_empty() { MAX_PAUSE } else { MIN_PAUSE };
-            poll.due = Some(Instant::now() + (took * PAUSE_PER_RUN).clamp(MIN_PAUSE, longest));
+            poll.due = Some(Instant::now() + (took * PAUSE_PER_RUN).clamp(MIN_PAUSE, MAX_PAUSE));
+            poll.alert_due = Some(Instant::now() + (took * ALERT_PAUSE_PER_RUN).clamp(MIN_ALERT_PAUSE, MIN_PAUSE));
             if running.is_some() && found != self.state.world.logs.diagnoses() {
                 self.update(AppEvent::Diagnosed(found));
             }
         } else if let Some(running) = running
             && poll.thread.is_none()
-            && poll.due.is_none_or(|at| at <= Instant::now())
+            && (poll.due <= Some(Instant::now()) || is_alert && poll.alert_due <= Some(Instant::now()))
         {
             let (context, candidate) = (with_current_time(&self.context), running.candidate.clone());
             poll.thread = Some(std::thread::spawn(move || {

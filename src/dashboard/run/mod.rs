@@ -429,6 +429,7 @@ impl Dashboard {
         self.start_due_check();
         self.watch_space();
         self.renew_step();
+        self.follow_cluster();
         // The clock shows seconds: a tick within one changes nothing on screen.
         let time = self.now();
         let was_dirty = self.flags.draw;

@@ -199,14 +199,16 @@ impl PlanStore {
 
     /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
     pub(crate) fn loss_of(&self, stored: &StoredPlan) -> LossAccount {
-        let path = self.plans.join(&stored.hash).join(format!("{LOSS}.json"));
-        let saved = std::fs::read(path).ok();
-        let saved = saved.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        saved.unwrap_or_else(|| {
+        self.saved_loss(&stored.hash).unwrap_or_else(|| {
             let mut loss = LossAccount::of_plan(&stored.plan, Outlook::AfterPlan, &|_| Holders::default());
             loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);
             loss
         })
+    }
+
+    /// Returns the loss account that was stored with the plan `hash`, without reading the plan.
+    pub(crate) fn saved_loss(&self, hash: &str) -> Option<LossAccount> {
+        serde_json::from_slice(&std::fs::read(self.plans.join(hash).join(format!("{LOSS}.json"))).ok()?).ok()
     }
 
     /// Returns the stored plan whose hash begins with `prefix`, at least 8 hex digits of any case.

@@ -123,15 +123,12 @@ fn path_here(dir: &Path, descriptor: PathBuf, link: PathBuf) -> PathBuf {
 /// Searches again and again for the server log of a process, which opens it only some seconds after its start.
 #[derive(Debug)]
 pub(super) struct LogSearch {
-    /// The ports that the broker opens once it is up.
-    pub(super) ports: Vec<u16>,
     due: Instant,
 }
 
 impl LogSearch {
-    pub(super) fn new(ports: Vec<u16>) -> Self {
-        let due = Instant::now();
-        Self { ports, due }
+    pub(super) fn new() -> Self {
+        Self { due: Instant::now() }
     }
 
     pub(super) fn is_due(&self) -> bool {

@@ -64,9 +64,7 @@ impl ReplicaMeter {
         let mut tracks = BTreeMap::new();
         for key in &keys {
             let mut track = self.tracks.remove(key).unwrap_or_default();
-            if let Some(replica) = sample.replicas.get(key) {
-                track.note(replica, sample.at);
-            }
+            track.note(sample.replicas.get(key).unwrap_or(&ReplicaSample::default()), sample.at);
             tracks.insert(key.clone(), track);
         }
         self.tracks = tracks;
@@ -162,12 +160,15 @@ impl Track {
                 self.ends.clear();
                 self.bytes.clear();
             }
-            if last.is_none_or(|(_, last)| last != end) {
+            if self.stalled_since.is_none() || last.is_none_or(|(_, last)| last != end) {
                 self.stalled_since = Some(at);
             }
             self.record_bursts.note(at, u64::try_from(end.0).unwrap_or(0));
             push(&mut self.ends, at, end);
             self.history.note(at, end);
+        } else {
+            // The time that a broker was down is no stall of its fetcher.
+            self.stalled_since = None;
         }
         if let Some(bytes) = replica.bytes {
             // Retention has deleted segments in between.
@@ -499,6 +500,15 @@ mod tests {
         assert_eq!((row.in_sync_in, row.causes), (InSyncIn::Never, vec![]));
         let row = follower(&mut meter, &sample_at(20, 1000, 100, &[1]));
         assert_eq!(row.causes, [Cause::StandsStill { seconds: 20 }]);
+    }
+
+    #[test]
+    fn the_time_that_a_broker_was_down_is_no_stall() {
+        let (mut meter, mut down) = (ReplicaMeter::new(), sample_at(10, 500, 100, &[1]));
+        down.replicas.retain(|(_, broker), _| *broker == 1);
+        meter.take(&sample_at(0, 100, 100, &[1, 2]));
+        meter.take(&down);
+        assert_eq!(follower(&mut meter, &sample_at(60, 1000, 100, &[1])).causes, []);
     }
 
     #[test]

@@ -430,6 +430,10 @@ fn prefixed(message: &str) -> Option<BootEvent> {
             let (log, rest) = rest.split_once(' ')?;
             rest.contains("Creating...").then(|| BootEvent::RecreatedEmpty { log: log.to_owned() })
         }
+        // A broker opens its listeners once it is unfenced. This line remains if `kafka.server` logs only warnings.
+        "[SocketServer" if text == "Enabling request processing." => {
+            message.contains("BROKER, ").then_some(BootEvent::Unfenced)
+        }
         "[ReplicaManager" => shutdown_event(text),
         _ => None,
     }

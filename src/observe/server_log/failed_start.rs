@@ -53,6 +53,8 @@ impl FailedStart {
             started_at: Timestamp(time(start)?.0 / 1000 * 1000),
             run: LastRun {
                 end: RunEnd::Error(cause),
+                began_at: None,
+                out_of_space_at: None,
                 at,
                 written_at: at,
                 failed_startups: 1,

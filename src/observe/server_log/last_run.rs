@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use super::boot::{Boot, BootEnd, BootPhase, Boots};
+use super::cause_kind::CauseKind;
 use super::line::LineTime;
 use super::reader::LogReader;
 use super::rotated;
@@ -29,6 +30,8 @@ pub(crate) enum RunEnd {
     Error(String),
     /// The log ends without a message.
     Silent,
+    /// Only the log dirs show that Kafka shut down cleanly.
+    Clean,
 }
 
 /// The last process in a server log.
@@ -37,6 +40,10 @@ pub(crate) struct LastRun {
     pub(crate) end: RunEnd,
     /// The time of the signal or the error, or else of the last line.
     pub(crate) at: Timestamp,
+    /// The time of the first line of the process, if the log has it.
+    pub(crate) began_at: Option<Timestamp>,
+    /// When Kafka last ran out of space, if that keeps it from starting or from staying up.
+    pub(crate) out_of_space_at: Option<Timestamp>,
     /// The time at which the log was last written.
     pub(crate) written_at: Timestamp,
     /// The number of startups in a row that did not finish, this one included. It is 0 if the broker was up.
@@ -86,6 +93,8 @@ impl LastRun {
         Some(Self {
             end,
             at: to_utc(time.unwrap_or(last))?,
+            began_at: boots.last().and_then(|it| to_utc(it.began?)),
+            out_of_space_at: out_of_space_at(&boots).and_then(to_utc),
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
             failed: Attempt::last_of(&boots),
@@ -162,7 +171,26 @@ pub(super) fn zone_ms(last: LineTime, written_at: Option<Timestamp>) -> Option<i
 fn is_unfinished(boot: &Boot) -> bool {
     let is_loading = boot.phase == BootPhase::Loading || boot.logs().1 > 0;
     let says_so = boot.fatal_error().is_some_and(|it| it.contains("startup"));
-    boot.end != Some(BootEnd::Up) && (boot.began.is_some() || is_loading || says_so)
+    boot.end_if_gone() != BootEnd::Up && (boot.began.is_some() || is_loading || says_so)
+}
+
+/// Returns the last death on a full volume, if a startup died of that or two runs did. A run that the operator ended
+/// early does not hide the ones before it.
+fn out_of_space_at(boots: &Boots) -> Option<LineTime> {
+    const LASTING_RUN_MS: i64 = 60_000;
+    let mut last = None;
+    for boot in boots.all().iter().rev() {
+        if matches!(end_of_boot(boot, false).0, RunEnd::Error(cause) if CauseKind::of(&cause) == CauseKind::Volume) {
+            if last.is_some() || is_unfinished(boot) {
+                return last.or(boot.ended_at());
+            }
+            last = boot.ended_at();
+        }
+        if !is_unfinished(boot) && boot.ended_at()?.0 - boot.began?.0 > LASTING_RUN_MS {
+            break;
+        }
+    }
+    None
 }
 
 /// Returns how the process of `boot` ended, and the time if a line shows it.

@@ -17,7 +17,7 @@ const MAX_KEPT: usize = 1000;
 /// Part of the warning about a connection that failed without a timeout.
 const REFUSED: &str = "could not be established";
 /// Parts of messages and stack frames that only a broker with clients or replication logs.
-const SERVING: [&str; 15] = [
+const SERVING: &[&str] = &[
     "[ReplicaFetcher ",
     "[ReplicaFetcherThread",
     "[Partition ",
@@ -30,7 +30,10 @@ const SERVING: [&str; 15] = [
     "Unexpected error from /",
     "Failed authentication with /",
     "Error while appending records",
+    "Error while rolling log segment",
     "Rolled new log segment",
+    "in scheduled task",
+    "Unable to send a heartbeat",
     "to rebalance group",
     "-log-cleaner-thread-",
 ];
@@ -66,6 +69,13 @@ pub(crate) struct RefusedWrites {
     pub(crate) times: Recurrence,
 }
 
+/// A partition that a fetcher has given up on.
+#[derive(Debug, Default)]
+pub(crate) struct FailedPartition {
+    pub(crate) error: String,
+    pub(crate) times: Recurrence,
+}
+
 /// The warnings or errors with the same cause.
 #[derive(Debug)]
 pub(crate) struct LoggedError {
@@ -93,6 +103,7 @@ pub(crate) struct Symptoms {
     /// The failed fetches, by the id of the leader.
     pub(crate) failed_fetches: BTreeMap<i32, FailedFetches>,
     pub(crate) refused_writes: BTreeMap<TopicPartition, RefusedWrites>,
+    pub(crate) failed_partitions: BTreeMap<TopicPartition, FailedPartition>,
     /// The other errors, with the newest last.
     pub(crate) errors: Vec<LoggedError>,
     /// Whether a line shows that the broker was up.
@@ -100,6 +111,8 @@ pub(crate) struct Symptoms {
     is_starting: bool,
     /// Whether the last change of the Raft state left this node without a leader.
     lacks_raft_leader: bool,
+    /// Whether the process shows that the broker is up. Its log need not have the line that says so.
+    is_known_up: bool,
     open: Option<OpenLine>,
     last: Option<LineTime>,
 }
@@ -117,7 +130,7 @@ impl Symptoms {
     }
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Self {
-        let (mut splitter, mut found) = (Splitter::default(), Self::default());
+        let (mut splitter, mut found) = (Splitter::default(), Self { is_known_up: true, ..Self::default() });
         splitter.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
             splitter.feed(text, &mut |entry| found.take(entry));
@@ -128,7 +141,8 @@ impl Symptoms {
         let fetches = found.failed_fetches.values_mut().map(|it| &mut it.times);
         let writes = found.refused_writes.values_mut().map(|it| &mut it.times);
         let errors = found.errors.iter_mut().map(|it| &mut it.times);
-        for times in found.isr_exits.times_mut().chain(fetches).chain(writes).chain(errors) {
+        let failed = found.failed_partitions.values_mut().map(|it| &mut it.times);
+        for times in found.isr_exits.times_mut().chain(failed).chain(fetches).chain(writes).chain(errors) {
             times.remove_zone(zone);
         }
         found
@@ -157,13 +171,15 @@ impl Symptoms {
 
     fn line(&mut self, time: Option<LineTime>, line: &LogLine<'_>) {
         self.close_line();
-        let (level, message) = (line.level, line.message);
+        let (level, message, is_known_up) = (line.level, line.message, self.is_known_up);
         if message.contains(FIRST_MESSAGE) {
-            *self = Self { is_starting: true, ..Self::default() };
+            *self = Self { is_starting: !is_known_up, is_known_up, ..Self::default() };
         } else if message.ends_with("Kafka Server started")
             || message.ends_with("] started") && message.contains("[KafkaServer ")
         {
-            *self = Self { is_serving: true, ..Self::default() };
+            // The fetchers begin before the startup ends.
+            let failed_partitions = std::mem::take(&mut self.failed_partitions);
+            *self = Self { is_serving: true, is_known_up, failed_partitions, ..Self::default() };
         }
         self.last = time;
         if self.is_starting {
@@ -177,6 +193,9 @@ impl Symptoms {
             self.fetcher_start(message);
         }
         let level = if self.shows_lost_quorum(message) { Level::Error } else { level };
+        if message.ends_with(" marked as failed") {
+            self.failed_partition(message);
+        }
         if level >= Level::Warn {
             let (message, exception) = (capped(message).to_owned(), String::new());
             self.open = Some(OpenLine { level, message, exception });
@@ -258,6 +277,22 @@ impl Symptoms {
             let refused = self.refused_writes.entry(partition).or_default();
             refused.min_isr = min_isr;
             refused.times.add(at);
+        }
+        Some(())
+    }
+
+    /// A change of leader also marks a partition as failed for a moment, but without an error.
+    fn failed_partition(&mut self, message: &str) -> Option<()> {
+        let (partition, at) = (partition_after(after(message, "[ReplicaFetcher ")?, "] Partition ")?, self.now());
+        let name = partition.to_string();
+        let mut errors =
+            self.errors.iter().filter(|it| it.level > Level::Warn && at.seconds_since(it.times.last()) == 0);
+        let error = errors.rfind(|it| it.text.split([' ', ':']).any(|word| word == name))?;
+        let exception = error.text.find(&error.exception_class).and_then(|at| error.text.get(at..))?;
+        if self.failed_partitions.len() < MAX_KEPT {
+            let failed = self.failed_partitions.entry(partition).or_default();
+            exception.clone_into(&mut failed.error);
+            failed.times.add(at);
         }
         Some(())
     }

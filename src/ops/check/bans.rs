@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::CheckFacts;
 use crate::check::facts::CutAhead;
-use crate::check::health::startup::Hazard;
+use crate::check::health::startup::{Hazard, Reach};
 use crate::check::report::HostReport;
 use crate::check::verdict::Assessment;
 use crate::check::verdict::Impact;
@@ -126,7 +126,7 @@ impl Bans {
             };
             unchanged.iter().find(|it| has_copy(it) != Some(true))
         })?;
-        Some(Hazard { reason: format!("The last check found that {}.", ban.reason), needs_recovery: false })
+        Some(Hazard { reason: format!("The last check found that {}.", ban.reason), reach: Reach::Loading })
     }
 }
 

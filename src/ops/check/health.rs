@@ -1,32 +1,41 @@
 //! Samples what this host and the cluster show about the health of a running broker.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
 use crate::check::health::cluster::ClusterHealth;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
-use crate::check::health::{ClusterAnswer, DirSample, EmergencySetting, HealthFacts, ProcessPhase, Startup};
-use crate::cluster::MetadataImage;
+use crate::check::health::{
+    ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
+};
 use crate::engine::LiveStore;
 use crate::host::Host;
 use crate::observe::{CatchUp, History, ProcessIdentity};
-use crate::ops::clock;
-use crate::ops::cluster::connection::{BlockingClient, live_client_with};
-use crate::ops::cluster::sampler::ClusterSampler;
+use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::cluster::replicas::sample_with_rates;
+use crate::ops::cluster::sampler::{ClusterSampler, finalized_features};
 use crate::ops::diagnosis::{FROZEN, diagnose};
 use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
-use crate::ops::startup::probe::StartupProbe;
+use crate::ops::startup::probe::{StartupProbe, process_age_ms};
+use crate::ops::{OpError, clock};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::admin::report::readable_description;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::replicas::report::ReplicaReport;
 use crate::terms::Timestamp;
 
-/// How long a check waits for the cluster's answer about the replicas.
-const SAMPLE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a check waits for the cluster's answer about the replicas. A frozen peer costs 5 s for each request.
+const SAMPLE_TIMEOUT: Duration = Duration::from_secs(25);
+
+/// What the cluster has answered.
+#[derive(Debug)]
+struct Answer {
+    facts: ClusterFacts,
+    sums: ClusterHealth,
+    has_hidden_topics: bool,
+}
 
 /// One sample of a broker whose log dirs are in use.
 #[derive(Debug)]
@@ -36,7 +45,7 @@ pub(super) struct ProcessSample {
     no_history: History,
     dirs: Vec<DirSample>,
     catch_up: Option<CatchUp>,
-    cluster: Option<(ClusterFacts, ClusterHealth)>,
+    cluster: Option<Result<Answer, String>>,
     emergency_settings: Vec<EmergencySetting>,
     pub(super) diagnoses: Vec<Diagnosis>,
 }
@@ -64,6 +73,7 @@ impl ProcessSample {
             cluster: None,
             emergency_settings: settings
                 .map(|it| EmergencySetting {
+                    plan: it.hash.clone(),
                     since: Timestamp(it.since),
                     seen_at: clock::now(),
                     description: readable_description(&it.plan),
@@ -76,9 +86,9 @@ impl ProcessSample {
             if probe.is_starting() == Some(false) {
                 // A node that is only a controller never registers.
                 sample.catch_up = catch_up(host).filter(|it| it.fenced.is_some());
-                let answers = sample.diagnoses.iter().all(|it| it.code != FROZEN);
-                sample.cluster = (answers && is_worth_asking(host)).then(|| ask_cluster(host)).flatten();
             }
+            let answers = sample.diagnoses.iter().all(|it| it.code != FROZEN);
+            sample.cluster = answers.then(|| ask_cluster(host).map_err(|it| it.in_one_line()));
         }
         sample
     }
@@ -89,18 +99,26 @@ impl ProcessSample {
                 report,
                 history: report.history.as_ref().unwrap_or(&self.no_history),
                 problems: &report.troubles,
+                watched_since: report.at,
+                now: report.at,
             }),
             StartupProbe::NotStarting | StartupProbe::Unknown => None,
         };
+        let answer = self.cluster.iter().flatten().next();
         HealthFacts {
             phase: self.phase,
             startup,
             check: self.check.as_ref(),
             startup_losses: startup.iter().flat_map(|it| it.problems).filter(|it| it.is_loss()).count() as u64,
             dirs: self.dirs.clone(),
-            cluster: self.cluster.as_ref().map_or(ClusterAnswer::NotAsked, |(_, sums)| ClusterAnswer::Current(sums)),
-            is_single_answer: true,
-            replicas: self.cluster.as_ref().map(|(facts, _)| &*facts.rows).unwrap_or_default(),
+            cluster: match &self.cluster {
+                Some(Ok(answer)) => ClusterAnswer::Current(&answer.sums),
+                Some(Err(why)) => ClusterAnswer::Unreachable(why),
+                None => ClusterAnswer::Awaited,
+            },
+            has_hidden_topics: answer.is_some_and(|it| it.has_hidden_topics),
+            replicas: answer.map(|it| &*it.facts.rows).unwrap_or_default(),
+            volumes: answer.map(|it| &*it.facts.volumes).unwrap_or_default(),
             diagnoses: &self.diagnoses,
             catch_up: self.catch_up.clone(),
             emergency_settings: self.emergency_settings.clone(),
@@ -111,11 +129,12 @@ impl ProcessSample {
 
 fn phase(host: &Host, probe: &StartupProbe, check: Option<&StartupCheck>) -> ProcessPhase {
     let process = host.presence.pid().and_then(|pid| ProcessIdentity::of(Path::new("/proc"), pid));
+    let is_young = process_age_ms(host).is_some_and(|age| age <= MAX_LAUNCH_MS);
     if let Some(pid) = locking_krescue(&host.presence) {
         ProcessPhase::OtherKrescue(pid)
     } else if process.is_some_and(|it| ShutdownWatch::new(it).poll()) {
         ProcessPhase::Stopping
-    } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|it| !it.hazards.is_empty()) {
+    } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|it| is_young || !it.hazards.is_empty()) {
         ProcessPhase::Launching
     } else {
         ProcessPhase::Running
@@ -126,23 +145,17 @@ fn catch_up(host: &Host) -> Option<CatchUp> {
     Some(of_image(host.current_topics().image.as_ref()?, host.node_id()?, None))
 }
 
-/// A timer runs `status`, so it connects only to the servers that were named, or if the metadata log shows trouble.
-fn is_worth_asking(host: &Host) -> bool {
-    let has_trouble = |image: &MetadataImage| {
-        let mut partitions = image.topics().flat_map(|(_, topic)| topic.partitions.numbered());
-        partitions.any(|(_, it)| it.leader.is_none() || it.isr.len() < it.replicas.len())
-    };
-    host.context().bootstrap.is_some() || host.current_topics().image.as_deref().is_some_and(has_trouble)
-}
-
-fn ask_cluster(host: &Host) -> Option<(ClusterFacts, ClusterHealth)> {
-    let live = live_client_with(host.context(), Ok(host.candidate.clone()), host.current_topics().image.clone());
-    let live = BlockingClient::of_live(live.ok()?).ok()?;
+fn ask_cluster(host: &Host) -> Result<Answer, OpError> {
+    let live = BlockingClient::of_host(host)?;
     let mut sampler = ClusterSampler::of_broker(host.node_id());
-    // Without this host's broker, the sample reads none of its files.
-    let report = live.run(async { tokio::time::timeout(SAMPLE_TIMEOUT, sampler.sample(&live.client, None)).await });
-    let (facts, _) =
-        ReplicaReport { node_id: host.node_id(), ..report.ok()?.ok()? }.into_facts(String::new(), BTreeMap::new());
-    let sums = ClusterHealth::of(&facts);
-    Some((facts, sums))
+    // For a broker that the cluster does not list, the sample would read the end of every log.
+    let local = live.host.as_ref().filter(|_| catch_up(host).is_some_and(|it| it.fenced == Some(false)));
+    let ask = async {
+        let report = sample_with_rates(&mut sampler, &live.client, local).await?;
+        let features = finalized_features(&live.client, &report.sample).await;
+        let (facts, hidden) = ReplicaReport { node_id: host.node_id(), ..report }.into_facts(String::new(), features);
+        Ok(Answer { sums: ClusterHealth::of(&facts), facts, has_hidden_topics: !hidden.is_empty() })
+    };
+    let answer = live.run(async { tokio::time::timeout(SAMPLE_TIMEOUT, ask).await });
+    answer.map_err(|_| OpError::failed(format!("no answer in {} s", SAMPLE_TIMEOUT.as_secs())))?
 }

@@ -21,10 +21,12 @@ pub(crate) use self::restarts::stop_first;
 pub(crate) use self::startup::StartupChecker;
 use crate::check::health::Health;
 use crate::check::health::diagnosis::Harm;
+use crate::check::label::Label;
 use crate::check::verdict::{Impact, StartVerdict};
 use crate::check::{CheckFacts, judge};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::ops::deleted::diagnose_deleted;
+use crate::ops::diagnosis::unattended_losses;
 use crate::ops::volumes::pressure::pressures;
 use crate::plan::volumes::Pressure;
 use crate::present::health::health_step;
@@ -212,6 +214,7 @@ impl Checked {
         let (context, startup) = (host.context(), host.startup());
         if !host.presence.is_running() {
             facts.diagnoses = diagnose_deleted(context, host, startup.image.as_deref());
+            facts.diagnoses.extend(host.skips_batches().then(|| unattended_losses(host)).unwrap_or_default());
         }
         let is_awaited = is_scan && observer.wants_step();
         if is_awaited {
@@ -255,7 +258,7 @@ impl Checked {
         observer: &mut dyn CheckObserver,
     ) -> Option<Proposal> {
         let (context, report) = (host.context(), &self.report);
-        let of_health = report.notable_health().map(health_step);
+        let of_health = report.health.as_ref().filter(|it| it.label != Label::Healthy).map(health_step);
         let mut chosen = stop_first(host, report).map(Proposal::from);
         let must_wait = of_health.as_ref().is_some_and(NextStep::is_stop) || report.broker == BrokerState::Starting;
         if chosen.is_none() && !must_wait && observer.wants_step() {

@@ -41,8 +41,11 @@ pub(super) fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> 
     // A follower fetches only after its log end offset, so its leader makes up for no other loss.
     let last_stop = report.last_stop.as_ref();
     let missing = MissingRecords::for_verdict(host.context(), host, &host.startup(), None, last_stop);
-    let is_doubt =
-        |it: &Problem| Impact::of(it) <= Impact::Damage || is_unreadable(it) || it.kind() == ProblemKind::UnfinishedJob;
+    let is_doubt = |it: &Problem| {
+        Impact::of(it) <= Impact::Damage
+            || is_unreadable(it)
+            || matches!(it.kind(), ProblemKind::UnfinishedJob | ProblemKind::LastStop | ProblemKind::Blocks)
+    };
     (missing.problems.is_empty() && !report.problems.iter().any(is_doubt)).then_some(StartRisk::Nothing)
 }
 

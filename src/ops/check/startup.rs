@@ -5,15 +5,17 @@ use std::time::{Duration, Instant};
 
 use super::bans::Bans;
 use super::check_rules;
-use crate::check::health::startup::{Hazard, StartupCheck};
+use crate::check::health::startup::{Hazard, Reach, StartupCheck};
 use crate::check::verdict::Impact;
 use crate::check::verdict::{Assessment, is_unreadable};
 use crate::host::Host;
 use crate::host::{Candidate, HostAccess};
 use crate::log::FindingCode;
 use crate::ops::Context;
+use crate::ops::diagnosis::quorum;
 use crate::ops::service::stop_line;
-use crate::plan::preflight::{LogDirFacts, Problem};
+use crate::ops::startup::probe::process_age_ms;
+use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
 use crate::present::start_verdict::cause_statements;
 use crate::present::text::{finding_sentence, sentence};
 
@@ -22,13 +24,16 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// The pause is also this many times as long as the last check, which leaves the disk to Kafka.
 const PAUSE_PER_CHECK: u32 = 30;
 
+/// A node has joined a working quorum this many ms after its process began.
+const JOIN_MS: i64 = 30_000;
+
 /// Judges a startup by what the preflight rules find now, and by what only a check of the stopped broker could find.
 pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Bans>) -> StartupCheck {
     // Kafka deletes and renames files while they are read.
     let fatal = by_rules.iter().filter(|it| Impact::of(it) == Impact::Fatal && !is_unreadable(it));
     let mut hazards: Vec<_> = fatal.map(|it| hazard(host, it)).collect();
-    hazards.dedup_by_key(|it| it.needs_recovery);
-    if hazards.iter().all(|it| it.needs_recovery) {
+    hazards.dedup_by_key(|it| it.reach);
+    if hazards.iter().all(|it| it.reach == Reach::Recovery) {
         let stored = Bans::load(host);
         hazards.extend(stored.as_ref().or(bans).and_then(|it| it.remaining(host)));
     }
@@ -37,6 +42,7 @@ pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Ban
         is_clean: host.startup().dirs.iter().filter(|it| it.has_logs).all(LogDirFacts::is_clean),
         stop_command: stop_line(host),
         pid: host.presence.pid(),
+        lost_quorum: (process_age_ms(host) >= Some(JOIN_MS)).then(|| quorum::diagnose(host)).flatten(),
     }
 }
 
@@ -46,11 +52,17 @@ fn hazard(host: &Host, problem: &Problem) -> Hazard {
     let startup = host.startup();
     let dir = startup.dirs.iter().find(|it| problem.dir.as_ref() == Some(&it.path));
     let volume = dir.filter(|it| !it.is_clean()).and_then(|it| it.volume.as_ref());
-    Hazard {
-        reason: format!("{harm} {cause}"),
-        needs_recovery: matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
-            && volume.is_some_and(|it| it.available > 0 && it.free_inodes != Some(0)),
-    }
+    let is_about_space = matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes);
+    let reach = if problem.at_boot == StartupEffect::FailsLater {
+        Reach::Whole
+    } else if is_about_space && volume.is_some_and(|it| it.available > 0 && it.free_inodes != Some(0)) {
+        Reach::Recovery
+    } else if is_about_space {
+        Reach::Whole
+    } else {
+        Reach::Loading
+    };
+    Hazard { reason: format!("{harm} {cause}"), reach }
 }
 
 /// Repeats the check of a startup in a thread, until it is dropped.

@@ -7,6 +7,7 @@ use crate::disk::VolumeSpace;
 use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::startup::still_full::need_after_failures;
 use crate::plan::cleanup::LeaderCopy;
 use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};
@@ -65,6 +66,9 @@ pub(crate) fn space_needs(host: &Host, facts: &StartupFacts) -> Vec<SpaceNeed> {
     if let ([only], Some(cluster)) = (needs.as_mut_slice(), host.cluster()) {
         let absent = (cluster.leaders.iter()).filter(|(it, _)| !followers.contains_key(it));
         only.catch_up += absent.map(|(_, it)| it.bytes).sum::<u64>();
+    }
+    for need in &mut needs {
+        need.after_failures = need_after_failures(host, need).unwrap_or(0);
     }
     needs
 }

@@ -33,6 +33,9 @@ const QUIET_MS: i64 = 300_000;
 pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope: &ReplicaScope) -> NextStep {
     let context = route.context;
     let is_whole = scope.broker.is_none() && scope.topics.is_empty();
+    if let Some(lost) = report.lost_quorum() {
+        return lost.step.clone();
+    }
     if let Some(text) = report.new_id_text().filter(|_| is_whole) {
         return NextStep::outside(Some("broker_id_changed"), text);
     }
@@ -44,7 +47,7 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope
         let removal = throttle::removal(context, report, &bootstrap_list(route.client));
         return removal.filter(|it| it.code == step.code).unwrap_or(step);
     }
-    if let Some(found) = &report.flapping {
+    if let Some(found) = &report.local_cause {
         return found.step.clone();
     }
     // A part of the cluster does not show that the emergency is over.

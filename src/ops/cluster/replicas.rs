@@ -1,11 +1,12 @@
 //! Reports the state of replicas once, or waits until they are in sync.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::connection::BlockingClient;
+use super::connection::{BlockingClient, HostBroker};
 use super::sampler::{ClusterSampler, ReplicaScope, SampleMode};
-use crate::client::ClientError;
+use crate::client::{Client, ClientError};
 use crate::observe::cluster::{CATCH_UP_PAUSE, ReplicaRow};
 use crate::ops::leaders::reassignments::running;
 use crate::ops::offline::planning_options;
@@ -16,19 +17,28 @@ use crate::terms::CommandLine;
 /// The time between the two samples that measure a rate.
 const RATE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Samples the replicas in `scope`. If one is lagging, a second sample measures its rate.
+/// Takes a sample. If a replica is lagging, a second one measures its rate.
+pub(crate) async fn sample_with_rates(
+    sampler: &mut ClusterSampler,
+    client: &Arc<Client>,
+    host: Option<&HostBroker>,
+) -> Result<ReplicaReport, ClientError> {
+    let report = sampler.sample(client, host).await?;
+    if report.rows.iter().all(|row| row.is_in_sync() || row.log_end.is_none()) {
+        return Ok(report);
+    }
+    tokio::time::sleep(RATE_INTERVAL).await;
+    sampler.sample(client, host).await
+}
+
+/// Samples the replicas in `scope`, with their rates and reassignments.
 pub(crate) async fn inspect_replicas(
     context: &Context,
     live: &BlockingClient,
     scope: &ReplicaScope,
 ) -> Result<ReplicaReport, OpError> {
     let mut sampler = ClusterSampler::new(scope.clone(), SampleMode::Report);
-    let mut report = sampler.sample(&live.client, live.host.as_ref()).await?;
-    let is_lagging = |row: &ReplicaRow| !row.is_in_sync() && row.log_end.is_some();
-    if report.rows.iter().any(is_lagging) {
-        tokio::time::sleep(RATE_INTERVAL).await;
-        report = sampler.sample(&live.client, live.host.as_ref()).await?;
-    }
+    let mut report = sample_with_rates(&mut sampler, &live.client, live.host.as_ref()).await?;
     check_scope_exists(context, &report, scope)?;
     // A reassignment ends once its new replicas are in sync. Without a controller, the brokers delay their answer.
     if report.rows.iter().any(|row| !row.is_in_sync()) {

@@ -169,7 +169,7 @@ impl ClusterSampler {
             quorum,
             hidden,
             reassignments: Vec::new(),
-            flapping: None,
+            local_cause: None,
         })
     }
 

@@ -5,57 +5,71 @@ use std::collections::BTreeMap;
 use super::{command_for, copies};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::cluster::MetadataImage;
-use crate::disk::DeletedSegment;
-use crate::disk::Storage as _;
+use crate::disk::{DeletedSegment, FileStat, Storage as _};
 use crate::engine::LiveStore;
+use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::clock;
+use crate::ops::offline::planning_options;
 use crate::ops::retention::EffectiveConfig;
-use crate::present::deleted::{Copies, lowered_retention};
+use crate::present::deleted::{Copies, lowered_retention, pending_retention};
+use crate::terms::{CommandLine, shell};
 
 /// A limit that is older than this, in ms, is the topic's routine.
 const RECENT_MS: i64 = 3_600_000;
 
-/// It takes a lower limit in the metadata log, and an unsaved `.deleted` segment that was written before it.
+/// It takes a lower limit in the metadata log, and a segment that was written before it and that only the old limit
+/// keeps. That segment is either `.deleted` and unsaved, or waits for Kafka's next retention check.
 pub(super) fn diagnose(context: &Context, host: &Host, image: &MetadataImage) -> Option<Diagnosis> {
     let topics = host.current_topics();
     let now = if context.now_given { context.now } else { clock::now() };
     let logs = topics.inspected.iter().flat_map(|it| &it.result);
     let limits = logs.flat_map(|it| &it.replayed.new_limits);
-    let mut found = BTreeMap::new();
+    let (mut found, mut pending) = (BTreeMap::new(), None);
     for (at, limit) in limits.filter(|(at, _)| now.0.saturating_sub(at.0) < RECENT_MS) {
         let is_time = limit.key == "retention.ms";
-        let before = limit.before.unwrap_or_else(|| {
-            let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), host.version.version);
-            let defaults = config.without(host.config_edits()).of("").0;
-            if is_time { defaults.retention_ms.value } else { defaults.retention_bytes.value }
-        });
-        let before = u64::try_from(before).unwrap_or(u64::MAX);
-        if before <= limit.value {
+        let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), host.version.version);
+        let config = config.without(host.config_edits());
+        let limit_of = |topic: &str| {
+            let settings = config.of(topic).0;
+            if is_time { settings.retention_ms.value } else { settings.retention_bytes.value }
+        };
+        let old = limit.before.unwrap_or_else(|| limit_of(""));
+        let cut = limit.value..u64::try_from(old).unwrap_or(u64::MAX);
+        if cut.is_empty() || is_own_change(context, &limit.topic) {
             continue;
         }
-        let mut segments = Vec::new();
+        let is_cut = |stat: &FileStat, size: u64| {
+            let written = stat.mtime_ns / 1_000_000;
+            let measure = if is_time { now.0.abs_diff(written) } else { size.saturating_sub(stat.len) };
+            stat.len > 0 && written <= at.0 && cut.contains(&measure)
+        };
+        let (mut segments, mut is_due) = (Vec::new(), false);
         let numbers = image.topic(&limit.topic).into_iter().flat_map(|it| it.partitions.numbered());
         let names = numbers.map(|(number, _)| format!("{}-{number}", limit.topic));
         for dir in names.flat_map(|name| host.log_dirs.iter().map(move |it| it.join(&name))) {
             let entries = host.disk().list(&dir).unwrap_or_default();
             let size: u64 = entries.iter().filter(|it| it.name.contains(".log")).map(|it| it.stat.len).sum();
-            segments.extend(DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|it| {
-                let written = it.stat.mtime_ns / 1_000_000;
-                let measure = if is_time { now.0.abs_diff(written) } else { size.saturating_sub(it.stat.len) };
-                it.stat.len > 0 && written <= at.0 && (limit.value..before).contains(&measure)
-            }));
+            segments
+                .extend(DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|it| is_cut(&it.stat, size)));
+            let served = entries.iter().filter(|it| PartitionFile::parse(&it.name).is_log());
+            let size = served.clone().map(|it| it.stat.len).sum();
+            is_due |= served.min_by_key(|it| &it.name).is_some_and(|oldest| is_cut(&oldest.stat, size));
         }
-        if !segments.is_empty()
-            && !matches!(copies(context, &segments), Copies::Current(_))
-            && !is_own_change(context, &limit.topic)
-        {
-            found.insert(limit.topic.clone(), format!("{} ({}={})", limit.topic, limit.key, limit.value));
+        let named = format!("{} ({}={})", limit.topic, limit.key, limit.value);
+        let applies = u64::try_from(limit_of(&limit.topic)) == Ok(limit.value)
+            && config.of(&limit.topic).0.cleanup_policy.value.deletes();
+        if !segments.is_empty() && !matches!(copies(context, &segments), Copies::Current(_)) {
+            found.insert(limit.topic.clone(), named);
+        } else if is_due && applies {
+            let undo =
+                CommandLine::retention().topic(shell::name_argument(&limit.topic)).set(format!("{}={old}", limit.key));
+            pending = Some(pending_retention(&named, &undo.with(&planning_options(context)).to_string()));
         }
     }
     let command = command_for(context, &found.keys().cloned().collect());
-    (!found.is_empty()).then(|| lowered_retention(found.values().map(String::as_str), &command))
+    (!found.is_empty()).then(|| lowered_retention(found.values().map(String::as_str), &command)).or(pending)
 }
 
 /// Checks whether an applied plan names `topic`. The operator has confirmed its loss.

@@ -2,18 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use super::{FollowerCause, RunningFacts};
+use super::{FollowerCause, RunningFacts, last_write, quorum};
 use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::progress::{OutOfSyncReplica, stalled_replicas};
 use crate::host::HostAccess;
 use crate::host::{Host, find_candidates, only_candidate};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{FailedFetches, Symptoms};
 use crate::ops::Context;
+use crate::ops::offline::planning_options;
 use crate::plan::preflight::{Problem, StartupEffect, min_isr_of};
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replication;
 use crate::present::text::plural;
-use crate::terms::Recurrence;
+use crate::terms::{CommandLine, Recurrence, TopicPartition};
 
 /// A follower flaps from this many stalls on.
 const MIN_STALLS: u64 = 3;
@@ -59,18 +61,44 @@ pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     found.map(|(id, it)| FollowerCause { follower: Some(id), diagnosis: replication::flapping(id, it) }).collect()
 }
 
-/// Returns a flapping follower of `report`. A sample has no history, so this needs a running broker of the same cluster
-/// on this host.
-pub(crate) fn flapping_in_sample(context: &Context, report: &ReplicaReport) -> Option<Diagnosis> {
+/// Returns a lost quorum, or a flapping follower of `report`. A sample shows neither, so this needs a running broker of
+/// the same cluster on this host.
+pub(crate) fn cause_in_sample(context: &Context, report: &ReplicaReport) -> Option<Diagnosis> {
     report.node_id?;
     let candidate = find_candidates(context).and_then(only_candidate).ok()?;
     let host = Host::open_in_any_state(context, candidate, HostAccess::FILES)
         .ok()
         .filter(|it| it.presence.is_running() && it.identity.cluster_id == report.sample.metadata.cluster_id)?;
+    if report.quorum.is_none()
+        && let Some(lost) = quorum::diagnose(&host)
+    {
+        return Some(lost);
+    }
     let found = flapping(&RunningFacts::read(context, &host));
     let is_shown =
         |it: &FollowerCause| report.rows.iter().any(|row| Some(row.broker) == it.follower && row.replicas.len() > 1);
     found.into_iter().find(is_shown).map(|it| it.diagnosis)
+}
+
+/// Returns the replicas of this broker that do not catch up. Their files show that without a second sample.
+pub(super) fn stalled(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
+    let (host, image) = (facts.host, facts.image.as_ref()?);
+    let node = host.node_id().filter(|id| !facts.is_down(*id) && !host.topics().is_zookeeper)?;
+    let able_since = image.isr_exits.last_chance(node).max(facts.started_at)?;
+    let served: Vec<_> = host.log_dirs.iter().filter(|it| !host.presence.is_offline(it)).collect();
+    let out = facts.own_partitions().filter(|(_, _, it)| it.leader.is_some() && !it.isr.contains(&node));
+    let lagging = out.filter_map(|(topic, number, _)| {
+        let partition = TopicPartition::new(topic, number);
+        let written = served.iter().find_map(|dir| last_write(&dir.join(partition.to_string())))?;
+        // The mtime of a file and the time of a log line come from clocks of different precision.
+        let failed =
+            facts.log.failed_partitions.get(&partition).filter(|it| written.seconds_since(it.times.last()) == 0);
+        let idle_seconds = facts.now.seconds_since(written.max(able_since));
+        Some(OutOfSyncReplica { failure: failed.map(|it| it.error.clone()), partition, idle_seconds })
+    });
+    let replicas = CommandLine::replicas().with(&planning_options(facts.context)).to_string();
+    let diagnosis = replication::follower_stalled(&stalled_replicas(lagging.collect()), &replicas)?;
+    Some(FollowerCause { follower: Some(node), diagnosis })
 }
 
 /// Returns the running followers that this leader has removed from an ISR, and that have not restarted since.

@@ -8,6 +8,8 @@ mod errors;
 mod followers;
 mod open_files;
 mod outage;
+mod past_actions;
+pub(crate) mod quorum;
 pub(crate) mod throttle;
 mod transactions;
 mod writes;
@@ -16,15 +18,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use self::followers::{flapping_before_stop, flapping_in_sample};
+pub(crate) use self::followers::{cause_in_sample, flapping_before_stop};
 pub(crate) use self::outage::FROZEN;
+pub(crate) use self::past_actions::unattended_losses;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::cluster::{MetadataImage, PartitionImage};
+use crate::disk::unless_hung;
+use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::observe::server_log::Symptoms;
 use crate::observe::{ProcessIdentity, server_log_of};
-use crate::ops::cluster::connection::{BlockingClient, live_client_with};
+use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::deleted::diagnose_deleted;
+use crate::ops::startup::last_stop::modified_at;
 use crate::ops::{Context, clock};
 use crate::terms::{Order, Timestamp, shell};
 
@@ -42,6 +48,7 @@ const RULES: &[Rule] = &[
     |facts| Vec::from_iter(cleaner::diagnose(facts)),
     |facts| Vec::from_iter(edited_config::diagnose(facts)),
     errors::tls_on_plaintext,
+    past_actions::settings,
 ];
 
 /// What the rules know about a running broker.
@@ -76,14 +83,9 @@ impl<'a> RunningFacts<'a> {
         }
     }
 
-    fn client(&self) -> Option<BlockingClient> {
-        let live = live_client_with(self.context, Ok(self.host.candidate.clone()), self.image.clone());
-        BlockingClient::of_live(live.ok()?).ok()
-    }
-
     /// Asks the cluster. Returns `None` if it does not answer in time.
     fn ask<T>(&self, question: impl AsyncFnOnce(&BlockingClient) -> Option<T>) -> Option<T> {
-        let live = self.client()?;
+        let live = client(self.host)?;
         live.run(async { tokio::time::timeout(ASK_TIMEOUT, question(&live)).await.ok()? })
     }
 
@@ -102,6 +104,19 @@ impl<'a> RunningFacts<'a> {
     }
 }
 
+/// Returns a client of the cluster of a running broker.
+fn client(host: &Host) -> Option<BlockingClient> {
+    BlockingClient::of_host(host).ok()
+}
+
+/// Returns when the active segment of a partition dir was last written.
+fn last_write(dir: &Path) -> Option<Timestamp> {
+    unless_hung(dir, |dir: &Path| {
+        let names = std::fs::read_dir(dir).ok()?.filter_map(|it| it.ok()?.file_name().into_string().ok());
+        modified_at(&dir.join(names.filter(|it| PartitionFile::parse(it).is_log()).max()?))
+    })?
+}
+
 /// Returns what is wrong with a broker that serves clients, worst first.
 pub(crate) fn diagnose(context: &Context, host: &Host) -> Vec<Diagnosis> {
     let facts = RunningFacts::read(context, host);
@@ -109,8 +124,13 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> Vec<Diagnosis> {
     match outage::frozen(&facts) {
         // Its logs are outdated, and it answers no request.
         Some(frozen) => found.push(frozen),
+        // Without a controller, a dead broker stays leader and in sync, which would mislead the rules about replicas.
+        None if let Some(lost) = quorum::diagnose(host) => {
+            found.extend(open_files::diagnose(&facts).into_iter().chain([lost]))
+        }
         None => found.extend(RULES.iter().flat_map(|rule| rule(&facts))),
     }
+    found.extend(unattended_losses(host));
     found.order_by_key(|it| it.harm);
     found
 }
@@ -129,6 +149,9 @@ fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     let mut causes = followers::cannot_connect(facts);
     if causes.is_empty() {
         causes.extend(throttle::holding_back(facts));
+    }
+    if causes.is_empty() {
+        causes.extend(followers::stalled(facts));
     }
     causes.extend(followers::flapping(facts));
     if causes.is_empty() {

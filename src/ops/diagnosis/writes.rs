@@ -19,7 +19,7 @@ pub(super) fn refused(facts: &RunningFacts<'_>, causes: &[FollowerCause]) -> Opt
     let (first, min_isr) = (*partitions.first()?, refusals.first()?.min_isr);
     let state = facts.image.as_ref().and_then(|it| it.partition(first));
     let shortfall = state.map_or(Shortfall::Unknown, |it| shortfall(facts, it));
-    let connection = tool_connection(facts.context, facts.client().map(|it| it.bootstrap()).as_deref());
+    let connection = tool_connection(facts.context, super::client(facts.host).map(|it| it.bootstrap()).as_deref());
     let lower = lower(&connection, &partitions, state.map_or(1, |it| it.isr.len()));
     let mut found = writes_refused(&partitions, min_isr, shortfall, &lower);
     if let Shortfall::Behind(id) = shortfall

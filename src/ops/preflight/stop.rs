@@ -10,10 +10,11 @@ use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::log::{FindingCode, Severity};
 use crate::ops::deleted::removed_before_stop;
-use crate::ops::diagnosis::flapping_before_stop;
+use crate::ops::diagnosis::{flapping_before_stop, quorum};
 use crate::ops::service::removal;
+use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, OpError};
-use crate::plan::preflight::{Grace, Problem, check_failed_in, check_stop, failed_verdict, judge_stop};
+use crate::plan::preflight::{Grace, Problem, StartupEffect, check_failed_in, check_stop, failed_verdict, judge_stop};
 
 /// The result of a check.
 #[derive(Debug)]
@@ -51,8 +52,11 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         is_forbidden = true;
         problems.insert(0, removed);
     }
-    let edits = other_log_dirs_in_use(host).into_iter().chain(edited_retention::problem(host, &facts));
-    for problem in edits.chain(removal::problems(host)) {
+    let reasons = without_quorum(host)
+        .into_iter()
+        .chain(other_log_dirs_in_use(host))
+        .chain(edited_retention::problem(host, &facts));
+    for problem in reasons.chain(removal::problems(host)) {
         let (reason, severity) = (problem.finding.statement(), problem.finding.severity);
         let worse = problems.partition_point(|it| it.finding.severity > severity);
         if severity > Severity::Routine {
@@ -75,6 +79,14 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         problems.extend(startup_problems(host, &facts).into_iter().filter(is_unreadable));
     }
     Checked { headline, problems }
+}
+
+/// Only a controller can move the leaders of a broker that shuts down.
+fn without_quorum(host: &Host) -> Option<Problem> {
+    let is_serving = host.presence.is_running() && starting_process(host).is_err();
+    let lost = is_serving.then(|| quorum::diagnose(host))??;
+    let problem = Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, &lost.reason);
+    Some(Problem { rule: "stop", ..problem.severity(Severity::Warning).next(lost.step_text()) })
 }
 
 /// Reports what was on the failed log dir `dir`, and what to do about it.

@@ -128,11 +128,11 @@ impl BackgroundWatch<'_> {
             log,
             origin: Origin::Own,
             dirs,
-            ports: ports.clone(),
+            ports,
             agents: metrics_agents(self.process),
         };
         let mut watch = start_watch(setup).ok()?;
-        watch.follow_process_log(ports);
+        watch.follow_process_log();
         watch.strays = super::strays::filter(self.host);
         Some(watch)
     }

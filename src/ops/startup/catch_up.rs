@@ -18,7 +18,7 @@ const METADATA: &str = "__cluster_metadata-0";
 /// Follows the metadata log of a broker.
 #[derive(Debug)]
 pub(crate) struct CatchUpWatch {
-    pub(super) dir: PathBuf,
+    dir: PathBuf,
     broker: i32,
     /// The names and sizes of the log's files at the last read.
     seen: Vec<(String, u64)>,
@@ -31,11 +31,7 @@ pub(crate) struct CatchUpWatch {
 impl CatchUpWatch {
     /// Finds the metadata log of a broker.
     pub(crate) fn find(host: &Host) -> Option<Self> {
-        let broker = host.node_id()?;
-        let own = host.candidate.broker.metadata_log_dir.as_ref();
-        let dirs = own.map(|dir| &dir.value).into_iter();
-        let dir =
-            dirs.chain(&host.log_dirs).map(|dir| dir.join(METADATA)).find(|dir| crate::disk::is_answering_dir(dir))?;
+        let (broker, dir) = (host.node_id()?, metadata_dir(host)?);
         Some(Self { dir, broker, seen: Vec::new(), followed: FollowedDir::default(), incarnation: None, last: None })
     }
 
@@ -62,6 +58,12 @@ impl CatchUpWatch {
         }
         self.last.clone()
     }
+}
+
+/// Returns the directory of the node's metadata log, if its disk answers.
+pub(crate) fn metadata_dir(host: &Host) -> Option<PathBuf> {
+    let own = host.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
+    own.chain(&host.log_dirs).map(|dir| dir.join(METADATA)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 
 fn sizes(dir: &Path) -> Vec<(String, u64)> {

@@ -1,5 +1,6 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
 
+use super::still_full::is_still_full;
 use super::unit_failures::UnitFailures;
 use crate::check::verdict::{Impact, is_unreadable};
 use std::io::ErrorKind;
@@ -11,11 +12,10 @@ use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT}
 use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::launch::DAEMON_OUTPUTS;
-use crate::host::launch::Launch;
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, paths_in};
 use crate::ops::{Context, DataOrigin};
-use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
+use crate::plan::preflight::{LogDirFacts, Problem, SpaceNeed, StartupFacts};
 use crate::present::startup::last_stop::{CauseNow, LastStop};
 use crate::terms::{Order, Timestamp};
 
@@ -38,12 +38,14 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
         Ok(Some((mut run, source))) => {
             logged_at = Path::new(&source).is_file().then_some(run.written_at);
             let written_at = written_by_kafka(context, facts, &run);
-            if run.end == RunEnd::Silent && run.failed_startups == 0 {
+            if let Some(at) = written_at.and_then(|_| unlogged_shutdown(facts, &run)) {
+                run = LastRun { end: RunEnd::Clean, at, failed_startups: 0, failed: Vec::new(), ..run };
+            } else if run.end == RunEnd::Silent && run.failed_startups == 0 {
                 // An idle broker logs nothing for hours.
                 let alive_at = written_at.or_else(|| written_before_jobs(context, facts, &run));
                 run.at = run.at.max(alive_at.unwrap_or(run.at));
             }
-            let now = cause_now(&run, written_at, (facts, &host.launch), problems);
+            let now = cause_now(&run, written_at, host, facts, problems);
             LastStop::of(&run, source, &now, &jiff::tz::TimeZone::system())
         }
         Ok(None) => LastStop::without_log(),
@@ -55,6 +57,17 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
         found.extend(unit.obstacles());
     }
     Some((stop, found))
+}
+
+/// Returns when Kafka closed every log dir, if the log of that run shows no end. The files outrank a missing line.
+fn unlogged_shutdown(facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
+    let closed_at = |dir: &LogDirFacts| {
+        modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)).filter(|_| dir.was_closed_by_kafka(facts.version))
+    };
+    let at = facts.dirs.iter().filter(|dir| dir.has_logs).map(closed_at).min()??;
+    // A startup that is killed early leaves the markers of the run before it.
+    let earliest = run.began_at.map_or(run.written_at.0 - LATER_RUN_MS, |it| it.0);
+    (run.end == RunEnd::Silent && at.0 >= earliest).then_some(at)
 }
 
 /// Notices a startup that fails so soon that no poll sees its process.
@@ -100,7 +113,7 @@ fn last_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io:
             let last_line = match run.end {
                 _ if Path::new(source).is_file() => run.written_at,
                 RunEnd::Silent => return true,
-                RunEnd::Signal(_) | RunEnd::Error(_) => run.at,
+                RunEnd::Signal(_) | RunEnd::Error(_) | RunEnd::Clean => run.at,
             };
             last_line < failed.started_at
         })
@@ -118,7 +131,7 @@ pub(super) fn journal_of(unit: &str) -> String {
 }
 
 /// Returns the last run in the newest log that Kafka wrote to.
-fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+pub(super) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let candidate = &host.candidate;
     let ours = candidate.broker.log_dirs.value.iter();
     let ours: Vec<PathBuf> = ours.map(|dir| real_path(&host.launch.as_seen_by_broker(dir))).collect();
@@ -170,12 +183,13 @@ fn checkpoint_times(facts: &StartupFacts) -> impl Iterator<Item = Timestamp> {
 fn cause_now(
     run: &LastRun,
     written_at: Option<Timestamp>,
-    (facts, launch): (&StartupFacts, &Launch),
+    host: &Host,
+    facts: &StartupFacts,
     problems: &[Problem],
 ) -> CauseNow {
-    let is_killed_while_up = run.end == RunEnd::Silent && run.failed_startups == 0;
+    let is_end_unlogged = matches!(run.end, RunEnd::Silent | RunEnd::Clean) && run.failed_startups == 0;
     let later = written_at.filter(|at| at.0 - run.written_at.0 > LATER_RUN_MS);
-    if let Some(at) = later.filter(|_| !is_killed_while_up) {
+    if let Some(at) = later.filter(|_| !is_end_unlogged) {
         return CauseNow::Outdated(at);
     }
     let cause = match &run.end {
@@ -183,13 +197,13 @@ fn cause_now(
         // An operator may stop a startup. Only a supervisor does so again and again.
         RunEnd::Signal(_) if run.failed_startups > 1 => None,
         RunEnd::Silent if run.failed_startups > 0 => None,
-        RunEnd::Signal(_) | RunEnd::Silent => return CauseNow::NoFailure,
+        RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => return CauseNow::NoFailure,
     };
     if problems.iter().any(|it| Impact::of(it) == Impact::Fatal) {
         return CauseNow::Blocked;
     }
     if let Some(cause) = cause {
-        return error_now(cause, run.written_at, (facts, launch), problems);
+        return error_now(cause, run.written_at, host, facts, problems);
     }
     // After an offline recovery, the startup no longer does the work in which it was killed.
     let is_recovered = |dir: &LogDirFacts| modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) > Some(run.written_at);
@@ -197,12 +211,8 @@ fn cause_now(
 }
 
 /// Judges an error that was logged at `since`, given that no rule predicts a failure now.
-fn error_now(
-    cause: &str,
-    since: Timestamp,
-    (facts, launch): (&StartupFacts, &Launch),
-    problems: &[Problem],
-) -> CauseNow {
+fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, problems: &[Problem]) -> CauseNow {
+    let launch = &host.launch;
     let is_changed = |path: &Path| changed_at(path) > Some(since);
     let in_log_dir = |path: &&Path| facts.dirs.iter().any(|dir| path.starts_with(&dir.path));
     let paths: Vec<PathBuf> = paths_in(cause).map(|it| launch.on_host(it)).collect();
@@ -232,7 +242,8 @@ fn error_now(
                 it.finding.severity > Severity::Routine
                     && matches!(it.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
             };
-            named().next().is_some() && !problems.iter().any(is_short)
+            let is_full = SpaceNeed::of(facts, &|_| 0).iter().any(|it| is_still_full(host, it, since));
+            named().next().is_some() && !is_full && !problems.iter().any(is_short)
         }
         // The rules miss some causes, such as an ACL, so their silence counts only after a change.
         CauseKind::Access => named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),
@@ -245,7 +256,7 @@ fn error_now(
     if is_gone && !problems.iter().any(is_unreadable) { CauseNow::Gone } else { CauseNow::Unknown }
 }
 
-pub(super) fn modified_at(path: &Path) -> Option<Timestamp> {
+pub(crate) fn modified_at(path: &Path) -> Option<Timestamp> {
     let meta = path.metadata().ok()?;
     Some(Timestamp(meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000))
 }

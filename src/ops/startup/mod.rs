@@ -15,5 +15,6 @@ pub(crate) mod lifecycle;
 mod logs;
 pub(crate) mod probe;
 mod setup;
+pub(crate) mod still_full;
 mod strays;
 mod unit_failures;

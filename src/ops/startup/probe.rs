@@ -67,7 +67,6 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
         origin: Origin::Own,
         dirs: Some(loaded_dirs(plan, &host.launch)),
         ports,
-        // `status` makes no network requests.
         agents: vec![],
     }) else {
         return StartupProbe::Unknown;
@@ -95,4 +94,10 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
         }
     }
     last.map_or(StartupProbe::Unknown, |report| StartupProbe::Starting(Box::new(report)))
+}
+
+/// Returns the age of the process that holds the log dirs.
+pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
+    let proc = Path::new(PROC);
+    Some(clock::now().0 - ProcessIdentity::of(proc, host.presence.pid()?)?.began_ms(proc)?)
 }

@@ -59,17 +59,19 @@ pub(super) fn start_watch(setup: WatchSetup) -> Result<BootWatch, CannotWatch> {
         Err(no_log) => EventSource::Signs(Box::new(InferredBoot::new(InferenceSources {
             life: setup.process.ok_or(CannotWatch::NoProcess)?,
             dirs: setup.dirs.unwrap_or_default(),
-            ports: setup.ports,
+            ports: setup.ports.clone(),
             no_log: no_log.to_string(),
         }))),
     };
-    Ok(BootWatch::new(BootSources {
+    let mut watch = BootWatch::new(BootSources {
         process: setup.process,
         told_by,
         logs,
         origin: setup.origin,
         metrics: MetricsPoll::start(setup.agents),
-    }))
+    });
+    watch.watch_ports(setup.ports);
+    Ok(watch)
 }
 
 /// Opens the file that `process` logs to.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::catch_up::CatchUpWatch;
+use super::catch_up::metadata_dir;
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{RealStorage, Storage as _};
 use crate::engine::{obsolete_strays, read_valid_records, topic_id};
@@ -14,7 +14,7 @@ use crate::terms::Offset;
 
 /// Returns a filter that reads the metadata log only when Kafka has logged a stray.
 pub(super) fn filter(host: &Host) -> Option<StrayFilter> {
-    let (broker, metadata) = (host.node_id()?, CatchUpWatch::find(host)?.dir);
+    let (broker, metadata) = (host.node_id()?, metadata_dir(host)?);
     let log_dirs = host.log_dirs.clone();
     Some(StrayFilter::new(Box::new(move |mut strays: Vec<String>| {
         let records = read_valid_records(&RealStorage, &metadata).ok();

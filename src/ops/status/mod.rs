@@ -1,6 +1,6 @@
 //! Reports the state of a broker from names, sizes, checkpoints and locks.
 //!
-//! The status binds no port, and asks other brokers only about a problem that it sees here. It reads batch headers only of a
+//! The status binds no port, and asks the cluster only about this broker's partitions. It reads batch headers only of a
 //! stopped broker: before a suspected gap, and on request at each log end.
 
 pub(crate) mod crash_cost;
@@ -11,7 +11,7 @@ pub(crate) mod textfile;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::check::health::diagnosis::Harm;
+use crate::check::health::diagnosis::{Harm, is_replaced};
 use crate::check::report::HostReport;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
 use crate::host::broken_dir;
@@ -29,6 +29,7 @@ use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
+use crate::present::health::unreachable_text;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::summary::status_boot;
 use crate::present::status::situation::{failure, state_text};
@@ -77,7 +78,8 @@ pub(crate) fn inspect(
     let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !report.is_own_lock(it);
     let shown = report.problems.iter().filter(is_shown).cloned();
     let problems: Vec<_> = shown.chain(version_check(host)).collect();
-    let is_sick = report.diagnoses.iter().any(|it| it.harm < Harm::Note);
+    let is_sick = report.diagnoses.iter().any(|it| it.harm < Harm::Note)
+        || report.health.iter().any(|it| it.cause.is_local_danger());
     let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
     let of_start = (!host.presence.is_running()).then_some(report);
     let unreadable = host.unreadable_dirs(&facts);
@@ -113,13 +115,13 @@ pub(crate) fn inspect(
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
         booting: checked.probe.is_starting(),
         boot: progress,
-        not_seen: not_checked(context, host, &facts, ends.is_some()),
+        not_seen: not_checked(host, report, &facts, ends.is_some()),
         metadata: metadata(host),
         dirs: log_dirs(host, listing, &unreadable),
         running_jobs: running.map(|job| job.id.to_string()).collect(),
         killed_job: jobs.last().and_then(|job| killed_job(context, job)),
         in_force: [
-            state_dir.map_or_else(Vec::new, |dir| active_changes(dir)),
+            state_dir.map_or_else(Vec::new, |dir| active_changes(dir, report)),
             crate::ops::admin::throttle::reminders(context),
         ]
         .concat(),
@@ -208,18 +210,19 @@ fn metadata(host: &Host) -> Option<StatusMetadata> {
 }
 
 /// Describes the changes to running clusters that were made from this host and have not been restored.
-fn active_changes(state_dir: &Path) -> Vec<String> {
+fn active_changes(state_dir: &Path, report: &HostReport) -> Vec<String> {
     let (store, now) = (LiveStore::new(state_dir), clock::now());
     store
         .temporary_changes()
         .iter()
+        .filter(|saved| !is_replaced(&report.diagnoses, &saved.hash))
         .map(|saved| admin::reminder(&saved.plan, Timestamp(saved.since), now))
         .chain(store.unreadable())
         .collect()
 }
 
 /// Returns a sentence for each thing that this inspection could not check.
-fn not_checked(context: &Context, host: &Host, facts: &StartupFacts, read_ends: bool) -> Vec<String> {
+fn not_checked(host: &Host, report: &HostReport, facts: &StartupFacts, read_ends: bool) -> Vec<String> {
     let read = if read_ends {
         "names, sizes, small files and the last batch headers of each partition"
     } else {
@@ -232,17 +235,17 @@ fn not_checked(context: &Context, host: &Host, facts: &StartupFacts, read_ends: 
     if let Presence::Unknown { why } = &host.presence {
         lines.push(format!("It is unknown whether the broker is running: {why}."));
     }
-    if host.topics().is_zookeeper {
+    if host.presence.is_running() {
+        lines.extend(report.health.as_ref().and_then(unreachable_text));
+    } else if host.topics().is_zookeeper {
         lines.push(format!(
             "ZooKeeper and the other replicas were not checked. {} checks them.",
             CommandLine::preflight()
         ));
-    } else if host.presence.is_running() {
-        lines.push("The other replicas are unknown: the cluster was not asked.".to_owned());
     } else if facts.image.is_none() {
         lines.push("The other replicas are unknown: the metadata log was not read.".to_owned());
     }
-    if context.settings.state_dir.is_none() {
+    if host.context().settings.state_dir.is_none() {
         lines.push("Jobs and plans were not checked: there is no state dir.".to_owned());
     }
     for dir in &facts.dirs {

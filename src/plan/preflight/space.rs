@@ -6,7 +6,7 @@ use super::facts::{LogDirFacts, PartitionFacts, StartupFacts, VolumeFacts};
 use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::quantity::size_text;
-use crate::log::FindingCode;
+use crate::log::{FindingCode, Severity};
 use crate::plan::EntryKind;
 use crate::plan::preflight::ProblemKind;
 use crate::terms::shell;
@@ -221,6 +221,8 @@ pub(crate) struct SpaceNeed {
     pub(crate) startup: u64,
     /// The bytes that the followers write until they have caught up, as far as their leaders have answered.
     pub(crate) catch_up: u64,
+    /// The bytes that must be free, because startups have failed with less.
+    pub(crate) after_failures: u64,
     /// The least that Kafka's own startup needs.
     minimum: u64,
     /// The bytes that only root can use, if the broker does not run as root.
@@ -247,6 +249,7 @@ impl SpaceNeed {
                 free,
                 startup: logs.saturating_sub(unused).max(minimum) + SPARE_BLOCKS * volume.block,
                 catch_up: dirs().map(catch_up).sum(),
+                after_failures: 0,
                 minimum: if logs == 0 { 0 } else { minimum },
                 reserved: volume.free.saturating_sub(free),
             }
@@ -255,7 +258,7 @@ impl SpaceNeed {
     }
 
     pub(crate) fn needed(&self) -> u64 {
-        self.startup.saturating_add(self.catch_up)
+        self.startup.saturating_add(self.catch_up).max(self.after_failures)
     }
 
     pub(crate) fn missing(&self) -> u64 {
@@ -264,7 +267,7 @@ impl SpaceNeed {
 
     /// Returns the bytes that must be freed before the volume has no [`Self::problem`].
     pub(crate) fn blocking(&self) -> u64 {
-        self.minimum.saturating_add(self.catch_up).saturating_sub(self.free)
+        self.minimum.saturating_add(self.catch_up).max(self.after_failures).saturating_sub(self.free)
     }
 
     /// Returns what is missing once `gain` is freed. That is nothing if the verdict would then allow the start.
@@ -288,7 +291,10 @@ impl SpaceNeed {
 
     /// Returns the problem of a volume on which startup fails, or which fills up before the followers have caught up.
     pub(crate) fn problem(&self, facts: &StartupFacts) -> Option<Problem> {
-        let (at_boot, effect) = if self.free < self.minimum {
+        let has_failed = self.free < self.after_failures;
+        let (at_boot, effect) = if has_failed {
+            (StartupEffect::FailsLater, "The volume is still full since Kafka last ran out of space".to_owned())
+        } else if self.free < self.minimum {
             let effect = if facts.empties_on_io_error() {
                 "empty the segments that it recovers"
             } else {
@@ -313,6 +319,7 @@ impl SpaceNeed {
             );
         }
         let problem = Problem::new(FindingCode::NoSpace, at_boot, text);
+        let problem = if has_failed { problem.severity(Severity::Fatal) } else { problem };
         Some(Problem { rule: ProblemKind::Blocks.name(), ..problem.dir(self.dirs.first()?).next(next) })
     }
 }

@@ -29,7 +29,7 @@ pub(crate) fn count_text(count: Count) -> String {
 }
 
 /// What a verdict says about a host that has lost writes.
-pub(crate) const LOST_WRITES: &str = "after a power cut, any partition can lack its newest records";
+pub(crate) const LOST_WRITES: &str = "if writes did not reach the disk, any partition can lack its newest records";
 
 /// Returns the sum of `entries`. A lower bound is followed by the upper bounds that it leaves out.
 fn total_text(entries: &[&LossEntry]) -> String {
@@ -81,7 +81,7 @@ fn is_cleaned_up(entry: &LossEntry) -> bool {
 }
 
 /// Describes a few entries one by one, or the sum of many.
-fn entries_text(all: &[&LossEntry]) -> String {
+pub(crate) fn entries_text(all: &[&LossEntry]) -> String {
     // A segment below the log start offset has no records left to count.
     let mut counted = all.to_vec();
     counted.retain(|it| !is_cleaned_up(it) || it.first_offset.is_some());

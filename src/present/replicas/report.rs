@@ -32,8 +32,8 @@ pub(crate) struct ReplicaReport {
     pub(crate) hidden: HiddenTopics,
     /// The running reassignments, ordered by partition. Only a single report asks for them.
     pub(crate) reassignments: Vec<Reassignment>,
-    /// A follower that keeps leaving the ISR, from the logs on this host.
-    pub(crate) flapping: Option<Diagnosis>,
+    /// A lost quorum, or a follower that keeps leaving the ISR, from the logs on this host.
+    pub(crate) local_cause: Option<Diagnosis>,
 }
 
 /// The totals of a report. The fields are part of the JSON summary of `replicas`.
@@ -102,6 +102,11 @@ impl ReplicaReport {
         })
     }
 
+    /// Returns the lost quorum, which makes every ISR of the sample old.
+    pub(crate) fn lost_quorum(&self) -> Option<&Diagnosis> {
+        self.local_cause.as_ref().filter(|it| it.code == Diagnosis::QUORUM_LOST)
+    }
+
     pub(crate) fn totals(&self) -> ReplicaTotals {
         let mut totals = ReplicaTotals::default();
         let mut previous = None;
@@ -122,6 +127,7 @@ impl ReplicaReport {
     /// Returns whether a replica needs attention, or the state of some replicas is unknown.
     pub(crate) fn has_findings(&self) -> bool {
         self.rows.iter().any(ReplicaRow::needs_attention)
+            || self.lost_quorum().is_some()
             || !self.hidden.is_empty()
             || self.sample.brokers.values().any(|it| it.failure.is_some())
     }
@@ -133,6 +139,9 @@ impl ReplicaReport {
         let mut add = |urgency, label, text: String| {
             problems.push(Problem { urgency, label, text });
         };
+        if let Some(lost) = self.lost_quorum() {
+            add(Urgency::Danger, "NO QUORUM", lost.reason.clone());
+        }
         if totals.without_leader > 0 {
             let subject = plural(totals.without_leader, "partition has", "partitions have");
             add(Urgency::Danger, "OFFLINE", format!("{subject} no leader."));
@@ -167,7 +176,9 @@ impl ReplicaReport {
             let text = format!("{subject} only one in-sync replica.");
             add(Urgency::Work, "AT RISK", text);
         }
-        if let Some(found) = &self.flapping {
+        if let Some(found) = &self.local_cause
+            && self.lost_quorum().is_none()
+        {
             add(Urgency::Work, "DEGRADED", found.reason.clone());
         }
         for (id, broker) in &self.sample.brokers {

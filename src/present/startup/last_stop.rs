@@ -91,7 +91,7 @@ impl LastStop {
         let (outcome, event) = event(run, &at);
         let (whole, short) = match &run.end {
             RunEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_of(cause))),
-            RunEnd::Signal(_) | RunEnd::Silent => (event.clone(), event),
+            RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => (event.clone(), event),
         };
         let more = [repeats(run), evidence(now, zone)].into_iter().flatten();
         let more = more.fold(String::new(), |text, more| format!("{text} {more}"));
@@ -116,7 +116,7 @@ impl LastStop {
                 RunEnd::Error(cause) => {
                     innermost_exception(&root_of(cause)).map(|it| format!("Kafka failed: {}", sentence(it)))
                 }
-                RunEnd::Signal(_) | RunEnd::Silent => None,
+                RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => None,
             },
             is_cause_gone: *now == CauseNow::Gone || *now == CauseNow::NoFailure && run.failed_startups > 1,
             series: FailureSeries {
@@ -202,14 +202,14 @@ fn event(run: &LastRun, at: &str) -> (&'static str, String) {
         (RunEnd::Error(_), false) => ("crashed", format!("the broker exited with an error at {at}")),
         (RunEnd::Signal(signal), true) => ("startup_stopped", format!("{signal} ended the last startup at {at}")),
         (RunEnd::Signal(signal), false) => ("stopped", format!("{signal} stopped the broker at {at}")),
+        (RunEnd::Clean, _) => ("stopped", format!("the broker shut down cleanly at {at}")),
         (RunEnd::Silent, true) => (
             "startup_killed",
-            format!("the last startup ended without a message at {at} or later: it was killed, or the host went down"),
+            format!("the last startup ended without a message at {at} or later, as if it was killed"),
         ),
-        (RunEnd::Silent, false) => (
-            "killed",
-            format!("the broker ended without a message at {at} or later: it was killed, or the host went down"),
-        ),
+        (RunEnd::Silent, false) => {
+            ("killed", format!("the broker ended without a message at {at} or later, as if it was killed"))
+        }
     }
 }
 

@@ -40,6 +40,8 @@ pub(crate) enum Evidence {
     Locks,
     /// Text without timestamps, such as a stack trace.
     Excerpt,
+    /// Lines of a server log that show no startup, so the broker may have been up.
+    Fragment,
     /// The process and its files, without a server log.
     NoLog,
 }
@@ -107,6 +109,9 @@ impl Outcome {
                 "the broker started, and the log does not show whether it is still running".to_owned()
             }
             AfterStart::Exited => "the broker started, but its process has exited since".to_owned(),
+            _ if let (BootEnd::Died { cause }, Evidence::Fragment) = (&self.end, self.evidence) => {
+                format!("Kafka reported an error, and the input shows no startup: {cause}")
+            }
             AfterStart::Nothing | AfterStart::SyncUnknown => ended_by(&self.end, self.kernel_kill.as_ref()),
         }
     }

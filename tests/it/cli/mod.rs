@@ -17,6 +17,7 @@ mod preflight;
 pub(crate) mod preflight_stop;
 mod progress;
 mod quarantine_and_audit;
+mod quiet_log;
 mod read_only;
 mod recover_apply;
 mod recover_decide;

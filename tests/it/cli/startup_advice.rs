@@ -126,6 +126,29 @@ fn a_startup_on_a_full_volume_is_stopped_until_there_is_space() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_volume_that_startups_have_failed_on_stays_the_cause_until_it_is_freed() {
+    if !inside() {
+        return;
+    }
+    let host = full_host();
+    let dir = host.path("data1");
+    remount_tmpfs(&dir, "size=64m");
+    let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
+    let ballast = usize::try_from(stat.blocks_free() * stat.block_size()).unwrap() - (1 << 20);
+    fs::write(dir.join("ballast"), vec![1; ballast]).unwrap();
+    assert_eq!(result(host.home(), "preflight")["verdict"], "start_with_care");
+
+    log_startups(host.home(), DISK_FULL, &[60]);
+    let process = start(host.home(), &BEGUN);
+    assert_eq!(assert_advice(host.home(), Some("starting"), "Stop the broker now")["exit"], 3);
+    drop(process);
+    assert_eq!(result(host.home(), "preflight")["verdict"], "do_not_start");
+    fs::remove_file(dir.join("ballast")).unwrap();
+    assert_ne!(result(host.home(), "preflight")["verdict"], "do_not_start");
+}
+
+#[test]
 fn a_forbidden_startup_is_stopped_before_its_first_log_line() {
     let host = Host::new();
     fs::create_dir(host.path("data1/lost+found")).unwrap();

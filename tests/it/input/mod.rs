@@ -59,6 +59,6 @@ fn with_open_pipe(home: &Path, words: &[&str], input: &[u8]) -> Child {
     child
 }
 
-fn piped(home: &Path, words: &[&str], input: &[u8]) -> RunOutput {
+pub(crate) fn piped(home: &Path, words: &[&str], input: &[u8]) -> RunOutput {
     run_output(with_open_pipe(home, words, input).wait_with_output().unwrap())
 }

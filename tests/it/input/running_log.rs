@@ -50,3 +50,10 @@ fn only_the_newest_process_is_diagnosed() {
     assert!(refuses([startup, MIN_ISR]));
     assert!(!refuses([MIN_ISR, startup]));
 }
+
+#[test]
+fn routine_lines_are_no_killed_startup() {
+    let roll = "[2026-12-30 10:00:00,000] INFO [ProducerStateManager partition=a-0] Wrote producer snapshot at offset 5 \
+        with 1 producer ids in 1 ms. (org.apache.kafka.storage.internals.log.ProducerStateManager)\n";
+    assert_eq!(watch(roll).lines().pop().unwrap()["outcome"], "running");
+}

@@ -183,3 +183,18 @@ fn a_truncation_leaves_no_sign_of_lost_writes() {
         assert!(!unchecked.contains(&"lost_writes".into()), "{after}");
     }
 }
+
+#[test]
+#[cfg(feature = "tui")]
+#[ignore = "slow"]
+fn the_banner_follows_the_isr_of_a_stopped_broker_in_any_pane() {
+    let cluster = damaged();
+    cluster.script().isr = vec![1, 2, 3];
+    let config = cluster.tree.path("server.properties");
+    let words = ["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0"];
+    let mut terminal = crate::support::program::open_terminal(&words, &cluster.tree.path("."), (80, 24));
+    terminal.see(" DO NOT START ");
+    terminal.type_keys("3");
+    cluster.script().isr = vec![2, 3];
+    terminal.see(" START WITH CARE ");
+}

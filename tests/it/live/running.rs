@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::net::TcpListener;
 use std::os::fd::OwnedFd;
+use std::time::{Duration, SystemTime};
 
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, waitpid};
@@ -10,7 +11,7 @@ use nix::unistd::Pid;
 
 use super::scripted::{Scripted, int, list, metadata_batch, text};
 use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::Tree;
+use crate::support::fixture::{Tree, set_modified};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
 use crate::support::program::{RunOutput, run};
@@ -78,6 +79,130 @@ fn while_frozen<T>(broker: &FakeBroker, command: impl FnOnce() -> T) -> T {
     let ran = command();
     kill(pid, Signal::SIGCONT).unwrap();
     ran
+}
+
+fn status(cluster: &Scripted) -> serde_json::Value {
+    ask(cluster, "status --json").lines().pop().unwrap()
+}
+
+fn diagnoses(cluster: &Scripted) -> Vec<String> {
+    let status = status(cluster);
+    status["diagnoses"].as_array().into_iter().flatten().map(|it| it["code"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn status_is_healthy_only_with_an_answer_from_the_cluster() {
+    let (cluster, port) = cluster();
+    stop_listening(port);
+    for file in ["server.properties", "d1/meta.properties"] {
+        let text = std::fs::read_to_string(cluster.tree.path(file)).unwrap();
+        cluster.tree.write(file, text.replace("node.id=1", "node.id=2"));
+    }
+    let _lock = hold_lock_as_broker(&cluster.tree.path("d1"));
+    for (address, label) in
+        [(cluster.address(), "HEALTHY"), (crate::support::ports::closing_port().to_string(), "UNKNOWN")]
+    {
+        let line = ["--log-dirs", "d1", "--bootstrap", &address, "status", "--json"];
+        let status = run(&cluster.tree.path("."), &line).lines().pop().unwrap();
+        assert_eq!(
+            (&status["health"], &status["healthy"]),
+            (&"running".into(), &(label == "HEALTHY").into()),
+            "{status}"
+        );
+        let out = run(&cluster.tree.path("."), &line[..5]).out;
+        assert!(out.starts_with(label), "{out}");
+    }
+}
+
+#[test]
+fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() {
+    for (age_s, running, is_lost) in [(600, 1, true), (600, 2, false), (0, 1, false)] {
+        let (cluster, port) = cluster();
+        let mut controllers = Vec::from([(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap()));
+        let voters: Vec<_> =
+            (7..).zip(&controllers).map(|(id, it)| format!("{id}@{}", it.local_addr().unwrap())).collect();
+        let config = cluster.tree.path("server.properties");
+        cluster.tree.edit(&config, |it| it.extend(format!("controller.quorum.voters={}\n", voters.join(",")).bytes()));
+        for stopped in controllers.split_off(running) {
+            stop_listening(stopped);
+        }
+        let _broker = FakeBroker::writing(&config, OwnedFd::from(port));
+        for command in ["status", "replicas", "preflight --stop"] {
+            let written = SystemTime::now() - Duration::from_secs(age_s);
+            set_modified(&cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log"), written);
+            let out = ask(&cluster, command).out;
+            assert_eq!(out.contains("no controller quorum"), is_lost, "{out}");
+        }
+    }
+}
+
+#[test]
+fn a_follower_is_failed_until_it_is_written_to_again() {
+    const FETCHER: &str = "[ReplicaFetcher replicaId=1, leaderId=2, fetcherId=0]";
+    let (cluster, port) = cluster();
+    let log = cluster.tree.path("server.log");
+    let _broker = FakeBroker::with_open_files(&cluster.tree.path("server.properties"), OwnedFd::from(port), &[&log]);
+    cluster.tree.add_partition("d1", "u-0", 1);
+    log_partition(&cluster, &[1, 2], 2, &[&[2]], 0);
+    let registration = fields![[1, 0, 0], int(1), [7; 16], 4_i64.to_be_bytes(), ids(&[]), ids(&[]), [0, 0]];
+    let metadata = cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log");
+    cluster.tree.edit(&metadata, |log| log.extend(metadata_batch(5, &registration)));
+    let now = jiff::Zoned::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
+    let error = format!(
+        "{now} ERROR {FETCHER} Unexpected error occurred while processing data for partition u-0 at offset 9 (a.B)\n\
+         java.lang.IllegalStateException: Offset mismatch\n"
+    );
+    let mark = format!("{now} WARN {FETCHER} Partition u-0 marked as failed (a.B)\n");
+    let has_failed = || diagnoses(&cluster).contains(&"follower_failed".to_owned());
+    std::fs::write(&log, &mark).unwrap();
+    assert!(!has_failed(), "a change of leader logs no error");
+    std::fs::write(&log, error + &mark).unwrap();
+    assert!(has_failed());
+    set_modified(&cluster.tree.path("d1/u-0/00000000000000000000.log"), SystemTime::now() + Duration::from_secs(2));
+    assert!(!has_failed());
+}
+
+#[test]
+fn a_quota_is_listed_until_the_metadata_shows_that_it_is_gone() {
+    let (cluster, port) = cluster();
+    let _broker = FakeBroker::writing(&cluster.tree.path("server.properties"), OwnedFd::from(port));
+    ask(&cluster, "quota --producer-rate 1MiB/s --apply --yes-to-all").exits(0);
+    assert_eq!(status(&cluster)["in_force"].as_array().unwrap().len(), 1);
+    log_partition(&cluster, &[2], 2, &[], -60);
+    assert_eq!(status(&cluster)["in_force"].as_array().unwrap().len(), 0);
+    assert_eq!(diagnoses(&cluster), ["setting_replaced"]);
+}
+
+#[test]
+fn the_loss_of_an_unattended_recovery_is_named_until_it_is_undone() {
+    let home = tempfile::tempdir().unwrap();
+    crate::cli::preflight_stop::broker(home.path(), "");
+    let ask = |line: &str| {
+        let line = format!("--config server.properties --kafka-version 4.4.0 {line}");
+        run(home.path(), &line.split(' ').collect::<Vec<_>>()).out
+    };
+    let applied = ask("recover --like-kafka --apply --yes-to-all");
+    assert!(ask("status").contains("[loss_accepted]"));
+    let hash = applied.rsplit_once(" undo ").unwrap().1.split_whitespace().next().unwrap();
+    ask(&format!("undo {hash} --apply --yes-to-all"));
+    assert!(!ask("status").contains("[loss_accepted]"));
+}
+
+#[test]
+fn only_a_stopped_broker_is_advised_to_delete_its_stale_files() {
+    if !crate::support::namespace::inside() {
+        return;
+    }
+    let home = tempfile::tempdir().unwrap();
+    crate::support::namespace::mount_tmpfs(home.path(), "size=1g");
+    let tree = Tree::empty_in(tempfile::tempdir_in(home.path()).unwrap());
+    tree.add_log_dir("d1", 1);
+    tree.add_partition("d1", "t-0", 1);
+    tree.write("d1/t-0/00000000000000000000.log.deleted", [1; 9000]);
+    let is_advised = || run(&tree.path("."), &["--log-dirs", "d1", "volumes"]).out.contains("krescue cleanup");
+    assert!(is_advised());
+    let _lock = hold_lock_as_broker(&tree.path("d1"));
+    assert!(!is_advised());
 }
 
 #[test]

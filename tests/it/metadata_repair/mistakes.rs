@@ -147,7 +147,7 @@ fn a_typo_in_log_dirs_hides_no_removed_segment() {
 }
 
 #[test]
-fn only_a_lowered_retention_that_has_deleted_segments_is_named() {
+fn a_lowered_retention_is_named_while_its_records_can_be_saved() {
     let node = Node::new();
     let address = serve(&node);
     // The node's new records are dated 05:45.
@@ -166,7 +166,8 @@ fn only_a_lowered_retention_that_has_deleted_segments_is_named() {
     assert!(names());
     assert!(!names_at("2026-12-26T08:00:00Z"));
     fs::rename(&deleted, &live).unwrap();
-    assert!(!names());
+    let pending = node.run(&["status", "--bootstrap", &address, "--now", "2026-12-26T05:46:00Z"]).out;
+    assert!(pending.contains("retention orders --set retention.ms=9999999999"), "{pending}");
     fs::rename(&live, &deleted).unwrap();
     node.text(&["quarantine", "save"]).exits(0);
     assert!(!names());

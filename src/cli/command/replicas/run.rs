@@ -16,7 +16,7 @@ use crate::ops::cluster::names::scope_of;
 use crate::ops::cluster::next_step::after_sample;
 use crate::ops::cluster::replicas::{inspect_replicas, wait_until_in_sync};
 use crate::ops::cluster::sampler::ReplicaScope;
-use crate::ops::diagnosis::flapping_in_sample;
+use crate::ops::diagnosis::cause_in_sample;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::ClusterRequest;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport};
@@ -46,9 +46,9 @@ pub(in crate::cli) fn replicas(
     } else {
         live.run(inspect_replicas(context, &live, &scope))?
     };
-    report.flapping = flapping_in_sample(context, &report);
+    report.local_cause = cause_in_sample(context, &report);
     // A wait has succeeded once the replicas are in sync.
-    let exit = if report.has_findings() || report.flapping.is_some() && args.wait_in_sync.is_none() {
+    let exit = if report.has_findings() || report.local_cause.is_some() && args.wait_in_sync.is_none() {
         Exit::Findings
     } else {
         Exit::Ok

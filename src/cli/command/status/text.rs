@@ -13,17 +13,18 @@ use crate::engine::Reading;
 use crate::host::{Host, Presence};
 use crate::ops::status::StatusReport;
 use crate::present::findings::{Occasion, printable};
+use crate::present::health::unreachable_text;
 use crate::present::status::{ShutdownState, Status, StatusLogDir};
 use crate::present::text::{bytes, count};
 
 /// Prints the verdict, the broker's state, its log dirs, the problems and the known loss.
 pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusReport, run: &RunLine) -> io::Result<()> {
     let status = &report.status;
-    if let Some((style, text)) = headline(&report.host) {
-        write_answer(out, style, &text)?;
-        write_answer(out, Style::Plain, &report.state_text)?;
-    } else {
-        write_answer(out, Style::Heading, &report.state_text)?;
+    let (style, verdict) = headline(&report.host);
+    write_answer(out, style, &verdict)?;
+    write_answer(out, Style::Plain, &report.state_text)?;
+    if let Some(text) = report.host.health.as_ref().and_then(unreachable_text) {
+        write_answer(out, Style::Plain, &text)?;
     }
     write_filled_volume(out, &report.host)?;
     write_last_stop(out, report.host.last_stop.as_ref())?;

@@ -24,8 +24,8 @@ use crate::terms::Timestamp;
 pub(super) struct StartupJson {
     /// The earlier startups, which only the first report has.
     history: Option<History>,
-    /// The step of the newest verdict, if that is to stop the broker.
-    stop: Option<String>,
+    /// The step of the newest verdict, unless that is to wait.
+    step: Option<String>,
 }
 
 impl StartupJson {
@@ -45,7 +45,7 @@ impl StartupJson {
                 let history = self.history.as_ref();
                 let forecast = history.map(|it| forecast_report(report, it, None));
                 let mut line = boot_line(report, history, forecast.unwrap_or_default());
-                line.advice = self.stop.clone().or(line.advice);
+                line.advice = self.step.clone().or(line.advice);
                 JsonReport::new(out).line(&Line::Boot(Box::new(line)))
             }
             Update::LastStop(stop) => JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
@@ -58,17 +58,17 @@ impl StartupJson {
                 text: &stop.text,
                 next: stop.next.as_deref().unwrap_or_default(),
             })),
-            Update::Verdict { text, stop } => {
-                self.stop = stop.map(str::to_owned);
+            Update::Verdict { text, step } => {
+                self.step = step.map(str::to_owned);
                 JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
                     code: "startup_verdict",
-                    severity: stop.map_or(Severity::Routine, |_| Severity::Fatal),
+                    severity: step.map_or(Severity::Routine, |_| Severity::Fatal),
                     dir: None,
                     partition: None,
                     base_offset: None,
                     lost_bytes: None,
                     text,
-                    next: stop.unwrap_or("Wait."),
+                    next: step.unwrap_or("Wait."),
                 }))
             }
             Update::WaitingForProcess | Update::WaitingForLog | Update::UnknownLayout | Update::WithoutLog(_) => Ok(()),

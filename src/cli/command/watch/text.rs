@@ -34,8 +34,8 @@ pub(in crate::cli::command) struct StartupText {
     history: Option<History>,
     forecast: Forecast,
     has_first_pass: bool,
-    /// Whether the newest verdict says to stop. It is `None` until there is one.
-    must_stop: Option<bool>,
+    /// Whether the newest verdict has another step than to wait. It is `None` until there is one.
+    has_step: Option<bool>,
     /// The state of the sources when they were last printed.
     sources: Option<String>,
     details_at: Option<Timestamp>,
@@ -49,7 +49,7 @@ impl StartupText {
             history: None,
             forecast: Forecast::default(),
             has_first_pass: false,
-            must_stop: None,
+            has_step: None,
             sources: None,
             details_at: None,
             next_steps: HashSet::new(),
@@ -63,11 +63,11 @@ impl StartupText {
                 let next = stop.next.as_deref();
                 next.map_or(Ok(()), |next| labelled(out, "Next", printable(next)))
             }
-            Update::Verdict { text, stop } => {
-                self.must_stop = Some(stop.is_some());
-                let style = stop.map_or(Style::Heading, |_| Style::Danger);
+            Update::Verdict { text, step } => {
+                self.has_step = Some(step.is_some());
+                let style = step.map_or(Style::Heading, |_| Style::Danger);
                 labelled(out, style.paint("Verdict"), printable(text))?;
-                labelled(out, "Next", printable(stop.unwrap_or("Wait.")))
+                labelled(out, "Next", printable(step.unwrap_or("Wait.")))
             }
             Update::WaitingForProcess => writeln!(out, "Waiting for the broker to start."),
             Update::WaitingForLog => writeln!(out, "Waiting for the server log to show a startup."),
@@ -158,7 +158,7 @@ impl StartupText {
         let history = self.history.as_ref();
         let now = history.map(|it| forecast_report(report, it, None)).unwrap_or_default();
         let before = &self.forecast;
-        if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.must_stop) {
+        if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.has_step) {
             labelled(out, output::danger("Warning"), sentence(text))?;
         }
         if let (Some(kill), None) = (&now.killed, &before.killed) {
@@ -178,7 +178,7 @@ impl StartupText {
         let kind = |it: &Forecast| Some(it.advice.as_ref()?.split([':', ',']).next()?.to_owned());
         if let Some(text) = &now.advice
             && kind(&now) != kind(before)
-            && self.must_stop != Some(true)
+            && self.has_step != Some(true)
         {
             labelled(out, output::heading("Advice"), sentence(text))?;
         }

@@ -2,6 +2,7 @@
 
 mod read_ahead;
 mod search;
+mod unlogged;
 
 use std::io;
 use std::path::Path;
@@ -59,7 +60,6 @@ pub enum Origin {
 
 /// Watches one startup.
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct BootWatch {
     process: Option<ProcessIdentity>,
     /// The start time of the process in Unix ms.
@@ -78,8 +78,7 @@ pub struct BootWatch {
     reported: Reported,
     /// Searches for a better log, unless the operator named one.
     search: Option<LogSearch>,
-    /// Whether only its open port shows that the broker is up.
-    is_up_unlogged: bool,
+    signs: unlogged::ProcessSigns,
     pub(crate) strays: Option<StrayFilter>,
 }
 
@@ -131,7 +130,7 @@ impl BootWatch {
             gauges: Gauges::default(),
             reported: Reported::default(),
             search: None,
-            is_up_unlogged: false,
+            signs: unlogged::ProcessSigns::default(),
             strays: None,
         }
     }
@@ -199,10 +198,11 @@ impl BootWatch {
     fn present<'a>(&self, boots: &'a Boots) -> Option<&'a Boot> {
         let boot = boots.last()?;
         // A process that has not logged yet is not one of the startups in the rotated files.
-        if self.process.is_some() && self.events.is_silent() && !self.is_up_unlogged {
+        if self.process.is_some() && self.events.is_silent() && !self.signs.is_only_source {
             return None;
         }
-        match (self.began_ms, boot.began, self.events.zone_ms()) {
+        // A log of warnings has no first line of a process, but it has the fatal error of an earlier one.
+        match (self.began_ms, boot.began.or_else(|| boot.ended_at()), self.events.zone_ms()) {
             (Some(process), Some(began), Some(zone)) => (began.0 - zone >= process - CLOCK_SLACK_MS).then_some(boot),
             _ => Some(boot),
         }
@@ -226,6 +226,7 @@ impl BootWatch {
             self.log_at = Some(now);
         }
         if is_running == Some(true) {
+            self.add_unlogged();
             self.search_log();
         }
         self.gauges.take(self.metrics.as_ref(), now);

@@ -6,27 +6,32 @@ use super::{BootWatch, Origin, PROC};
 use crate::observe::boot::event_source::EventSource;
 use crate::observe::boot::log_file::LogSearch;
 use crate::observe::boot::meter::BootMeter;
-use crate::observe::boot::open_files::is_listening;
-use crate::observe::server_log::{Boot, BootEvent, Boots, LineTime, LogSource, Symptoms, TimedEvent};
+use crate::observe::server_log::{Boot, BootEnd, BootPhase, Boots, LogSource, Symptoms};
 
 impl BootWatch {
-    /// Makes the watch switch to a better log when the process opens one. The broker opens `ports` once it is up.
-    pub(crate) fn follow_process_log(&mut self, ports: Vec<u16>) {
-        self.search = Some(LogSearch::new(ports));
+    /// Makes the watch switch to a better log when the process opens one.
+    pub(crate) fn follow_process_log(&mut self) {
+        self.search = Some(LogSearch::new());
     }
 
     /// Returns what the log shows about a broker that was up.
     pub(crate) fn symptoms(&mut self) -> Option<&Symptoms> {
+        // Such lines show neither a step of a startup nor a failure, so a startup would be a guess.
+        let is_routine = self.boot().is_some_and(|it| {
+            it.phase == BootPhase::Starting
+                && it.incarnation.is_none()
+                && it.refused == 0
+                && it.end_if_gone() == BootEnd::Killed
+        });
         match &mut self.events {
-            EventSource::Log(log) => Some(log.symptoms()).filter(|it| it.is_serving),
+            EventSource::Log(log) => Some(log.symptoms()).filter(|it| it.is_serving || is_routine),
             EventSource::Signs(_) => None,
         }
     }
 
-    /// Switches to a better log, and ends a startup that the log does not have because it was rotated away.
+    /// Switches to a better log.
     pub(super) fn search_log(&mut self) {
         let has_ended = self.boot().is_some_and(|boot| boot.end.is_some());
-        let is_logged = self.boot().is_some_and(|boot| boot.began.is_some());
         let search = self.search.as_mut().filter(|it| it.is_due() && !has_ended);
         let Some((search, process)) = search.zip(self.process) else {
             return;
@@ -41,13 +46,6 @@ impl BootWatch {
         if let Some(log) = better.and_then(|path| LogSource::file(&path).ok()) {
             self.events = EventSource::Log(Box::new(log));
             self.boots = Boots::default();
-        } else if current.is_some() && !is_logged && is_listening(proc, process.pid, &search.ports) {
-            let (time, event) = (LineTime::UNKNOWN, BootEvent::Started);
-            if self.boot().is_none() {
-                self.boots = Boots::default();
-            }
-            self.boots.take(TimedEvent { time, event });
-            self.is_up_unlogged = true;
         }
     }
 

@@ -22,8 +22,24 @@ impl Boot {
         self.end.clone().unwrap_or_else(|| {
             let last_error = || self.failure.last_error(&self.troubles, self.last?);
             let cause = self.hang().or_else(last_error);
-            cause.map_or(BootEnd::Killed, |cause| BootEnd::Died { cause })
+            // Opening takes a moment, and a log need not have the line that ends it.
+            let silent = if self.phase == BootPhase::Opening { BootEnd::Up } else { BootEnd::Killed };
+            cause.map_or(silent, |cause| BootEnd::Died { cause })
         })
+    }
+
+    /// Checks whether `next` is an event of a broker that is up, although no line has said that it started.
+    pub(super) fn is_up_before(&self, next: &super::TimedEvent) -> bool {
+        const MAX_OPENING_MS: i64 = 10_000;
+        let is_later = self.last.is_some_and(|last| next.time.0.saturating_sub(last.0) > MAX_OPENING_MS);
+        self.phase == BootPhase::Opening
+            && match &next.event {
+                BootEvent::Signal(_) | BootEvent::Version(_) => true,
+                BootEvent::Fatal(text) | BootEvent::Error(text) => {
+                    is_later && !text.contains("startup") && !text.contains("waiting for")
+                }
+                _ => is_later,
+            }
     }
 
     /// Records the outcome, once. Later lines belong to the running broker or to its shutdown.

@@ -247,6 +247,9 @@ impl Boot {
     }
 
     fn take(&mut self, timed: TimedEvent) {
+        if self.is_up_before(&timed) {
+            self.close(BootEnd::Up);
+        }
         self.last = Some(timed.time);
         if let BootEvent::Cause(exception) = timed.event {
             return self.take_exception(exception);

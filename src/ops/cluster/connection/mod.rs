@@ -161,6 +161,15 @@ impl BlockingClient {
         Self::of_live(live_client(context, candidate)?)
     }
 
+    /// Returns a client of the cluster of a broker that is open already.
+    pub(crate) fn of_host(host: &crate::host::Host) -> Result<Self, OpError> {
+        Self::of_live(live_client_with(
+            host.context(),
+            Ok(host.candidate.clone()),
+            host.current_topics().image.clone(),
+        )?)
+    }
+
     pub(crate) fn of_live(live: LiveClient) -> Result<Self, OpError> {
         let LiveClient { client, found_by, node_id, host } = live;
         Ok(Self { client, found_by, node_id, host, runtime: runtime()? })

@@ -62,10 +62,10 @@ pub(crate) struct WatchRequest<'a> {
 pub(crate) enum Update<'a> {
     /// The broker is stopped, for this reason.
     LastStop(&'a LastStop),
-    /// The verdict has changed. Without a step that stops the broker, the step is to wait.
+    /// The verdict has changed. Without a `step`, the step is to wait.
     Verdict {
         text: &'a str,
-        stop: Option<&'a str>,
+        step: Option<&'a str>,
     },
     WaitingForProcess,
     /// The server log has no line about this startup yet.
@@ -127,13 +127,18 @@ pub(crate) fn follow_startup(
         Some(Err(_)) if request.log.is_some() => None,
         dirs => dirs.transpose()?,
     };
-    let ports = host.map_or_else(Vec::new, |it| client_ports(&it.candidate.broker));
+    let was_up = request.log.is_some()
+        && origin == Origin::Own
+        && process.is_some()
+        && host.is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting)));
+    // The named log of a broker that was up already is explained, so no port is awaited.
+    let ports = host.filter(|_| !was_up).map_or_else(Vec::new, |it| client_ports(&it.candidate.broker));
     let watch = start_watch(WatchSetup {
         process,
         log,
         origin,
         dirs,
-        ports: ports.clone(),
+        ports,
         agents: match agent {
             Some(agent) => vec![agent],
             None => process.map(metrics_agents).unwrap_or_default(),
@@ -142,7 +147,7 @@ pub(crate) fn follow_startup(
     let mut watch = watch.map_err(cannot_watch)?;
     watch.strays = host.and_then(super::strays::filter);
     if request.log.is_none() {
-        watch.follow_process_log(ports);
+        watch.follow_process_log();
     }
     if let Some(why) = watch.no_log() {
         listener(Update::WithoutLog(why))?;
@@ -152,10 +157,7 @@ pub(crate) fn follow_startup(
         context,
         candidate: host.map(|host| host.candidate.clone()).or(candidate),
         saw_locks_released: false,
-        was_up: request.log.is_some()
-            && origin == Origin::Own
-            && process.is_some()
-            && host.is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting))),
+        was_up,
         verdict,
         until_in_sync: request.until_in_sync,
         watch,
@@ -212,7 +214,7 @@ fn wait_for_log(
                 listener(Update::LastStop(stop))?;
             }
             if let Some(step) = stop_first(&broker.host, &report) {
-                listener(Update::Verdict { text: &start_headline(&report), stop: step.text().as_deref() })?;
+                listener(Update::Verdict { text: &start_headline(&report), step: step.text().as_deref() })?;
             }
         }
         listener(Update::WaitingForProcess)?;

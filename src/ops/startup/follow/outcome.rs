@@ -7,7 +7,7 @@ use crate::host::HostAccess;
 use crate::observe::BootReport;
 use crate::observe::KernelKill;
 use crate::observe::server_log::BootProblem;
-use crate::observe::server_log::{Boot, BootEnd, LineTime};
+use crate::observe::server_log::{Boot, BootEnd, CauseKind, LineTime};
 use crate::ops::diagnosis::{diagnose, diagnose_log};
 use crate::ops::startup::causes::causes;
 use crate::ops::{ErrorCode, Exit, OpError};
@@ -23,20 +23,30 @@ pub(super) fn is_startup(boot: &Boot) -> bool {
         || boot.fatal_error().is_some_and(|it| it.contains("startup"))
 }
 
+/// Checks whether the lines of `boot` end in an error that a running broker can log too.
+fn is_fragment(boot: &Boot) -> bool {
+    let is_possible = |cause: &str| !cause.contains("Exiting Kafka") && CauseKind::of(cause) != CauseKind::Registration;
+    !is_startup(boot)
+        && boot.hang().is_none()
+        && matches!(boot.end_if_gone(), BootEnd::Died { cause } if is_possible(&cause))
+}
+
 impl Follower<'_, '_> {
     /// Checks whether the log begins after the startup, and no startup is awaited.
     pub(super) fn is_log_of_running_broker(&mut self) -> bool {
         let has_ended = self.watch.boot().is_some_and(|it| it.end.is_some()) || !self.watch.may_grow();
         let is_file = self.watch.is_by_file_alone();
-        if self.watch.boot().is_some_and(is_startup) || self.is_log_of_process() && !self.was_up {
+        let boot = self.watch.boot();
+        // The process outranks a log whose startup has no last line.
+        if self.was_up {
+            return boot.is_none_or(|it| it.end != Some(BootEnd::Up));
+        }
+        if boot.is_some_and(is_startup) || self.is_log_of_process() {
             return false;
         }
         // An open pipe, or a file without a problem, may be watched for the next startup.
-        (has_ended || is_file || self.was_up)
-            && self
-                .watch
-                .symptoms()
-                .is_some_and(|log| has_ended || self.was_up || !diagnose_log(self.context, log).is_empty())
+        (has_ended || is_file)
+            && self.watch.symptoms().is_some_and(|log| has_ended || !diagnose_log(self.context, log).is_empty())
     }
 
     /// Ends the watch of a log without a startup. Only its losses are listed, because the diagnoses sum up its errors.
@@ -148,6 +158,8 @@ impl Follower<'_, '_> {
             Evidence::NoLog
         } else if !self.is_log_of_process() && self.watch.boot().is_some_and(|it| it.last == Some(LineTime::UNKNOWN)) {
             Evidence::Excerpt
+        } else if !self.is_log_of_process() && self.watch.boot().is_some_and(is_fragment) {
+            Evidence::Fragment
         } else if self.saw_locks_released {
             Evidence::Locks
         } else if self.watch.is_by_file_alone() {

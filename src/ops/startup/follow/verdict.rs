@@ -8,15 +8,16 @@ use crate::check::health::startup::StartupCheck;
 use crate::check::health::{HealthFacts, ProcessPhase, Startup};
 use crate::check::judge_process;
 use crate::check::label::Label;
-use crate::check::step::NextStep;
+use crate::check::step::{NextStep, StepKind};
 use crate::host::Host;
-use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, History};
 use crate::ops::check::StartupChecker;
 use crate::ops::offline::repeated_options;
 use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, OpError};
 use crate::present::health::{health_headline, health_step};
+use crate::present::urgency::Urgency;
+use crate::terms::Timestamp;
 
 /// How long the first verdict waits for the check.
 const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
@@ -27,6 +28,7 @@ pub(super) struct VerdictWatch {
     checker: Option<(StartupChecker, Receiver<StartupCheck>)>,
     check: Option<StartupCheck>,
     history: History,
+    watched_since: Option<Timestamp>,
     shown: Option<(Label, NextStep)>,
 }
 
@@ -61,11 +63,15 @@ impl VerdictWatch {
         if let Some(history) = report.and_then(|it| it.history.as_ref()) {
             self.history.clone_from(history);
         }
-        self.checker.take_if(|_| report.is_some_and(|it| it.phase > BootPhase::Loading));
+        self.checker.take_if(|_| report.is_some_and(|it| it.end.is_some()));
         let check = self.check.as_ref().filter(|_| is_ours);
         let (phase, startup) = match report {
             Some(report) if report.end.is_none() => {
-                (ProcessPhase::Running, Some(Startup { report, history: &self.history, problems: &[] }))
+                let (now, watched_since) = (report.at, *self.watched_since.get_or_insert(report.at));
+                (
+                    ProcessPhase::Running,
+                    Some(Startup { report, history: &self.history, problems: &[], watched_since, now }),
+                )
             }
             None if check.is_some() => (ProcessPhase::Launching, None),
             _ => return Ok(()),
@@ -73,12 +79,12 @@ impl VerdictWatch {
         let health = judge_process(&HealthFacts { phase, startup, check, ..HealthFacts::default() }, None);
         let step = health_step(&health);
         let now = Some((health.label, step.clone()));
-        let is_ordinary = !step.is_stop() && self.shown.is_none() && self.history.failed.len() < 2;
+        let is_ordinary = health.urgency != Urgency::Danger && self.shown.is_none() && self.history.failed.len() < 2;
         if is_ordinary || self.shown == now {
             return Ok(());
         }
         self.shown = now;
-        let command = step.text_with(&repeated_options(context)).filter(|_| step.is_stop());
-        listener(Update::Verdict { text: &health_headline(&health), stop: command.as_deref() })
+        let command = step.text_with(&repeated_options(context)).filter(|_| step.kind != StepKind::FollowStartup);
+        listener(Update::Verdict { text: &health_headline(&health), step: command.as_deref() })
     }
 }

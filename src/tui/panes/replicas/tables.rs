@@ -69,12 +69,17 @@ impl<'a> Tables<'a> {
         } else {
             Cell::text(broker.id.to_string(), theme.text)
         };
-        let (in_sync, replicas) = (broker.in_sync, broker.replicas);
+        let replicas = broker.replicas;
+        let (in_sync, share) = if sample.lacks_quorum() {
+            (0, "old".to_owned())
+        } else {
+            (broker.in_sync, format!("{}/{}", count(broker.in_sync), count(replicas)))
+        };
         let points = sample.state.view.replicas.history().broker_points(broker.id);
         vec![
             name,
             notes::cell(sample.broker_label(broker), theme),
-            Cell::text(format!("{}/{}", count(in_sync), count(replicas)), style),
+            Cell::text(share, style),
             Cell::drawn(move |width| gauge(in_sync, replicas, width, bar, theme)),
             Cell::text(lag_size(broker.lag), style),
             Cell::text(lag_count(broker.lag), style),

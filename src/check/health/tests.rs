@@ -1,0 +1,141 @@
+//! The ranks of the rules, on facts that are built by hand.
+
+use serde_json::json;
+
+use super::cluster::{ClusterHealth, Membership};
+use super::diagnosis::{Diagnosis, Harm};
+use super::startup::{Hazard, Reach, StartupCheck};
+use super::{ClusterAnswer, DirSample, Health, HealthCause, HealthFacts, PartitionState, Startup};
+use crate::check::judge_process;
+use crate::check::label::Label;
+use crate::check::step::StepKind;
+use crate::observe::cluster::{BrokerVolume, InSyncIn};
+use crate::observe::server_log::{BootEnd, BootPhase};
+use crate::observe::{Attempt, BootReport, History};
+use crate::plan::volumes::DirState;
+use crate::present::health::health_step;
+use crate::terms::Timestamp;
+
+fn answered(answer: &ClusterHealth) -> HealthFacts<'_> {
+    HealthFacts { cluster: ClusterAnswer::Current(answer), ..HealthFacts::default() }
+}
+
+fn in_sync() -> ClusterHealth {
+    ClusterHealth { node_id: Some(1), membership: Membership::Active, ..ClusterHealth::default() }
+}
+
+/// Four replicas of this broker are outside the ISR.
+fn lagging() -> ClusterHealth {
+    ClusterHealth { under_replicated: 4, behind_here: 4, lagging_broker: Some(1), ..in_sync() }
+}
+
+fn diagnosis(code: &'static str, harm: Harm) -> Diagnosis {
+    Diagnosis::new(code, harm, "", "")
+}
+
+#[test]
+fn a_dead_peer_outranks_the_lag() {
+    let health = judge_process(&answered(&ClusterHealth { dead_peer: Some(2), ..lagging() }), None);
+    let effect = PartitionState::UnderReplicated(4);
+    assert_eq!((health.label, health.also), (Label::Degraded, None));
+    assert_eq!(health.cause, HealthCause::PeerFault { peer: 2, dir: None, effect });
+}
+
+#[test]
+fn a_log_dir_that_only_the_broker_reports_as_offline_outranks_the_lag() {
+    let offline = json!({"broker": 1, "dir": "/d2", "state": "offline", "replicas": 0, "moving_here": 0});
+    let volumes: &[BrokerVolume] = &[serde_json::from_value(offline).unwrap()];
+    let diagnoses = &[diagnosis(Diagnosis::FOLLOWER_STALLED, Harm::Risk)];
+    let health = judge_process(&HealthFacts { volumes, diagnoses, ..answered(&lagging()) }, None);
+    assert_eq!(health.cause, HealthCause::FailedDir { dir: "/d2".into(), state: DirState::Offline });
+    assert_eq!(health.also, None);
+}
+
+#[test]
+fn a_lost_quorum_outranks_whatever_the_old_isr_shows() {
+    let diagnoses = &[diagnosis("writes_refused", Harm::Outage), diagnosis(Diagnosis::QUORUM_LOST, Harm::Outage)];
+    for answer in [in_sync(), ClusterHealth { dead_peer: Some(2), ..lagging() }] {
+        let health = judge_process(&HealthFacts { diagnoses, ..answered(&answer) }, None);
+        assert_eq!((health.diagnosis(), &health.also), (diagnoses.last(), &None));
+    }
+}
+
+#[test]
+fn an_isr_that_no_controller_confirms_is_no_all_clear() {
+    for (unconfirmed_peer, label) in [(None, Label::Healthy), (Some(2), Label::Unknown)] {
+        assert_eq!(judge_process(&answered(&ClusterHealth { unconfirmed_peer, ..in_sync() }), None).label, label);
+    }
+}
+
+#[test]
+fn a_replica_of_a_live_peer_is_catching_up() {
+    let answer = ClusterHealth { under_replicated: 1, lagging_broker: Some(2), ..in_sync() };
+    assert_eq!(judge_process(&answered(&answer), None).label, Label::CatchingUp);
+}
+
+#[test]
+fn only_a_shrinking_lag_is_waited_for() {
+    for (estimate, label, waits) in [
+        (InSyncIn::Seconds(30), Label::CatchingUp, true),
+        (InSyncIn::Unknown, Label::CatchingUp, false),
+        (InSyncIn::Never, Label::Degraded, false),
+    ] {
+        let health = judge_process(&HealthFacts { in_sync_in: Some(estimate), ..answered(&lagging()) }, None);
+        assert_eq!((health.label, health_step(&health).text().unwrap().starts_with("Wait")), (label, waits));
+    }
+    let diagnoses = &[diagnosis(Diagnosis::FOLLOWER_STALLED, Harm::Risk)];
+    assert_eq!(judge_process(&HealthFacts { diagnoses, ..answered(&lagging()) }, None).label, Label::Degraded);
+}
+
+#[test]
+fn a_fenced_broker_outranks_the_under_replication_that_follows_from_it() {
+    let health = judge_process(&answered(&ClusterHealth { membership: Membership::Fenced, ..lagging() }), None);
+    assert_eq!((health.cause, health.also), (HealthCause::Absent(Membership::Fenced), None));
+}
+
+#[test]
+fn the_preflight_rules_overrule_the_measured_space() {
+    let dir = DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(0), pressure: None };
+    let answer = in_sync();
+    let facts = HealthFacts { dirs: vec![dir], ..answered(&answer) };
+    assert_eq!(judge_process(&facts, None).label, Label::DiskFull);
+    assert_eq!(judge_process(&facts, Some(&[])).label, Label::Healthy);
+}
+
+/// Judges a startup at second `now`, after `failures`. Its recovery threads last read at second 100.
+fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) -> Health {
+    let report = json!({
+        "at": 100_000, "began": 0, "phase": phase, "dirs": [], "works": [], "finished": [], "segments_done": 0,
+        "troubles": [], "refused": 0, "sources": [{"source": "threads", "at": 100_000}],
+    });
+    let report: &BootReport = &serde_json::from_value(report).unwrap();
+    let failed = failures.iter().map(|cause| Attempt {
+        began: None,
+        lasted_ms: None,
+        logs: (1, 5),
+        end: BootEnd::Died { cause: (*cause).to_owned() },
+    });
+    let history = &History { failed: failed.collect(), ..History::default() };
+    let check = StartupCheck { hazards, is_clean: false, stop_command: None, pid: None, lost_quorum: None };
+    let startup = Startup { report, history, problems: &[], watched_since: Timestamp(0), now: Timestamp(now * 1000) };
+    judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
+}
+
+#[test]
+fn a_startup_that_stands_still_is_not_waited_for() {
+    for phase in [BootPhase::Starting, BootPhase::Loading, BootPhase::CatchingUp] {
+        for (now, waits) in [(110, true), (300, false)] {
+            assert_eq!(health_step(&startup(phase, now, &[], vec![])).kind == StepKind::FollowStartup, waits);
+        }
+    }
+}
+
+#[test]
+fn a_cause_is_gone_only_once_the_facts_show_it() {
+    let denied = &["java.nio.file.AccessDeniedException: /d/t-0"; 3];
+    assert_eq!(startup(BootPhase::Loading, 101, denied, vec![]).label, Label::CrashLoop);
+    assert_eq!(startup(BootPhase::CatchingUp, 101, denied, vec![]).label, Label::Starting);
+    let full = &["java.io.IOException: No space left on device"; 3];
+    let still_full = vec![Hazard { reason: String::new(), reach: Reach::Whole }];
+    assert!(health_step(&startup(BootPhase::CatchingUp, 101, full, still_full)).is_stop());
+}

@@ -1,0 +1,102 @@
+//! Notes what earlier actions have left: a loss that nobody has reviewed, a quota, or a setting that is gone.
+
+use std::collections::BTreeSet;
+
+use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::cluster::MetadataImage;
+use crate::engine::{Confirmed, JobOutcome, JobState, LiveStore, PlanStore};
+use crate::host::Host;
+use crate::ops::clock;
+use crate::ops::offline::planning_options;
+use crate::plan::loss::Cause;
+use crate::plan::{LiveAction, LivePlan, PlanKind};
+use crate::present::account::entries_text;
+use crate::present::admin::report::readable_description;
+use crate::present::replicas::rounded;
+use crate::present::text::{date_time, rate};
+use crate::terms::CommandLine;
+
+/// A loss is named for this many seconds, which is Kafka's default retention.
+const LOSS_SECONDS: u64 = 7 * 86_400;
+/// A change has reached the metadata log of a broker within this many ms, even if the clocks differ a little.
+const ARRIVAL_MS: i64 = 10_000;
+
+/// Returns a note for each recent recovery that lost records under `--yes-to-all`, and was not undone.
+pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
+    let (context, mut seen) = (host.context(), BTreeSet::new());
+    let jobs = host.jobs(context).filter(|it| {
+        matches!(it.state, JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
+            && clock::now().seconds_since(it.spec.started_at) < LOSS_SECONDS
+    });
+    let notes = jobs.map(|it| it.spec).filter_map(|job| {
+        // The newest job comes first, so an undo comes before its plan.
+        let is_newest = seen.insert(job.undoes.as_ref().unwrap_or(&job.plan).clone());
+        if !is_newest || job.undoes.is_some() || job.confirmed != Confirmed::YesToAll {
+            return None;
+        }
+        let store = PlanStore::new(&context.settings.state_dir.as_ref()?.value);
+        let account = store.saved_loss(&job.plan)?;
+        let lost = account.entries.iter().filter(|it| matches!(it.cause, Cause::Plan | Cause::AlreadyLost));
+        let lost: Vec<_> = lost.filter(|it| it.is_data_loss()).collect();
+        if lost.is_empty() || store.find(&job.plan).ok()?.plan.act != PlanKind::Recover {
+            return None;
+        }
+        let at = date_time(job.started_at, &jiff::tz::TimeZone::system());
+        let reason = format!("An unattended recovery at {at} accepted the loss of {}.", entries_text(&lost));
+        let step = format!("See what it did: {}", CommandLine::audit().with(&planning_options(context)));
+        Some(Diagnosis::new("loss_accepted", Harm::Note, reason, step))
+    });
+    notes.collect()
+}
+
+/// Compares the temporary changes that were made from this host with the cluster's metadata.
+pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    let Some(image) = facts.image.as_deref().filter(|_| !facts.host.topics().is_zookeeper) else {
+        return Vec::new();
+    };
+    let (options, state_dir) = (planning_options(facts.context), facts.context.settings.state_dir.iter());
+    let mut changes: Vec<_> = state_dir.flat_map(|it| LiveStore::new(&it.value).temporary_changes()).collect();
+    changes.retain(|it| !it.plan.is_for_another(facts.host.identity.cluster_id.as_deref()));
+    // A later change of the same topic or client holds the way back to an earlier one.
+    let (active, replaced): (Vec<_>, Vec<_>) = changes.iter().partition(|change| {
+        let mut related = changes.iter().filter(|it| it.plan.keep_request() == change.plan.keep_request());
+        related.any(|it| image.timestamp.0 < it.since.saturating_add(ARRIVAL_MS) || holds(&it.plan, image))
+    });
+    let replaced = replaced.into_iter().filter_map(|it| {
+        let reason = format!("This temporary change is no longer in effect: {}.", readable_description(&it.plan));
+        let step =
+            format!("To plan the value from before it: {}", it.plan.restore_request()?.command_line().with(&options));
+        Some(Diagnosis {
+            plan: Some(it.hash.clone()),
+            ..Diagnosis::new(Diagnosis::SETTING_REPLACED, Harm::Note, reason, step)
+        })
+    });
+    // krescue on another host may have set it, or the operator has kept it.
+    let is_listed = active.iter().any(|it| matches!(it.plan.act, LiveAction::ProducerQuota { client_id: None, .. }));
+    let quota = producer_quota(image, None).filter(|_| !is_listed).map(|limit| {
+        let reason = format!("A quota limits each producer without its own to {} per broker.", rate(limit));
+        let step =
+            format!("If krescue set it in an emergency, {} on that host shows how to lift it.", CommandLine::status());
+        Diagnosis::new("producer_quota", Harm::Note, reason, step)
+    });
+    replaced.chain(quota).collect()
+}
+
+fn holds(plan: &LivePlan, image: &MetadataImage) -> bool {
+    match &plan.act {
+        LiveAction::TopicConfigs { topic, changes } => {
+            changes.iter().any(|it| image.topic_config(topic, &it.key) == it.value.as_deref())
+        }
+        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+            producer_quota(image, client_id.as_deref()) == *bytes_per_s
+        }
+        _ => true,
+    }
+}
+
+/// Returns the bytes per second of a client id, or of the default one.
+fn producer_quota(image: &MetadataImage, client_id: Option<&str>) -> Option<u64> {
+    let entity = [("client-id".to_owned(), client_id.map(str::to_owned))];
+    image.quotas().find(|it| *it.0 == entity)?.1.get("producer_byte_rate").copied().map(rounded)
+}

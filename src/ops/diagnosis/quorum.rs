@@ -1,0 +1,42 @@
+//! Reads what a running node shows about its controllers. While its metadata log grows, that takes one listing.
+
+use std::time::Duration;
+
+use super::{client, last_write};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::quorum::{ControllerAnswer, MAX_SILENCE_SECONDS, QuorumFacts};
+use crate::host::Host;
+use crate::host::ports::{Ports, controllers};
+use crate::ops::clock;
+use crate::ops::startup::catch_up::metadata_dir;
+use crate::present::replication::quorum_lost;
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
+    let silence = || Some(clock::now().seconds_since(last_write(&metadata_dir(host)?)?));
+    // A broker that is migrating has a metadata log too.
+    let topics = Some(host.topics()).filter(|it| !it.is_zookeeper && silence() >= Some(MAX_SILENCE_SECONDS))?;
+    let state = topics.node.as_ref().and_then(|it| it.quorum.as_ref()?.as_ref().ok());
+    let controllers = controllers(&host.candidate.broker, Ports::Try);
+    let facts = QuorumFacts {
+        is_leaderless: state.is_some_and(|it| it.leader_id < 0),
+        controllers: controllers.len(),
+        unreachable: controllers.into_iter().filter(|it| it.refused.is_some()).map(|it| it.address).collect(),
+        answer: ask_controller(host).unwrap_or_default(),
+        // A leader may have been elected in the meantime.
+        silent_seconds: silence()?,
+    };
+    facts.is_lost().then(|| quorum_lost(&facts))
+}
+
+fn ask_controller(host: &Host) -> Option<ControllerAnswer> {
+    let live = client(host)?;
+    live.run(async {
+        tokio::time::timeout(ANSWER_TIMEOUT, live.client.metadata(Some(&[]))).await.ok()?.ok()?;
+        match tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await {
+            Ok(answer) => answer.ok().map(|_| ControllerAnswer::Answered),
+            Err(_) => Some(ControllerAnswer::TimedOut),
+        }
+    })
+}

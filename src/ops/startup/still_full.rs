@@ -1,0 +1,37 @@
+//! Finds the volumes that have not been freed since Kafka ran out of space.
+
+use super::last_stop::last_logged_run;
+use crate::check::health::startup::freed_threshold;
+use crate::disk::VolumeSpace;
+use crate::engine::PlanStore;
+use crate::host::Host;
+use crate::plan::PlanKind;
+use crate::plan::preflight::SpaceNeed;
+use crate::terms::Timestamp;
+
+/// Returns the free bytes that `volume` needs, if it is as full as when startups failed on it.
+pub(crate) fn need_after_failures(host: &Host, volume: &SpaceNeed) -> Option<u64> {
+    // The server log is read only for a full volume.
+    let needed = unmet_threshold(volume)?;
+    let failed_at = last_logged_run(host).ok()??.0.out_of_space_at?;
+    (!has_cleanup_since(host, volume, failed_at)).then_some(needed)
+}
+
+/// Checks whether nothing has freed `volume` since it was full at `since`.
+pub(super) fn is_still_full(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
+    unmet_threshold(volume).is_some() && !has_cleanup_since(host, volume, since)
+}
+
+fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {
+    Some(freed_threshold(VolumeSpace::of(volume.dirs.first()?).ok()?.total)).filter(|needed| volume.free < *needed)
+}
+
+/// A cleanup may not reach the threshold. Only another startup can show whether it has freed enough.
+fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
+    let context = host.context();
+    let jobs = host.jobs(context).take_while(|it| it.spec.started_at >= since && it.spec.undoes.is_none());
+    let plans =
+        jobs.filter_map(|job| PlanStore::new(&context.settings.state_dir.as_ref()?.value).find(&job.spec.plan).ok());
+    let mut cleaned = plans.filter(|it| it.plan.act == PlanKind::CleanUp).flat_map(|it| it.plan.log_dirs);
+    cleaned.any(|it| volume.dirs.contains(&it.path) && !it.partitions.is_empty())
+}
