@@ -127,6 +127,8 @@ pub(crate) enum StartCause {
     },
     Refill,
     LastStop,
+    /// Nothing is wrong, but Kafka must fetch the partitions of a whole log dir.
+    NewDisk,
     Caution {
         warnings: usize,
         unchecked: usize,
@@ -153,7 +155,11 @@ impl Assessment {
             .or_else(|| Some((StartCause::Unreadable, unchecked.iter().copied().find(|it| is_unreadable(it))?)))
             .or_else(|| damage.first().map(|it| (StartCause::Damage { more: damage.len() - 1 }, *it)))
             .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
-            .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)));
+            .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)))
+            .or_else(|| {
+                let note = with(Impact::Note).iter().find(|it| it.kind() == ProblemKind::NewDisk)?;
+                (verdict == StartVerdict::SafeToStart).then_some((StartCause::NewDisk, *note))
+            });
         if let Some((cause, problem)) = main {
             return Self { verdict, cause, problem: Some(problem.clone()) };
         }

@@ -65,6 +65,7 @@ pub(crate) fn cause_statements(assessment: &Assessment) -> Vec<String> {
         }
         StartCause::Refill => format!("the volume of {place} may soon be full"),
         StartCause::LastStop => "the broker failed the last time, and the cause may remain".to_owned(),
+        StartCause::NewDisk => "a log dir was replaced or removed, so Kafka will fetch its partitions again".to_owned(),
         StartCause::Caution { warnings, unchecked } => caution_reason(*warnings, *unchecked),
     };
     vec![statement]

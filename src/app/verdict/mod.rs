@@ -226,7 +226,12 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let phase = running::phase(state);
     let (text, urgency) = match world.presence()? {
         Presence::Down => {
-            let stops = || world.logs.dirs.iter().map(|dir| dir.stop);
+            // A new disk has no marker, but no partition to recover either.
+            let is_new = |dir: usize| world.logs.rows().all(|row| row.dir != dir);
+            let stops = || {
+                let all = world.logs.dirs.iter().map(|dir| dir.stop).enumerate();
+                all.filter(|(dir, stop)| *stop != Some(StopState::Unclean) || !is_new(*dir)).map(|(_, stop)| stop)
+            };
             let is_unclean = stops().any(|stop| stop == Some(StopState::Unclean));
             // Log dirs that were only formatted look like those of a crash.
             if is_unclean && world.logs.rows().all(|row| row.dir_name == METADATA_LOG_DIR) {

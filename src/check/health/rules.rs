@@ -146,7 +146,10 @@ fn stalled_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 fn after_failures(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let Startup { report, history, .. } = facts.starting()?;
     let description = crash_loop_of(report, history)?;
-    Some(if history.failed.iter().rev().take(2).all(|it| is_overcome(it, report, facts.check)) {
+    // A single kill after an error is how an operator ends the loop.
+    let was_ended =
+        matches!(history.failed.as_slice(), [.., before, last] if last.was_killed() && !before.was_killed());
+    Some(if history.failed.iter().rev().take(2).skip(was_ended.into()).all(|it| is_overcome(it, report, facts.check)) {
         HealthCause::FailuresOvercome { failed: history.failed.len(), progress: StartupProgress::of(report) }
     } else {
         HealthCause::CrashLoop { history: description }
@@ -211,8 +214,10 @@ fn diagnosis(Known { facts, .. }: Known<'_>, matches: impl Fn(&Diagnosis) -> boo
 /// Returns the other broker that is down or has lost a log dir, if partitions suffer from it.
 fn peer_fault(Known { facts, .. }: Known<'_>, effect: PartitionState) -> Option<HealthCause> {
     let health = facts.answer().filter(|_| effect != PartitionState::UnderReplicated(0))?;
-    let is_missed =
-        |id| Some(id) != health.node_id && facts.replicas.iter().any(|it| it.broker == id && it.concerns(health.node_id) && it.needs_attention());
+    let is_missed = |id| {
+        Some(id) != health.node_id
+            && facts.replicas.iter().any(|it| it.broker == id && it.concerns(health.node_id) && it.needs_attention())
+    };
     let with_dir =
         || offline_volumes(facts).find(|it| is_missed(it.broker)).map(|it| (it.broker, Some(it.dir.clone())));
     let (peer, dir) = health.dead_peer.map(|id| (id, None)).or_else(with_dir)?;

@@ -185,7 +185,7 @@ impl Dashboard {
             }
             CheckMessage::PresenceChanged => {
                 self.stop_check();
-                self.start_inspection(Purpose::Again);
+                self.inspect_new_presence();
             }
             CheckMessage::Failed(cause) => {
                 self.check.worker = None;

@@ -177,7 +177,15 @@ impl Dashboard {
             self.update(AppEvent::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
             self.stop_reading();
-            self.start_inspection(Purpose::Again);
+            self.inspect_new_presence();
         }
+    }
+
+    /// The verdict on a stopped broker is void once a process appears, so it is not shown during the inspection.
+    pub(super) fn inspect_new_presence(&mut self) {
+        if self.is_broker_down() {
+            self.update(AppEvent::CheckStarted);
+        }
+        self.start_inspection(Purpose::Again);
     }
 }

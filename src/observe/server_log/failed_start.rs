@@ -54,6 +54,7 @@ impl FailedStart {
             run: LastRun {
                 end: RunEnd::Error(cause),
                 began_at: None,
+                earlier_error: None,
                 out_of_space_at: None,
                 at,
                 written_at: at,

@@ -44,6 +44,8 @@ pub(crate) struct LastRun {
     pub(crate) began_at: Option<Timestamp>,
     /// When Kafka last ran out of space, if that keeps it from starting or from staying up.
     pub(crate) out_of_space_at: Option<Timestamp>,
+    /// The error of the run before, if this startup was ended from outside. An operator does that to a crash loop.
+    pub(crate) earlier_error: Option<String>,
     /// The time at which the log was last written.
     pub(crate) written_at: Timestamp,
     /// The number of startups in a row that did not finish, this one included. It is 0 if the broker was up.
@@ -55,6 +57,15 @@ pub(crate) struct LastRun {
 }
 
 impl LastRun {
+    /// Returns the newest error that no finished startup has followed.
+    pub(crate) fn error(&self) -> Option<&str> {
+        match &self.end {
+            RunEnd::Error(cause) => Some(cause),
+            RunEnd::Signal(_) | RunEnd::Silent => self.earlier_error.as_deref(),
+            RunEnd::Clean => None,
+        }
+    }
+
     /// Checks whether the broker stopped because a disk failed a call.
     pub(crate) fn ended_with_disk_error(&self) -> bool {
         const ERRORS: [&str; 3] = ["Input/output error", "I/O error", "Structure needs cleaning"];
@@ -90,7 +101,13 @@ impl LastRun {
         let all = || boots.all().iter().rev();
         let failed = all().take_while(|boot| !is_dated || is_unfinished(boot));
         let named = all().find(|boot| !boot.dirs.is_empty());
+        let was_ended = !matches!(end, RunEnd::Error(_)) && boots.last().is_some_and(is_unfinished);
+        let earlier_error = match all().nth(1).filter(|_| was_ended).map(|boot| end_of_boot(boot, false).0) {
+            Some(RunEnd::Error(cause)) => Some(cause),
+            _ => None,
+        };
         Some(Self {
+            earlier_error,
             end,
             at: to_utc(time.unwrap_or(last))?,
             began_at: boots.last().and_then(|it| to_utc(it.began?)),

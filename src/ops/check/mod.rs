@@ -260,7 +260,9 @@ impl Checked {
         let (context, report) = (host.context(), &self.report);
         let of_health = report.health.as_ref().filter(|it| it.label != Label::Healthy).map(health_step);
         let mut chosen = stop_first(host, report).map(Proposal::from);
-        let must_wait = of_health.as_ref().is_some_and(NextStep::is_stop) || report.broker == BrokerState::Starting;
+        let is_busy =
+            |it: &Health| matches!(it.label, Label::Starting | Label::CrashLoop | Label::Stopping | Label::Start(_));
+        let must_wait = report.health.as_ref().is_some_and(is_busy);
         if chosen.is_none() && !must_wait && observer.wants_step() {
             let is_scan = scan.is_some();
             let mut advisor = Advisor::new(context, host, scan, observer);

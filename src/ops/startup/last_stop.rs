@@ -193,11 +193,11 @@ fn cause_now(
         return CauseNow::Outdated(at);
     }
     let cause = match &run.end {
-        RunEnd::Error(cause) => Some(cause),
+        _ if let Some(cause) = run.error() => Some(cause),
         // An operator may stop a startup. Only a supervisor does so again and again.
         RunEnd::Signal(_) if run.failed_startups > 1 => None,
         RunEnd::Silent if run.failed_startups > 0 => None,
-        RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => return CauseNow::NoFailure,
+        _ => return CauseNow::NoFailure,
     };
     if problems.iter().any(|it| Impact::of(it) == Impact::Fatal) {
         return CauseNow::Blocked;

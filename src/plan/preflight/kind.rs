@@ -24,6 +24,8 @@ pub(crate) enum ProblemKind {
     Blocks,
     /// The producers would soon fill a volume.
     Refills,
+    /// A log dir was replaced or removed, and other brokers have its partitions.
+    NewDisk,
     /// The cause of the last failure may remain.
     LastStop,
     /// The unit needs a change before the start. The next check sees whether it was made.
@@ -55,7 +57,7 @@ pub(crate) enum ProblemKind {
 }
 
 impl ProblemKind {
-    const NAMED: [Self; 21] = [
+    const NAMED: [Self; 22] = [
         Self::Log,
         Self::Permissions,
         Self::BatchesUnread,
@@ -64,6 +66,7 @@ impl ProblemKind {
         Self::UnfinishedJob,
         Self::Blocks,
         Self::Refills,
+        Self::NewDisk,
         Self::LastStop,
         Self::Unit,
         Self::Offline,
@@ -90,6 +93,7 @@ impl ProblemKind {
             Self::UnfinishedJob => "unfinished_job",
             Self::Blocks => "blocks",
             Self::Refills => "refills",
+            Self::NewDisk => "new_disk",
             Self::LastStop => "last_stop",
             Self::Unit => "systemd_unit",
             Self::Offline => "offline",

@@ -293,7 +293,7 @@ impl SpaceNeed {
     pub(crate) fn problem(&self, facts: &StartupFacts) -> Option<Problem> {
         let has_failed = self.free < self.after_failures;
         let (at_boot, effect) = if has_failed {
-            (StartupEffect::FailsLater, "The volume is still full since Kafka last ran out of space".to_owned())
+            (StartupEffect::FailsLater, "Kafka will run out of space again".to_owned())
         } else if self.free < self.minimum {
             let effect = if facts.empties_on_io_error() {
                 "empty the segments that it recovers"
@@ -309,7 +309,8 @@ impl SpaceNeed {
             return None;
         };
         let (mount, free) = (self.mount_point.display(), size_text(self.free));
-        let text = format!("{}, but its volume has only {free} free. {effect}.", self.text());
+        let state = if has_failed { "is still full, with" } else { "has" };
+        let text = format!("{}, but its volume {state} only {free} free. {effect}.", self.text());
         let mut next = format!("Free space on {mount} before you start the broker.");
         if self.reserved > 0 {
             next = format!(

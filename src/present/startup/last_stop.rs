@@ -93,14 +93,16 @@ impl LastStop {
             RunEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_of(cause))),
             RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => (event.clone(), event),
         };
-        let more = [repeats(run), evidence(now, zone)].into_iter().flatten();
+        let earlier = run.earlier_error.as_ref().and(run.error());
+        let earlier = earlier.map(|it| sentence(&format!("the run before it failed: {}", root_of(it))));
+        let more = [repeats(run), earlier, evidence(now, zone)].into_iter().flatten();
         let more = more.fold(String::new(), |text, more| format!("{text} {more}"));
         let text = format!("{}{more}", sentence(&whole));
         let may_remain = matches!(now, CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_));
         let next = may_remain.then(|| next(run, &source));
         let problem = next.as_ref().map(|next| Problem {
             rule: ProblemKind::LastStop.name(),
-            ..Problem::new(code(&run.end), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
+            ..Problem::new(code(run), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
         });
         let is_error = matches!(run.end, RunEnd::Error(_));
         let is_outdated = matches!(now, CauseNow::Outdated(_));
@@ -252,8 +254,8 @@ fn evidence(now: &CauseNow, zone: &TimeZone) -> Option<String> {
 }
 
 /// Returns the nearest released code.
-fn code(end: &RunEnd) -> FindingCode {
-    let RunEnd::Error(cause) = end else {
+fn code(run: &LastRun) -> FindingCode {
+    let Some(cause) = run.error() else {
         return FindingCode::HostAdvice;
     };
     match CauseKind::of(cause) {
@@ -267,7 +269,7 @@ fn code(end: &RunEnd) -> FindingCode {
 }
 
 fn next(run: &LastRun, source: &str) -> String {
-    let RunEnd::Error(cause) = &run.end else {
+    let Some(cause) = run.error() else {
         return "Find what ends the broker: a timeout of its unit or pod, or the kernel's OOM killer (dmesg shows it). An offline recovery shortens the startup."
             .to_owned();
     };

@@ -42,7 +42,7 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
         return "The broker is stopped, and has no partitions of topics.".to_owned();
     }
     let dirs = || listing.log_dirs.iter();
-    let history = if dirs().any(|dir| dir.stop == StopState::Unclean) {
+    let history = if dirs().any(|dir| dir.stop == StopState::Unclean && !dir.partitions.is_empty()) {
         " after an unclean shutdown"
     } else if dirs().any(|dir| dir.is_recovered(listing.kafka_version)) {
         ", and was recovered by krescue"

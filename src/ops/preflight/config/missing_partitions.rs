@@ -4,14 +4,15 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use crate::format::meta_properties::MetaProperties;
+use crate::format::quantity::counted;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{DirState, History, LogDirFacts, Problem, StartupEffect, StartupFacts};
+use crate::plan::preflight::{DirState, History, LogDirFacts, Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::terms::{TopicPartition, Uuid};
 
 /// How many partitions a message names.
 const MAX_NAMED: usize = 5;
 
-/// The missing partitions that have no other replica in sync. Kafka fetches the others again.
+/// The missing partitions of a broker. Except for `refetched`, they have no other replica in sync.
 #[derive(Default)]
 struct Missing {
     /// Their log dir is gone.
@@ -19,6 +20,8 @@ struct Missing {
     /// A checkpoint shows that they had records.
     removed: Vec<TopicPartition>,
     unproven: Vec<TopicPartition>,
+    /// The number of those whose log dir is gone, and that Kafka fetches again.
+    refetched: usize,
 }
 
 /// Returns the missing partitions whose records are lost if the broker starts without them.
@@ -47,8 +50,12 @@ fn find_missing(facts: &StartupFacts) -> Missing {
         known.is_some_and(|it| it.leader_epoch.0 == 0) && history.is_new(partition)
     };
     let (mut dropped, mut removed, mut unproven) = (Vec::new(), Vec::new(), Vec::new());
-    for (partition, dir) in missing_sole_replicas(facts) {
-        let list = if dir.as_ref().is_some_and(is_dropped) {
+    let mut refetched = 0;
+    for MissingReplica { partition, dir, is_sole } in missing_replicas(facts) {
+        let list = if !is_sole {
+            refetched += usize::from(dir.as_ref().is_some_and(is_dropped));
+            continue;
+        } else if dir.as_ref().is_some_and(is_dropped) {
             &mut dropped
         } else if history.had_records(&partition) {
             &mut removed
@@ -59,7 +66,7 @@ fn find_missing(facts: &StartupFacts) -> Missing {
         };
         list.push(partition);
     }
-    Missing { dropped, removed, unproven }
+    Missing { dropped, removed, unproven, refetched }
 }
 
 /// Reports the missing partitions.
@@ -67,7 +74,7 @@ pub(super) fn missing_partitions(facts: &StartupFacts) -> Vec<Problem> {
     let Some(file) = &facts.config.file else {
         return Vec::new();
     };
-    let Missing { dropped, removed, unproven } = find_missing(facts);
+    let Missing { dropped, removed, unproven, refetched } = find_missing(facts);
     let dropped = problem(
         &dropped,
         Severity::Loss,
@@ -87,11 +94,24 @@ pub(super) fn missing_partitions(facts: &StartupFacts) -> Vec<Problem> {
         "Partition dirs are missing. No checkpoint shows records in them, so they may be new or empty.",
     );
     let others = [removed, unproven].into_iter().flatten();
-    dropped.into_iter().chain(others.map(|problem| problem.next(restore))).collect()
+    dropped.into_iter().chain(others.map(|problem| problem.next(restore))).chain(new_disk(refetched)).collect()
 }
 
-/// Returns each missing partition whose only in-sync replica is this broker's, with the id of its assigned log dir.
-fn missing_sole_replicas(facts: &StartupFacts) -> Vec<(TopicPartition, Option<Uuid>)> {
+fn new_disk(partitions: usize) -> Option<Problem> {
+    let text = format!("A former log dir held {} that other brokers had in sync.", counted(partitions, "partition"));
+    let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(Severity::Routine);
+    (partitions > 0).then_some(Problem { rule: ProblemKind::NewDisk.name(), ..problem })
+}
+
+struct MissingReplica {
+    partition: TopicPartition,
+    /// The id of its assigned log dir.
+    dir: Option<Uuid>,
+    /// Whether no other replica is in sync.
+    is_sole: bool,
+}
+
+fn missing_replicas(facts: &StartupFacts) -> Vec<MissingReplica> {
     let (Some(image), Some(node)) = (&facts.image, facts.config.node_id) else {
         return Vec::new();
     };
@@ -101,11 +121,11 @@ fn missing_sole_replicas(facts: &StartupFacts) -> Vec<(TopicPartition, Option<Uu
     for (topic, of_topic) in image.topics() {
         for (number, partition) in of_topic.partitions.numbered() {
             if let Some(at) = partition.replicas.iter().position(|id| *id == node)
-                && partition.isr.iter().all(|id| *id == node)
                 && !on_disk.contains(format!("{topic}-{number}").as_str())
             {
                 let dir = partition.directories.get(at).copied();
-                missing.push((TopicPartition::new(topic, *number), dir));
+                let is_sole = partition.isr.iter().all(|id| *id == node);
+                missing.push(MissingReplica { partition: TopicPartition::new(topic, *number), dir, is_sole });
             }
         }
     }
