@@ -23,7 +23,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.zip.CRC32;
@@ -139,6 +141,8 @@ public final class DrillClient {
             // steady TOPIC BYTES_PER_SECOND: writes until "end-steady TOPIC". "acknowledged TOPIC" counts its records.
             case "steady" -> steady.computeIfAbsent(words[1], topic -> new SteadyProducer(this, topic, words[2]).start());
             case "end-steady" -> steady.remove(words[1]).stop();
+            // expiring TOPIC REPLICAS: keeps writing to a new topic whose records expire within seconds. They are not in the ledger.
+            case "expiring" -> writeExpiring(words[1], words[2]);
             case "retention-runs" -> ledger.println(words[0]);
             case "stop" -> stop();
             // commit GROUP PERCENT with-epoch|without-epoch TOPIC..: the group reads that part of each partition.
@@ -226,6 +230,13 @@ public final class DrillClient {
                 acknowledged.incrementAndGet();
             }
         });
+    }
+
+    private void writeExpiring(String topic, String replicas) throws Exception {
+        create(topic, replicas, List.of("retention.ms=10000", "segment.ms=5000"));
+        var producer = new KafkaProducer<>(properties(), new ByteArraySerializer(), new ByteArraySerializer());
+        Runnable write = () -> producer.send(new ProducerRecord<>(topic, new byte[10_000]));
+        Executors.newSingleThreadScheduledExecutor().scheduleAtFixedRate(write, 0, 1, TimeUnit.SECONDS);
     }
 
     private void startLoad(int bytes, List<TopicPartition> partitions) {
@@ -428,6 +439,7 @@ public final class DrillClient {
             properties.put("linger.ms", "10000");
             properties.put("delivery.timeout.ms", "" + REQUEST.toMillis());
             properties.put("max.in.flight.requests.per.connection", "1");
+            properties.put("max.request.size", "2000000");
             properties.put("compression.type", kind.equals("lz4") ? "lz4" : "none");
             if (kind.equals("transactional")) {
                 properties.put("transactional.id", "teller");

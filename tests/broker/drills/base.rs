@@ -3,7 +3,7 @@
 //! | Topic | Replicas | Content |
 //! |---|---|---|
 //! | `orders` | All brokers | Plain records |
-//! | `audit` | One | Plain records |
+//! | `audit` | One, or all in a quorum of three | Plain records |
 //! | `payments` | All brokers | Transactions, a third of them aborted |
 //! | `profiles` | All brokers | Compacted |
 //! | `archive` | All brokers | Compressed, older than Kafka's default retention, and kept for ever |
@@ -49,8 +49,13 @@ fn make(mut cluster: Cluster) {
     for node in &cluster.nodes {
         node.format();
     }
-    cluster.start();
     let shape = cluster.shape;
+    if shape == Shape::Quorum {
+        // The last node has no controller to ask for a controlled shutdown.
+        cluster.start_with(&["controlled.shutdown.enable=false"]);
+    } else {
+        cluster.start();
+    }
     let brokers = cluster.brokers().count();
     let assign = |partitions: usize, replicas: usize| {
         let replicas_of = |first: usize| {
@@ -64,7 +69,7 @@ fn make(mut cluster: Cluster) {
     let client = cluster.client();
     for (topic, partitions, replicas, settings) in [
         ("orders", 3, brokers, kept.as_str()),
-        ("audit", 9, 1, &kept),
+        if shape == Shape::Quorum { ("audit", 3, brokers, &kept) } else { ("audit", 9, 1, &kept) },
         ("payments", 3, brokers, &kept),
         ("profiles", 2, brokers, &format!("{small} cleanup.policy=compact")),
         ("archive", 1, brokers, &kept),
@@ -94,7 +99,7 @@ fn make(mut cluster: Cluster) {
     for node in cluster.nodes.iter_mut().rev() {
         node.stop(match shape {
             Shape::One => Signal::SIGKILL,
-            Shape::Three => Signal::SIGTERM,
+            Shape::Three | Shape::Quorum => Signal::SIGTERM,
         });
     }
 }

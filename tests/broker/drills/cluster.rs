@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use super::intact::{HIGH_WATERMARKS, Intact};
 use super::ledger::Ledger;
+use super::moments::Observer;
+use super::moments::truth::{Cause, Truth};
 use super::node::{Node, POLL_INTERVAL, Role};
 use super::reading::Reading;
 use crate::support::admin::Admin;
@@ -25,6 +27,8 @@ pub(super) enum Shape {
     One,
     /// Brokers 1 to 3, and node 4 as their controller, so that any brokers can be down while the ISR still changes.
     Three,
+    /// Nodes 1 to 3 are brokers and controllers, and each has a replica of every partition.
+    Quorum,
 }
 
 #[derive(Debug)]
@@ -32,6 +36,9 @@ pub(super) struct Cluster {
     pub(super) kafka: Arc<Kafka>,
     pub(super) shape: Shape,
     pub(super) folder: PathBuf,
+    pub(super) observer: Option<Observer>,
+    /// How long the problems may stay the same while the cluster heals.
+    pub(super) settle_time: Duration,
     /// The controller comes first.
     pub(super) nodes: Vec<Node>,
     client: Option<Admin>,
@@ -42,16 +49,26 @@ impl Cluster {
     pub(super) fn at(kafka: &Arc<Kafka>, shape: Shape, folder: &Path) -> Self {
         let (members, replicas) = match shape {
             Shape::One => (vec![(1, Role::Combined)], 1),
+            Shape::Quorum => ((1..=3).map(|id| (id, Role::Combined)).collect(), 3),
             Shape::Three => {
                 let brokers = (1..=3).map(|id| (id, Role::Broker));
                 ([(4, Role::Controller)].into_iter().chain(brokers).collect(), 3)
             }
         };
+        let voters: Vec<_> = members.iter().filter(|it| it.1 != Role::Broker).map(|it| it.0).collect();
         let nodes = members.iter().map(|member| {
             let folder = folder.join(format!("node{}", member.0));
-            Node::configure(kafka, folder, *member, members[0].0, replicas)
+            Node::configure(kafka, folder, *member, &voters, replicas)
         });
-        Self { kafka: Arc::clone(kafka), shape, folder: folder.to_owned(), nodes: nodes.collect(), client: None }
+        Self {
+            kafka: Arc::clone(kafka),
+            shape,
+            folder: folder.to_owned(),
+            nodes: nodes.collect(),
+            client: None,
+            observer: None,
+            settle_time: SETTLED,
+        }
     }
 
     pub(super) fn node(&mut self, id: u32) -> &mut Node {
@@ -98,20 +115,43 @@ impl Cluster {
     pub(super) fn start(&mut self) {
         let overrides: &[&str] = match self.shape {
             Shape::One => &["log.initial.task.delay.ms=3600000"],
-            Shape::Three => &[],
+            Shape::Three | Shape::Quorum => &[],
         };
         self.start_with(overrides);
+        self.watch_health();
+        self.declare(Truth::CHANGING);
     }
 
     pub(super) fn start_with(&mut self, overrides: &[&str]) {
+        self.observer.iter_mut().for_each(Observer::discard_early);
         self.nodes.iter_mut().for_each(|it| it.launch(overrides));
         for node in &mut self.nodes {
             node.wait_until_up().unwrap();
         }
         self.wait_until_healthy().unwrap();
-        if self.shape == Shape::Three {
+        if self.shape != Shape::One {
             self.client().run("elect-preferred");
         }
+    }
+
+    /// Lets the observer see the healthy cluster before the fault.
+    pub(super) fn watch_health(&mut self) {
+        self.declare(Truth::HEALTHY);
+        if let Some(observer) = &mut self.observer {
+            observer.open_early();
+            observer.hold(0);
+        }
+    }
+
+    /// Tells the observer, if there is one, what is true from now on.
+    pub(super) fn declare(&mut self, truth: Truth) {
+        let Some(observer) = &mut self.observer else { return };
+        let is_down = |node: &&Node| !node.is_running() || node.has_failed();
+        let voters = self.nodes.iter().filter(|it| it.role != Role::Broker);
+        if self.shape != Shape::One && 2 * voters.clone().filter(is_down).count() > voters.count() {
+            observer.causes.push(Cause::LostQuorum);
+        }
+        observer.declare(truth, self.nodes.iter().filter(is_down).map(|it| it.id).collect());
     }
 
     /// Waits until every partition has a leader and a full ISR, and every log dir is online. Returns the problems if
@@ -133,7 +173,7 @@ impl Cluster {
             if problems != last {
                 (last, since) = (problems, Instant::now());
             }
-            if since.elapsed() > SETTLED || Instant::now() > deadline {
+            if since.elapsed() > self.settle_time || Instant::now() > deadline {
                 return Err(last);
             }
             std::thread::sleep(5 * POLL_INTERVAL);

@@ -11,8 +11,9 @@ use super::base;
 use super::cluster::{Shape, client_jar};
 use super::faults::Scene;
 use super::judge::{Check, Evidence, Judgement, judge};
+use super::moments::{Observer, Tally};
 use super::node::Node;
-use super::operator::{Operator, Shift};
+use super::operator::{Operator, Shift, options};
 use crate::support::isolation;
 use crate::support::kafka::{Kafka, target};
 
@@ -49,6 +50,7 @@ pub(super) struct Report {
     pub(super) evidence: Evidence,
     pub(super) judgement: Judgement,
     last_fenced: Option<u32>,
+    moments: Option<Tally>,
 }
 
 impl Drill {
@@ -57,6 +59,7 @@ impl Drill {
         let (operator, version) = run.split_once('_').unwrap();
         let operator = match operator {
             "commands" => Operator::Commands,
+            "late" => Operator::Late,
             "dashboard" => Operator::Dashboard,
             "runbook" => Operator::Runbook,
             "kafka" => Operator::Kafka,
@@ -91,7 +94,11 @@ impl Drill {
         // Every operator meets the same fault, and each drill and release another one.
         let salt = crc32c::crc32c(format!("{} {version}", self.name()).as_bytes());
         let mut scene = Scene::new(cluster, seed << 32 | u64::from(salt));
+        if operator == Operator::Late {
+            observe(&mut scene, &label);
+        }
         (self.fault)(&mut scene);
+        scene.await_late_operator();
         eprintln!("faults:\n  {}", scene.faults.join("\n  "));
         let (report, steps) = play(&mut scene, operator);
         let Judgement { failures, lost, unreachable } = &report.judgement;
@@ -102,6 +109,7 @@ impl Drill {
         let result = json!({
             "drill": self.name(), "run": run, "seed": seed, "faults": scene.faults.len(), "steps": steps,
             "lost": lost, "unreachable": unreachable, "failed": failed, "seconds": begin.elapsed().as_secs(),
+            "moments": report.moments,
         });
         fs::write(folder("results", &label), result.to_string()).unwrap();
         check(report);
@@ -132,13 +140,24 @@ impl Drill {
     }
 }
 
+/// Opens a dashboard on the victim's host.
+fn observe(scene: &mut Scene, label: &str) {
+    let cluster = &mut scene.cluster;
+    for node in &mut cluster.nodes {
+        node.keeps_log = true;
+    }
+    let timeline = folder("timelines", &format!("{label}.txt"));
+    let observer = Observer::new(scene.victim, options(cluster, scene.victim), timeline);
+    cluster.observer.insert(observer).open_early();
+}
+
 /// Lets the operator work, and judges the outcome. Also returns the number of steps.
 fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     let intact = scene.cluster.intact();
     let mut shift = Shift::new(scene, operator);
     let end = shift.work();
     let end = shift.outlast_load(end);
-    let Shift { steps, accounts, mut failures, .. } = shift;
+    let Shift { steps, accounts, mut failures, moments, .. } = shift;
     if end.is_ok() && scene.rebalances_leaders {
         scene.cluster.client().run("elect-preferred");
     }
@@ -157,7 +176,8 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     for (check, texts) in failures.0 {
         judgement.failures.0.entry(check).or_default().extend(texts);
     }
-    let report = Report { evidence, judgement, last_fenced: scene.cluster.nodes.iter().find_map(Node::last_fenced) };
+    let report =
+        Report { evidence, judgement, moments, last_fenced: scene.cluster.nodes.iter().find_map(Node::last_fenced) };
     (report, steps.len())
 }
 

@@ -32,6 +32,8 @@ pub(super) enum Check {
     Lasts,
     /// Under load, a node that the fault left running is never stopped.
     NeverStops,
+    /// The dashboard, `status` and `preflight` are true all through the drill.
+    EveryMomentIsTrue,
 }
 
 /// The failures of each check that failed.

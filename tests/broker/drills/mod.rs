@@ -6,16 +6,17 @@
 //! | `faults` | What a drill can do to it |
 //! | `operator`, `dashboard` | Follows the advice |
 //! | `judge`, `passes` | The checks. They use `ledger`, `reading`, `intact` and `account`, and none of krescue's code. |
+//! | `moments` | Judges what the dashboard, `status` and `preflight` say all through a drill |
 //! | `harness` | Runs a drill and decides whether its test passes |
 //!
 //! The other modules are the drills. Their results go to `target/kafka/drills/results`, and `table.py` sums them up.
 
 /// Defines a drill from a name, a cluster shape, the harm without krescue, and a fault.
 ///
-/// Its tests are `commands_4_4_0`, `commands_3_9_1`, `kafka_4_4_0`, and any others that follow in brackets.
+/// Its tests are `commands_4_4_0`, `commands_3_9_1`, `kafka_4_4_0`, `late_4_4_0`, and any others that follow in brackets.
 macro_rules! drill {
     ($name:ident, $shape:ident, $harm:ident, [$($run:ident),*], $fault:expr) => {
-        drill!(@tests $name, $shape, $harm, [commands_4_4_0, commands_3_9_1, kafka_4_4_0 $(, $run)*], $fault);
+        drill!(@tests $name, $shape, $harm, [commands_4_4_0, commands_3_9_1, kafka_4_4_0, late_4_4_0 $(, $run)*], $fault);
     };
     (@tests $name:ident, $shape:ident, $harm:ident, [$($run:ident),*], $fault:expr) => {
         fn $name(scene: &mut $crate::drills::faults::Scene) {
@@ -51,6 +52,7 @@ mod harness;
 mod intact;
 mod judge;
 mod ledger;
+mod moments;
 mod node;
 mod operator;
 mod passes;
@@ -65,6 +67,7 @@ mod damage;
 mod deleted;
 mod disks;
 mod elections;
+mod incidents;
 mod judging;
 mod metadata;
 mod missing;

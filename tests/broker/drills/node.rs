@@ -1,6 +1,7 @@
 //! One Kafka process and its files, laid out like an unpacked release.
 
 use std::fs;
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,11 +13,9 @@ use super::intact::checkpoint;
 use super::passes::Environment;
 use super::supervisor::Supervisor;
 use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::Kafka;
+use crate::support::kafka::{JvmExtras, Kafka};
 
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
-/// Each drill has its own network namespace, so the ports are fixed.
-const CONTROLLER: &str = "127.0.0.1:9100";
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 const SETTINGS: &str = "\
@@ -46,6 +45,7 @@ pub(super) enum Role {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Node {
     pub(super) id: u32,
     pub(super) role: Role,
@@ -56,16 +56,20 @@ pub(super) struct Node {
     kafka: Arc<Kafka>,
     /// How often its supervisor restarts it after a launch.
     pub(super) restart_limit: usize,
+    /// Whether each process appends to the log of the last one. Otherwise that log is rotated.
+    pub(super) keeps_log: bool,
+    /// The JVM option for a logging config that hides the end of a startup.
+    quiet_logging: Option<String>,
     supervisor: Option<Supervisor>,
 }
 
 impl Node {
-    /// Writes the config of node `id`. `voter` is the only controller, and internal topics get `replicas` replicas.
+    /// Writes the config of node `id`. `voters` are the controllers, and internal topics get `replicas` replicas.
     pub(super) fn configure(
         kafka: &Arc<Kafka>,
         folder: PathBuf,
         (id, role): (u32, Role),
-        voter: u32,
+        voters: &[u32],
         replicas: usize,
     ) -> Self {
         let node = Self {
@@ -76,9 +80,15 @@ impl Node {
             is_gone: false,
             kafka: Arc::clone(kafka),
             restart_limit: 0,
+            keeps_log: false,
+            quiet_logging: None,
             supervisor: None,
         };
-        let (broker, controller) = (format!("PLAINTEXT://{}", node.address()), format!("CONTROLLER://{CONTROLLER}"));
+        // Each drill has its own network namespace, so the ports are fixed.
+        let endpoint = |id: u32| format!("127.0.0.1:{}", 9100 + id);
+        let voters = voters.iter().map(|id| format!("{id}@{}", endpoint(*id))).collect::<Vec<_>>().join(",");
+        let (broker, controller) =
+            (format!("PLAINTEXT://{}", node.address()), format!("CONTROLLER://{}", endpoint(id)));
         let advertised = format!("advertised.listeners={broker}");
         let own = match role {
             Role::Combined => {
@@ -93,7 +103,7 @@ impl Node {
             _ => node.log_dirs().map(|it| it.display().to_string()).join(","),
         };
         let text = format!(
-            "node.id={id}\nprocess.roles={own}\ncontroller.quorum.voters={voter}@{CONTROLLER}\n\
+            "node.id={id}\nprocess.roles={own}\ncontroller.quorum.voters={voters}\n\
              controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n\
              log.dirs={log_dirs}\nmetadata.log.dir={metadata}\n\
              offsets.topic.replication.factor={replicas}\ntransaction.state.log.replication.factor={replicas}\n{SETTINGS}"
@@ -111,6 +121,25 @@ impl Node {
 
     pub(super) fn config(&self) -> PathBuf {
         self.folder.join("config/server.properties")
+    }
+
+    /// Sets `key` in its config.
+    pub(super) fn set(&self, key: &str, value: &str) {
+        let old = fs::read_to_string(self.config()).unwrap();
+        let others: String = old.split_inclusive('\n').filter(|it| it.split('=').next() != Some(key)).collect();
+        fs::write(self.config(), format!("{others}{key}={value}\n")).unwrap();
+    }
+
+    pub(super) fn log_only_warnings_of(&mut self, logger: &str) {
+        let (name, option, lines) = if self.kafka.is_4() {
+            ("log4j2", "configurationFile=", format!("logger.own.name={logger}\nlogger.own.level=WARN\n"))
+        } else {
+            ("log4j", "configuration=file:", format!("log4j.logger.{logger}=WARN\n"))
+        };
+        let [usual, own] =
+            [&self.kafka.folder, &self.folder.join("config")].map(|it| it.join(format!("{name}.properties")));
+        fs::write(&own, fs::read_to_string(usual).unwrap() + &lines).unwrap();
+        self.quiet_logging = Some(format!("-D{name}.{option}{}", own.display()));
     }
 
     /// Returns the folder that holds both disks.
@@ -143,18 +172,19 @@ impl Node {
         format.arg(self.config()).run("formatting the log dirs");
     }
 
-    /// Starts the process with `--override` for each of `overrides`. The last log is rotated.
+    /// Starts the process with `--override` for each of `overrides`.
     pub(super) fn launch(&mut self, overrides: &[&str]) {
         self.launch_with(overrides, Environment::new());
     }
 
     pub(super) fn launch_with(&mut self, overrides: &[&str], environment: Environment) {
         let log = self.folder.join("logs/server.log");
-        let mut command = self.kafka.attached(self.heap, "kafka.Kafka");
+        let extras = JvmExtras { options: Vec::from_iter(self.quiet_logging.clone()), ..JvmExtras::default() };
+        let mut command = self.kafka.attached_with(self.heap, "kafka.Kafka", &extras);
         command.current_dir(&self.folder).arg(self.config());
         command.envs(environment);
         command.args(overrides.iter().flat_map(|it| ["--override", it]));
-        self.supervisor = Some(Supervisor::start(command, log, self.restart_limit));
+        self.supervisor = Some(Supervisor::start(command, log, self.restart_limit, self.keeps_log));
     }
 
     /// Returns what the newest process has logged.
@@ -165,10 +195,14 @@ impl Node {
 
     /// Waits until the node has logged `text`. Returns its last errors if it exits or hangs before that.
     pub(super) fn wait_for(&mut self, text: &str) -> Result<(), String> {
+        self.wait_until(|| self.output().contains(text))
+    }
+
+    fn wait_until(&self, holds: impl Fn() -> bool) -> Result<(), String> {
         let deadline = Instant::now() + STARTUP_TIMEOUT;
         loop {
             let is_running = self.is_running();
-            if self.output().contains(text) {
+            if holds() {
                 return Ok(());
             }
             if !is_running || Instant::now() > deadline {
@@ -180,7 +214,10 @@ impl Node {
 
     /// Kills a node that hangs, so that it counts as down. Kafka can hang in the shutdown after a failed startup.
     pub(super) fn wait_until_up(&mut self) -> Result<(), String> {
-        let outcome = self.wait_for("Kafka Server started");
+        let outcome = match self.quiet_logging {
+            Some(_) => self.wait_until(|| TcpStream::connect(self.address()).is_ok()),
+            None => self.wait_for("Kafka Server started"),
+        };
         if outcome.is_err() && self.is_running() {
             self.stop(Signal::SIGKILL);
         }
@@ -210,6 +247,10 @@ impl Node {
     /// Checks whether it has exited since its launch, even if it was restarted.
     pub(super) fn has_failed(&self) -> bool {
         self.supervisor.as_ref().is_some_and(Supervisor::has_failed)
+    }
+
+    pub(super) fn restarts(&self) -> usize {
+        self.supervisor.as_ref().map_or(0, |it| it.service().restarts)
     }
 
     pub(super) fn process_id(&self) -> Option<u32> {

@@ -32,7 +32,8 @@ pub(super) struct Supervisor {
 
 impl Supervisor {
     /// Starts `command`, and restarts it at most `limit` times.
-    pub(super) fn start(mut command: Command, log: PathBuf, limit: usize) -> Self {
+    pub(super) fn start(mut command: Command, log: PathBuf, limit: usize, keeps_log: bool) -> Self {
+        let spawn = if keeps_log { Process::spawn_appending } else { rotate_and_spawn };
         let process = spawn(&mut command, &log);
         let service = Arc::new(Mutex::new(Service { process, restarts: 0 }));
         let (enabled, switch) = channel();
@@ -75,8 +76,7 @@ impl Supervisor {
     }
 }
 
-/// Rotates the last log, and starts the process.
-fn spawn(command: &mut Command, log: &Path) -> Process {
+fn rotate_and_spawn(command: &mut Command, log: &Path) -> Process {
     if log.exists() {
         let rotated = (1..u32::MAX).map(|number| log.with_extension(format!("log.{number}")));
         fs::rename(log, { rotated }.find(|it| !it.exists()).unwrap()).unwrap();

@@ -15,7 +15,8 @@ pub(crate) struct Kafka {
     /// As Kafka writes it, such as `4.4.0`.
     pub(crate) version: String,
     class_path: String,
-    folder: PathBuf,
+    /// The folder of its compiled programs and its logging configs.
+    pub(crate) folder: PathBuf,
     parts: Parts,
     /// JVMs that wait for a program.
     pub(super) residents: Mutex<Vec<PooledJvm>>,
@@ -269,8 +270,12 @@ impl Kafka {
              logger.quiet.name={quiet}\nlogger.quiet.level=WARN\n\
              appender.out.layout.type=PatternLayout\nappender.out.layout.pattern={pattern}\n"
         );
-        fs::write(self.folder.join("log4j.properties"), old).unwrap();
-        fs::write(self.folder.join("log4j2.properties"), new).unwrap();
+        for (name, text) in [("log4j.properties", old), ("log4j2.properties", new)] {
+            // A JVM of another test process may be reading the file.
+            let temp = self.folder.join("logging.tmp");
+            fs::write(&temp, text).unwrap();
+            fs::rename(temp, self.folder.join(name)).unwrap();
+        }
     }
 }
 

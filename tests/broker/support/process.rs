@@ -15,19 +15,28 @@ use nix::unistd::Pid;
 pub(crate) struct Process {
     child: Child,
     log: PathBuf,
+    /// The bytes that the log had before this process.
+    start: usize,
 }
 
 impl Process {
     /// Starts `command`; its output goes to `log`.
     pub(crate) fn spawn(command: &mut Command, log: &Path) -> Self {
-        let out = File::create(log).unwrap();
+        File::create(log).unwrap();
+        Self::spawn_appending(command, log)
+    }
+
+    /// Starts `command`; its output goes to the end of `log`.
+    pub(crate) fn spawn_appending(command: &mut Command, log: &Path) -> Self {
+        let out = File::options().create(true).append(true).open(log).unwrap();
+        let start = usize::try_from(out.metadata().unwrap().len()).unwrap();
         let child = command
             .stdout(out.try_clone().unwrap())
             .stderr(out)
             .process_group(0)
             .spawn()
             .unwrap_or_else(|error| panic!("cannot start {command:?}: {error}"));
-        Self { child, log: log.to_owned() }
+        Self { child, log: log.to_owned(), start }
     }
 
     /// Returns the child's piped stdin. Dropping it closes the pipe.
@@ -74,7 +83,7 @@ impl Process {
         let mut file = File::open(&self.log).unwrap();
         loop {
             let ended = self.child.try_wait().unwrap();
-            file.seek(SeekFrom::Start(seen.len() as u64)).unwrap();
+            file.seek(SeekFrom::Start((self.start + seen.len()) as u64)).unwrap();
             let from = seen.len().saturating_sub(text.len());
             file.read_to_end(&mut seen).unwrap();
             if String::from_utf8_lossy(&seen[from..]).contains(text) {
@@ -90,7 +99,7 @@ impl Process {
 
     /// Returns all output so far.
     pub(crate) fn output(&self) -> String {
-        String::from_utf8_lossy(&std::fs::read(&self.log).unwrap()).into_owned()
+        String::from_utf8_lossy(&std::fs::read(&self.log).unwrap()[self.start..]).into_owned()
     }
 
     fn tail(&self) -> String {

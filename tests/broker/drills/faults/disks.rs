@@ -9,9 +9,41 @@ use nix::sys::signal::Signal;
 use super::Scene;
 use super::files::filled_segments;
 use super::volume::{SECTOR, SIZE, Volume};
+use crate::drills::moments::truth::{Cause, Truth};
 use crate::drills::passes::LARGE;
 
+/// No drill's producers would fill a volume of this size within a day.
+const ROOMY: u64 = 32 << 30;
+
 impl Scene {
+    /// Takes the victim's dirs off the host's volume, which other programs may be filling.
+    pub(in crate::drills) fn use_roomy_volumes(&mut self) {
+        for name in ["disks", "metadata"] {
+            let dir = self.cluster.node(self.victim).folder.join(name);
+            Volume::format(dir.with_extension("img"), &dir, ROOMY).mount();
+        }
+    }
+
+    /// Puts the victim's log dir that has `orders-0` on a disk for [`Scene::pull_disk`].
+    pub(in crate::drills) fn use_removable_disk(&mut self) {
+        let disk = self.disk_of("orders-0");
+        self.format_volume(self.victim, &disk, ROOMY).mount_removable();
+    }
+
+    /// Lets that disk die, and waits until the victim takes its log dir offline.
+    pub(in crate::drills) fn pull_disk(&mut self) {
+        self.record(self.victim, Cause::FailedDisk, "a disk is dead");
+        self.cluster.declare(Truth::DEAD_DISK);
+        self.volumes[&self.victim].pull();
+        self.has_disk_errors = true;
+        self.cluster.node(self.victim).wait_for("Stopping serving logs in dir").unwrap();
+    }
+
+    pub(in crate::drills) fn replace_pulled_disk(&mut self) {
+        self.volumes.remove(&self.victim).unwrap().unmount();
+        self.replace_disk("orders-0");
+    }
+
     /// Puts both log dirs of a stopped node on one small volume.
     pub(in crate::drills) fn use_one_volume(&mut self, id: u32) {
         let disks = self.cluster.node(id).disks();
@@ -53,7 +85,7 @@ impl Scene {
         self.stop_at_once(ids);
         for (id, bytes) in copies {
             self.volumes[&id].replace(&bytes);
-            self.record(id, "power cut");
+            self.record(id, Cause::PowerCut, "power cut");
         }
     }
 
@@ -65,7 +97,7 @@ impl Scene {
         node.wait_for("Stopping serving logs in dir").unwrap();
         self.cluster.client().run("stop");
         let what = format!("records of {bytes} bytes filled the volume");
-        self.record(self.victim, &what);
+        self.record(self.victim, Cause::FullDisk, &what);
         self.on_advice(&["dir_offline"], |scene| {
             scene.cluster.node(scene.victim).stop(Signal::SIGTERM);
         });
@@ -86,7 +118,7 @@ impl Scene {
         let path = self.volumes[&self.victim].mount_point.join(&name);
         let mut dump = File::create(&path).unwrap();
         dump.write_all(b"JAVA PROFILE 1.0.2\0").unwrap();
-        self.record(self.victim, &format!("{name} filled the volume"));
+        self.record(self.victim, Cause::FullDisk, &format!("{name} filled the volume"));
         dump
     }
 
@@ -101,7 +133,7 @@ impl Scene {
             files.map(|it| it.metadata().unwrap().len()).sum::<u64>() > SIZE
         });
         self.cluster.client().run("stop");
-        self.record(self.victim, "bulk-0 outgrew the volume");
+        self.record(self.victim, Cause::FullDisk, "bulk-0 outgrew the volume");
     }
 
     /// Makes one sector unreadable in each of `count` partitions on one disk of the victim.
@@ -117,7 +149,7 @@ impl Scene {
             contents.push(bytes[position..position + SECTOR].to_vec());
             let name = file.file_name().unwrap().display();
             let what = format!("{partition}/{name}: bad sector at byte {position}");
-            self.record(self.victim, &what);
+            self.record(self.victim, Cause::FailedDisk, &what);
         }
         let volume = self.format_volume(self.victim, &disk, SIZE);
         volume.mount_with_bad_sectors(&contents);
@@ -127,7 +159,7 @@ impl Scene {
     /// Remounts the victim's volume read-only, as the kernel does after an error.
     pub(in crate::drills) fn make_read_only(&mut self) {
         self.volumes[&self.victim].remount("ro");
-        self.record(self.victim, "the volume is read-only");
+        self.record(self.victim, Cause::FailedDisk, "the volume is read-only");
     }
 
     pub(in crate::drills) fn make_writable(&mut self) {
@@ -150,7 +182,7 @@ impl Scene {
         fs::remove_dir_all(&disk).unwrap();
         self.cluster.node(self.victim).format();
         let what = format!("disk {} is replaced", disk.file_name().unwrap().display());
-        self.record(self.victim, &what);
+        self.record(self.victim, Cause::ReplacedDisk, &what);
     }
 
     pub(super) fn disk_of(&mut self, partition: &str) -> PathBuf {

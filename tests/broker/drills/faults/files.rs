@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::Scene;
 use crate::drills::intact::{base_offset, segments, unflushed};
+use crate::drills::moments::truth::Cause;
 use crate::support::batches::batches;
 
 /// What happens to one partition.
@@ -52,7 +53,7 @@ impl Scene {
         let dir = self.cluster.node(id).partition_dir(partition).unwrap();
         File::create(filled_segments(&dir).last().unwrap()).unwrap();
         File::create(dir.join(format!("{end:020}.log"))).unwrap();
-        self.record(id, &format!("{partition}: the segment before {end} is empty"));
+        self.record(id, Cause::PowerCut, &format!("{partition}: the segment before {end} is empty"));
     }
 
     /// Flips a bit in the victim's metadata log, in or before the batch that creates the last topic.
@@ -64,12 +65,12 @@ impl Scene {
         // A batch's first bytes are outside its checksum, and Kafka may not notice a change there.
         let batch = batches(&bytes).into_iter().rfind(|it| it.position <= position);
         let what = self.flip_bit(&file, position.max(batch.unwrap().position + 21));
-        self.record(self.victim, &format!("metadata log: {what}"));
+        self.record(self.victim, Cause::Metadata, &format!("metadata log: {what}"));
     }
 
     pub(in crate::drills) fn lose_metadata(&mut self) {
         fs::remove_dir_all(self.cluster.node(self.victim).metadata_log()).unwrap();
-        self.record(self.victim, "the metadata log is deleted");
+        self.record(self.victim, Cause::Metadata, "the metadata log is deleted");
     }
 
     /// Chooses partitions of `topics` on the victim that are not damaged yet, and whose dir `fits`.
@@ -132,7 +133,11 @@ impl Scene {
             }
         };
         let name = file.file_name().unwrap().display();
-        self.record(self.victim, &format!("{partition}/{name}: {what}"));
+        let cause = match damage {
+            Damage::LostTail | Damage::LostBatches | Damage::ZeroedRange | Damage::DeletedSegment => Cause::LostWrites,
+            Damage::FlippedBit | Damage::DeletedInnerSegment => Cause::Damage,
+        };
+        self.record(self.victim, cause, &format!("{partition}/{name}: {what}"));
     }
 
     fn flip_bit(&mut self, file: &Path, position: usize) -> String {

@@ -10,6 +10,7 @@ use super::files::filled_segments;
 use super::volume::Volume;
 use crate::drills::intact::{entries, segments};
 use crate::drills::judge::{Check, FLOOD, Failures, Unavoidable};
+use crate::drills::moments::truth::{Cause, Truth};
 use crate::drills::node::{Node, POLL_INTERVAL};
 use crate::support::batches::batches;
 
@@ -32,6 +33,10 @@ pub(in crate::drills) struct Load {
     topics: Vec<&'static str>,
     /// The nodes that must never stop, with their process ids.
     serving: Vec<(u32, Option<u32>)>,
+    /// Whether the flood's topic has had a producer.
+    has_flood: bool,
+    /// The victim's second volume, if the flood fills two.
+    second_volume: Option<Volume>,
 }
 
 impl Scene {
@@ -39,34 +44,47 @@ impl Scene {
     pub(in crate::drills) fn use_busy_volumes(&mut self, ids: &[u32]) {
         for id in ids {
             let disks = self.cluster.node(*id).disks();
-            self.mount_aged(*id, &disks);
+            self.mount_aged(*id, &disks, SIZE);
         }
     }
 
     /// Puts the victim's log dir that has `bulk-0` on a volume. Its other log dir has plenty of space.
     pub(in crate::drills) fn use_one_busy_disk(&mut self) {
         let disk = self.disk_of("bulk-0");
-        self.mount_aged(self.victim, &disk);
+        self.mount_aged(self.victim, &disk, SIZE);
         // On the host's volume, the writes of other programs would decide whether a move fits.
         let node = self.cluster.node(self.victim);
         let other = entries(&node.disks()).into_iter().find(|it| *it != disk);
         Volume::format(node.folder.join("roomy.img"), &other.unwrap(), 8 * SIZE).mount();
     }
 
+    /// Puts each log dir of the victim on its own volume, with one partition of the flood.
+    pub(in crate::drills) fn use_two_busy_disks(&mut self) {
+        self.use_roomy_volumes();
+        let first = self.disk_of("bulk-0");
+        let node = self.cluster.node(self.victim);
+        let log_dir = node.log_dirs().into_iter().find(|it| !it.starts_with(&first)).unwrap();
+        fs::rename(node.partition_dir("bulk-1").unwrap(), log_dir.join("bulk-1")).unwrap();
+        let image = node.folder.join("second.img");
+        self.mount_aged(self.victim, &first, SIZE / 2);
+        self.load.second_volume.insert(Volume::format(image, log_dir.parent().unwrap(), SIZE / 2)).mount();
+    }
+
     /// The base was written within seconds, which would look like a flood of every topic.
-    fn mount_aged(&mut self, id: u32, mount_point: &Path) {
+    fn mount_aged(&mut self, id: u32, mount_point: &Path, size: u64) {
         let log_dirs = self.cluster.node(id).log_dirs();
         let dirs = log_dirs.iter().flat_map(|it| entries(it));
         for file in dirs.flat_map(|it| segments(&it)) {
             set_age(&file, Duration::from_hours(24));
         }
-        self.format_volume(id, mount_point, SIZE).mount();
+        self.format_volume(id, mount_point, size).mount();
     }
 
     /// Starts each node under a supervisor, and the producers of the bystander topics.
     pub(in crate::drills) fn start_supervised(&mut self) {
         for node in &mut self.cluster.nodes {
-            node.restart_limit = RESTART_LIMIT;
+            // The loop must outlast a late operator.
+            node.restart_limit = if self.cluster.observer.is_some() { 10 * RESTART_LIMIT } else { RESTART_LIMIT };
         }
         self.cluster.start_with(&[]);
         self.cluster.client().run("retention-runs");
@@ -76,22 +94,34 @@ impl Scene {
         for topic in BYSTANDERS {
             self.start_producer(topic, USUAL_RATE);
         }
+        self.cluster.watch_health();
+    }
+
+    /// Exempts the nodes `ids` from the check that no running node stops.
+    pub(in crate::drills) fn allow_stops(&mut self, ids: &[u32]) {
+        self.load.serving.retain(|it| !ids.contains(&it.0));
     }
 
     /// Fills the volumes to `percent` with days of ordinary records of a topic or a partition.
     pub(in crate::drills) fn grow_slowly(&mut self, name: &str, percent: u64) {
         self.write_history(name, USUAL_RATE, percent);
         self.start_producer(FLOOD, USUAL_RATE);
-        self.record(self.victim, &format!("{name} grew to {percent}% in days"));
+        self.record(self.victim, Cause::FullDisk, &format!("{name} grew to {percent}% in days"));
     }
 
     /// Fills the volumes to `percent` with a flood that continues.
     pub(in crate::drills) fn flood(&mut self, percent: u64) {
+        self.cluster.declare(Truth::CHANGING);
         self.fill_an_active_segment();
+        self.flood_evenly(percent);
+    }
+
+    /// Floods like [`Scene::flood`], but adds the same bytes to each log dir.
+    pub(in crate::drills) fn flood_evenly(&mut self, percent: u64) {
         self.write_history(FLOOD, FLOOD_RATE, percent);
         self.start_producer(FLOOD, FLOOD_RATE);
         self.unavoidable = Unavoidable::OldestOfFlood;
-        self.record(self.victim, &format!("{FLOOD} floods the volume, from {percent}%"));
+        self.record(self.victim, Cause::FullDisk, &format!("{FLOOD} floods the volume, from {percent}%"));
     }
 
     /// Fills the victim's volume to `percent` with a heap dump beside its log dirs.
@@ -105,15 +135,17 @@ impl Scene {
     /// Waits until the flood has ended each of the brokers `ids`, and its supervisor has restarted it.
     ///
     /// The new process is frozen until the operator has looked at it. That stands for the long startup of a large broker.
-    /// Within seconds, this one would empty whichever segments it fails to recover.
+    /// Within seconds, this one would empty whichever segments it fails to recover. A late operator gets no such help, and
+    /// comes after three failed restarts.
     pub(in crate::drills) fn crash_loop(&mut self, ids: &[u32]) {
+        let is_late = self.cluster.observer.is_some();
         let failing = self.load.serving.extract_if(.., |it| ids.contains(&it.0));
         let mut failing: Vec<_> = failing.collect();
         self.cluster.wait_until("the full brokers are restarted", |cluster| {
             failing.retain(|(id, process)| {
                 let node = cluster.node(*id);
                 let is_restarted = node.process_id() != *process;
-                if is_restarted {
+                if is_restarted && !is_late {
                     node.freeze();
                 }
                 !is_restarted
@@ -121,9 +153,14 @@ impl Scene {
             failing.is_empty()
         });
         for id in ids {
-            self.record(*id, "the volume is full, and the broker is in a restart loop");
+            self.record(*id, Cause::FullDisk, "the volume is full, and the broker is in a restart loop");
         }
         self.counts_steps_per_node = ids.len() > 1;
+        if is_late {
+            self.cluster.declare(Truth::FULL_DISK_LOOP);
+            self.cluster
+                .wait_until("three restarts have failed", |it| ids.iter().all(|id| it.node(*id).restarts() > 3));
+        }
     }
 
     /// Stops the flood until the operator has finished. Returns false if it is not running.
@@ -137,12 +174,19 @@ impl Scene {
 
     /// Lets a stopped flood go on, and waits until its producer has reached the brokers.
     pub(in crate::drills) fn resume_flood(&mut self) {
+        if !self.load.has_flood {
+            return;
+        }
         if !self.load.topics.contains(&FLOOD) {
             self.start_producer(FLOOD, FLOOD_RATE);
         }
         let before = self.acknowledged(FLOOD);
         self.cluster
             .wait_until("the flood continues", |it| it.client().run(&format!("acknowledged {FLOOD}")) != before);
+    }
+
+    pub(in crate::drills) fn has_flood(&self) -> bool {
+        self.load.has_flood
     }
 
     pub(in crate::drills) fn is_under_load(&self) -> bool {
@@ -173,7 +217,7 @@ impl Scene {
 
     /// Ends the producers, and checks that the nodes which the fault left running are still the same processes.
     pub(in crate::drills) fn end_load(&mut self, failures: &mut Failures) {
-        let Load { topics, serving } = std::mem::take(&mut self.load);
+        let Load { topics, serving, .. } = std::mem::take(&mut self.load);
         for topic in topics {
             self.cluster.client().run(&format!("end-steady {topic}"));
         }
@@ -206,13 +250,15 @@ impl Scene {
         self.cluster.client().run(&format!("acknowledged {topic}"))
     }
 
-    fn start_producer(&mut self, topic: &'static str, rate: u64) {
+    pub(in crate::drills) fn start_producer(&mut self, topic: &'static str, rate: u64) {
         self.cluster.client().run(&format!("steady {topic} {rate}"));
         self.load.topics.push(topic);
+        self.load.has_flood |= topic == FLOOD;
     }
 
     /// Leaves the records and the file times of a producer that has filled the volumes at `rate`.
     fn write_history(&mut self, name: &str, rate: u64, percent: u64) {
+        self.cluster.declare(Truth::CHANGING);
         while let room @ 1.. = self.room_below(percent) {
             self.cluster.client().run(&format!("history {name} {rate} {room}"));
         }
@@ -227,12 +273,12 @@ impl Scene {
 
     /// Returns the bytes that the fullest volume can take until `df` shows `percent`.
     fn room_below(&self, percent: u64) -> u64 {
-        let rooms = self.volumes.values().map(|volume| {
+        let rooms = self.volumes.values().chain(&self.load.second_volume).map(|volume| {
             let space = rustix::fs::statvfs(&volume.mount_point).unwrap();
             let used = space.f_blocks - space.f_bfree;
             ((used + space.f_bavail) * percent / 100).saturating_sub(used) * space.f_frsize
         });
-        rooms.min().unwrap()
+        rooms.min().unwrap_or(u64::MAX)
     }
 }
 

@@ -3,6 +3,7 @@
 mod disks;
 mod files;
 mod load;
+mod periods;
 mod processes;
 mod volume;
 
@@ -10,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::cluster::{Cluster, Shape};
 use super::judge::Unavoidable;
+use super::moments::truth::Cause;
 use crate::support::process::Process;
 use crate::support::random::Random;
 pub(super) use files::Damage;
@@ -48,6 +50,8 @@ pub(super) struct Scene {
     pub(super) prescan: Option<Process>,
     /// Whether the operator recovers even a node that is too small for krescue to advise it.
     pub(super) recovers_before_start: bool,
+    /// The kind of each fault, with its node.
+    causes: Vec<(u32, Cause)>,
     load: Load,
     random: Random,
     /// The partitions whose files were damaged. Each is chosen only once.
@@ -70,6 +74,7 @@ impl Scene {
             counts_steps_per_node: false,
             prescan: None,
             recovers_before_start: false,
+            causes: Vec::new(),
             load: Load::default(),
             random: Random::new(seed),
             damaged: BTreeSet::new(),
@@ -82,7 +87,11 @@ impl Scene {
         self.remedies.push(Remedy { codes, action });
     }
 
-    fn record(&mut self, id: u32, fault: &str) {
+    pub(super) fn record(&mut self, id: u32, cause: Cause, fault: &str) {
+        self.causes.push((id, cause));
+        if let Some(observer) = &mut self.cluster.observer {
+            observer.causes.push(cause);
+        }
         self.faults.push(format!("node {id}: {fault}"));
     }
 }

@@ -6,6 +6,7 @@ use nix::sys::signal::Signal;
 
 use super::Scene;
 use crate::drills::cluster::Shape;
+use crate::drills::moments::truth::Cause;
 
 impl Scene {
     /// Writes a seeded number of batches to each partition of `topics`, and waits for the checkpoints.
@@ -33,7 +34,7 @@ impl Scene {
     pub(in crate::drills) fn kill(&mut self, ids: &[u32]) {
         self.stop_at_once(ids);
         for id in ids {
-            self.record(*id, "SIGKILL");
+            self.record(*id, Cause::Kill, "SIGKILL");
         }
     }
 
@@ -82,7 +83,7 @@ impl Scene {
         node.launch(&[]);
         let error = node.wait_until_up().unwrap_err();
         assert!(error.contains("OutOfMemoryError"), "{error}");
-        self.record(self.victim, &format!("a startup died with -Xmx{heap}"));
+        self.record(self.victim, Cause::SmallHeap, &format!("a startup died with -Xmx{heap}"));
         self.on_advice(&["heap_limit"], |scene| {
             scene.cluster.node(scene.victim).heap = "384m";
         });

@@ -16,6 +16,8 @@ pub(in crate::drills) struct Volume {
     pub(super) mount_point: PathBuf,
     image: PathBuf,
     fuse_server: Option<Process>,
+    /// The loop device of a volume that is going to fail.
+    device: Option<PathBuf>,
 }
 
 impl Volume {
@@ -26,7 +28,7 @@ impl Volume {
         format.args(["-E", "lazy_itable_init=0", "-d"]);
         format.arg(mount_point).arg(&image).arg(format!("{}k", size / 1024));
         run(&mut format, "making a file system, which needs e2fsprogs,");
-        Self { mount_point: mount_point.to_owned(), image, fuse_server: None }
+        Self { mount_point: mount_point.to_owned(), image, fuse_server: None, device: None }
     }
 
     pub(super) fn mount(&self) {
@@ -50,15 +52,36 @@ impl Volume {
         let mut server = Process::spawn(&mut serve, &device.with_extension("log"));
         server.wait_for("mounted", STARTUP_TIMEOUT);
         self.fuse_server = Some(server);
+        self.mount_on_new_device(&device);
+    }
+
+    /// Mounts the volume so that it can be pulled.
+    pub(super) fn mount_removable(&mut self) {
+        self.mount_on_new_device(&self.image.clone());
+    }
+
+    /// Shrinks the device to nothing, so that each read and write of it fails.
+    pub(super) fn pull(&self) {
+        File::create(&self.image).unwrap();
+        run(Command::new("losetup").arg("--set-capacity").arg(self.device.as_ref().unwrap()), "pulling a disk");
+    }
+
+    /// Unmounts the volume, even if a dashboard is reading it.
+    pub(super) fn unmount(&self) {
+        run(Command::new("umount").arg("--lazy").arg(&self.mount_point), "unmounting a volume");
+    }
+
+    fn mount_on_new_device(&mut self, file: &Path) {
         // The kernel log keeps the errors under the device's name, so no other volume may get this name later.
         let is_new = |number: &u32| !Path::new(&format!("/sys/block/loop{number}")).exists();
         let number = (1000..u32::MAX).find(is_new).unwrap();
         let loop_device = PathBuf::from(format!("/dev/loop{number}"));
         let what = "setting up a loop device";
-        run(Command::new("losetup").args([&loop_device, &device]), what);
+        run(Command::new("losetup").arg(&loop_device).arg(file), what);
         self.mount_from(&loop_device);
         // A device that is in use is detached when its last user is gone.
-        run(Command::new("losetup").arg("-d").arg(loop_device), what);
+        run(Command::new("losetup").arg("-d").arg(&loop_device), what);
+        self.device = Some(loop_device);
     }
 
     /// Mounts a device, or an image on the next free loop device.
@@ -91,8 +114,7 @@ impl Volume {
 
     /// Mounts `bytes` in place of the volume.
     pub(super) fn replace(&self, bytes: &[u8]) {
-        let mut unmount = Command::new("umount");
-        run(unmount.arg(&self.mount_point), "unmounting a volume");
+        self.unmount();
         fs::remove_file(&self.image).unwrap();
         fs::write(&self.image, bytes).unwrap();
         self.mount();

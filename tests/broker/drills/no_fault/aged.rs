@@ -38,7 +38,7 @@ pub(super) fn churn_jar(kafka: &Kafka) -> PathBuf {
 /// Writes the configs of the stopped cluster in `folder`.
 pub(super) fn configure(kafka: &Arc<Kafka>, folder: &Path) -> Cluster {
     let mut cluster = Cluster::at(kafka, Shape::One, folder);
-    cluster.nodes.push(Node::configure(kafka, folder.join("node2"), (2, Role::Broker), 1, 2));
+    cluster.nodes.push(Node::configure(kafka, folder.join("node2"), (2, Role::Broker), &[1], 2));
     for node in &cluster.nodes {
         let text = fs::read_to_string(node.config()).unwrap() + SETTINGS;
         let mut lines: BTreeMap<_, _> = text.split_inclusive('\n').map(|it| (it.split('=').next(), it)).collect();

@@ -1,6 +1,7 @@
 //! An operator who knows nothing about the fault, and does what krescue says.
 
 mod keys;
+mod periods;
 mod under_load;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,8 @@ use super::account::{Account, Occasion};
 use super::cluster::Cluster;
 use super::faults::Scene;
 use super::judge::{Check, FLOOD, Failures};
+use super::moments::Tally;
+use super::moments::truth::Truth;
 use super::node::POLL_INTERVAL;
 use super::passes::{Environment, Meter};
 use crate::examples::commands_under;
@@ -31,6 +34,8 @@ const READERS: [&str; 4] = ["verify", "evacuate", "move", "balance"];
 pub(super) enum Operator {
     /// Runs each `next_command`.
     Commands,
+    /// Does the same, but comes after a minute of the fault or three failed restarts. Every moment is judged.
+    Late,
     /// Presses the key that the dashboard's `Next:` line names, on each broker that is stopped or under load.
     Dashboard,
     /// Starts the brokers like [`Self::Commands`], then runs the runbook for a partition without a leader.
@@ -54,6 +59,7 @@ pub(super) struct Shift<'a> {
     pub(super) steps: Vec<(u32, String)>,
     pub(super) accounts: Vec<Account>,
     pub(super) failures: Failures,
+    pub(super) moments: Option<Tally>,
     /// The nodes that should be running.
     started: BTreeSet<u32>,
     /// The nodes that were allowed to start, but have once waited for the others.
@@ -72,6 +78,7 @@ impl<'a> Shift<'a> {
             steps: Vec::new(),
             accounts: Vec::new(),
             failures: Failures::default(),
+            moments: None,
             started: BTreeSet::new(),
             held_back: BTreeSet::new(),
             meters: BTreeMap::new(),
@@ -102,6 +109,7 @@ impl<'a> Shift<'a> {
             self.start_stopped_nodes()?;
             let health = self.scene.cluster.wait_until_healthy();
             eprintln!("health: {health:?}");
+            self.declare_health(health.is_ok());
             self.check_started_nodes()?;
             if !self.follows_advice() || !self.take_step_on_running_broker()? {
                 return health;
@@ -167,6 +175,7 @@ impl<'a> Shift<'a> {
             return Ok(None);
         };
         eprintln!("cold start: {steps}");
+        self.scene.cluster.declare(Truth::CHANGING);
         for refill in steps["refills"].as_array().unwrap() {
             let [from, to] = ["from_dir", "dir"].map(|key| Path::new(refill[key].as_str().unwrap()));
             let _ = fs::remove_dir_all(to);
@@ -297,6 +306,7 @@ impl<'a> Shift<'a> {
         let remedy = remedies.remove(index);
         self.count_step(id, format!("the remedy for {code}"))?;
         self.scene.advice = summary["next_text"].to_string();
+        self.scene.cluster.declare(Truth::CHANGING);
         (remedy.action)(self.scene);
         let running = self.scene.cluster.ids(true);
         self.started.retain(|id| running.contains(id));
@@ -307,6 +317,7 @@ impl<'a> Shift<'a> {
     fn apply(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
         self.count_step(id, command.join(" "))?;
         self.read_plan(id, command)?;
+        self.declare_plan();
         self.run(id, command, &["--apply", "--yes-to-all", "--json"]).map(drop)
     }
 
@@ -352,11 +363,13 @@ impl<'a> Shift<'a> {
     fn start(&mut self, id: u32) -> Result<(), DeadEnd> {
         eprintln!("starting node {id}");
         self.started.insert(id);
+        self.declare_start(id);
         let node = self.scene.cluster.node(id);
         let mut meter = self.meters.remove(&id).unwrap();
-        meter.has_saved_scan = self.scene.prescan.is_some();
+        meter.has_saved_scan = self.scene.prescan.is_some() || self.operator == Operator::Late;
         node.launch_with(&[], meter.for_kafka());
         node.wait_until_up().map_err(|_| self.report_failed(id))?;
+        self.declare_up();
         let passes = meter.finish();
         let text = format!("node {id}: {passes:?}");
         eprintln!("{text}");
@@ -430,7 +443,7 @@ pub(super) fn options(cluster: &mut Cluster, id: u32) -> Vec<String> {
     let version = cluster.kafka.version.clone();
     let node = cluster.node(id);
     let [config, state] = [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
-    let options = ["--config", &config, "--state-dir", &state, "--kafka-version", &version];
+    let options = ["--config", &config, "--kafka-version", &version, "--state-dir", &state];
     options.map(str::to_owned).to_vec()
 }
 

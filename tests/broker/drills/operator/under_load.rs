@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::{DeadEnd, Shift};
 use crate::drills::faults::FLOOD_RECORDS;
 use crate::drills::judge::{Check, FLOOD, Unavoidable};
+use crate::drills::moments::truth::Truth;
 use crate::drills::node::POLL_INTERVAL;
 use crate::support::broker::STARTUP_TIMEOUT;
 
@@ -28,6 +29,9 @@ impl Shift<'_> {
                 if self.follows_advice() && self.inspect(id, "status")?["next_code"] == "stop_broker" {
                     self.count_step(id, "stop the restart loop".to_owned())?;
                     self.scene.cluster.node(id).stop(Signal::SIGKILL);
+                    if self.scene.cluster.observer.as_ref().is_some_and(|it| it.node == id) {
+                        self.scene.hold(Truth::FULL_DISK_STOPPED);
+                    }
                 } else {
                     self.scene.cluster.node(id).thaw();
                 }
@@ -53,6 +57,9 @@ impl Shift<'_> {
 
     /// Checks that work which came to a good `end` lasts, and ends the load. Returns how things stand then.
     pub(in crate::drills) fn outlast_load(&mut self, mut end: Result<(), DeadEnd>) -> Result<(), DeadEnd> {
+        if end.is_ok() {
+            self.declare_cure();
+        }
         if end.is_ok()
             && self.scene.is_under_load()
             && let Err(text) = self.scene.watch_for_a_minute()
@@ -63,6 +70,10 @@ impl Shift<'_> {
         if end.is_ok() && self.scene.unavoidable == Unavoidable::OldestOfFlood && self.limits.is_empty() {
             self.failures.add(Check::Lasts, format!("no step limited {FLOOD}, so it will fill the volume again"));
         }
+        if end.is_ok() {
+            self.scene.watch_cure();
+        }
+        self.finish_observing();
         self.scene.end_load(&mut self.failures);
         for (index, since) in &self.limits {
             let records = since.elapsed().as_secs() * FLOOD_RECORDS;

@@ -1,0 +1,203 @@
+//! Finds the moments at which krescue was wrong.
+
+use std::collections::BTreeSet;
+
+use super::statement::{Statement, regex};
+use super::truth::{CLAIMS, Cause, Period, Phase, START_VERDICTS, Truth};
+
+/// The seconds that krescue may take to show a change, after Kafka has noticed it.
+pub(super) const GRACE: u64 = 15;
+/// The drill polls for the end of a startup or a catch-up, so krescue may see it this many seconds earlier.
+const POLLING: u64 = 5;
+const WAITS: &str = r"^wait|\. wait|to watch the lag";
+const DISRUPTS: &str =
+    r"krescue .*(quota|cleanup)|to (limit|slow|free|delete) |(^|to |\. |, )(stop|restart|kill|delete|free) ";
+const OPENS_PLAN: &str = "(?-i)press [RFH] |--apply";
+
+/// What krescue said at one time.
+#[derive(Debug, Clone)]
+pub(super) struct Moment {
+    /// The seconds since the drill began.
+    pub(super) at: u64,
+    pub(super) said: Statement,
+    /// The whole screen or output.
+    pub(super) shown: String,
+}
+
+/// What one operator saw.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Recording {
+    pub(super) banners: Vec<Moment>,
+    /// The answers of `status` or `preflight`.
+    pub(super) commands: Vec<Moment>,
+    /// The answers of other commands, which have a step but no verdict.
+    pub(super) steps: Vec<Moment>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Mistake {
+    WrongVerdict,
+    FaultNotNamed,
+    FalseAllClear,
+    WaitsInVain,
+    /// It matches this pattern, which is not true.
+    FalseClaim(&'static str),
+    NoProgress,
+    NeedlessChange,
+    DeadBrokerInSync,
+    DisagreesWithPanes,
+    DisagreesWithBanner,
+    BackAndForth,
+    /// It says DISK FILLING without such a fault. A drill is too short to refute a forecast, so this fails none.
+    Forecast,
+}
+
+pub(super) type Mistakes = BTreeSet<Mistake>;
+
+pub(super) struct Judge<'a> {
+    pub(super) periods: &'a [Period],
+    /// Each fault that the drill made.
+    pub(super) causes: &'a [Cause],
+}
+
+impl Judge<'_> {
+    /// Judges the last of the banners `so_far`.
+    pub(super) fn banner(&self, so_far: &[Moment]) -> Mistakes {
+        let now = so_far.last().unwrap();
+        let lasted = |holds: &dyn Fn(&Statement) -> bool| {
+            so_far.iter().rev().take_while(|it| holds(&it.said)).last().map_or(0, |it| now.at - it.at)
+        };
+        let mut mistakes = self.against_truth(now);
+        if mistakes.contains(&Mistake::Forecast) {
+            return mistakes;
+        }
+        let settled_at = so_far[0].at + GRACE;
+        if now.at < settled_at || now.said.is_pending() && lasted(&Statement::is_pending) < GRACE {
+            mistakes.retain(|it| !matches!(it, Mistake::WrongVerdict | Mistake::FaultNotNamed | Mistake::WaitsInVain));
+        }
+        let period = self.settled_period(now.at).filter(|_| now.at >= settled_at);
+        let phase = period.map_or(Phase::Changing, |it| it.truth.phase);
+        let is_steady = !matches!(phase, Phase::Changing | Phase::RestartLoop);
+        if contradicts_panes(&now.said) && (is_steady || lasted(&contradicts_panes) >= GRACE) {
+            mistakes.insert(Mistake::DisagreesWithPanes);
+        }
+        let is_catching_up = period.is_some_and(|it| it.truth == Truth::CATCHING_UP);
+        if is_catching_up && lasted(&|it| it.reason == now.said.reason) > 2 * GRACE {
+            mistakes.insert(Mistake::NoProgress);
+        }
+        let steady = so_far.iter().rev().take_while(|it| it.at >= settled_at && self.settled_period(it.at).is_some());
+        if is_steady && has_returned(steady.filter(|it| !self.is_forecast(it)).map(|it| &it.said)) {
+            mistakes.insert(Mistake::BackAndForth);
+        }
+        mistakes
+    }
+
+    /// Judges a fresh command. The dashboard must give its verdict at about the same time.
+    pub(super) fn command(&self, now: &Moment, banners: &[Moment]) -> Mistakes {
+        let mut mistakes = self.against_truth(now);
+        let near: Vec<_> = banners.iter().filter(|it| it.at.abs_diff(now.at) <= GRACE).collect();
+        let agrees = near.iter().any(|it| it.said.label == now.said.label || self.is_forecast(it));
+        // While the host changes, a command can meet a state that is too short for the dashboard.
+        let is_steady = self.settled_period(now.at).is_some_and(|it| it.truth.phase != Phase::Changing);
+        if is_steady && !agrees && !mistakes.contains(&Mistake::Forecast) {
+            mistakes.insert(Mistake::DisagreesWithBanner);
+        }
+        mistakes
+    }
+
+    pub(super) fn step(&self, now: &Moment) -> Mistakes {
+        &self.against_truth(now) & &[Mistake::NeedlessChange, Mistake::WaitsInVain].into()
+    }
+
+    /// Returns the periods that krescue may be showing at the time `at`.
+    fn possible_periods(&self, at: u64) -> &[Period] {
+        let first = self.periods.iter().rposition(|it| it.from + it.truth.timeout + GRACE <= at).unwrap_or(0);
+        let begun = self.periods.partition_point(|it| it.from <= at);
+        let is_polled = self.periods[begun - 1].truth.phase == Phase::Curing;
+        let end = if is_polled { self.periods.partition_point(|it| it.from <= at + POLLING) } else { begun };
+        &self.periods[first..end]
+    }
+
+    fn settled_period(&self, at: u64) -> Option<&Period> {
+        match self.possible_periods(at) {
+            [only] => Some(only),
+            _ => None,
+        }
+    }
+
+    fn is_forecast(&self, now: &Moment) -> bool {
+        let is_about_space = |it: &Period| it.truth.labels.contains(&"DISK FULL") || it.truth.phase == Phase::Changing;
+        now.said.label == "DISK FILLING"
+            && !(self.causes.contains(&Cause::FullDisk) && self.possible_periods(now.at).iter().any(is_about_space))
+    }
+
+    /// During a change, no verdict is due yet. What is forbidden both before and after it is still wrong.
+    fn against_truth(&self, now: &Moment) -> Mistakes {
+        if self.is_forecast(now) {
+            return [Mistake::Forecast].into();
+        }
+        let periods = self.possible_periods(now.at);
+        let each = periods.iter().map(|it| against_period(&now.said, it));
+        let mut mistakes = each.reduce(|left, right| &left & &right).unwrap();
+        if periods.len() > 1 {
+            mistakes.retain(|it| !matches!(it, Mistake::WrongVerdict | Mistake::FaultNotNamed));
+        }
+        let text = now.said.text();
+        let unfounded = CLAIMS.iter().filter(|(_, causes)| !causes.iter().any(|it| self.causes.contains(it)));
+        mistakes.extend(unfounded.filter(|it| regex(it.0).is_match(&text)).map(|it| Mistake::FalseClaim(it.0)));
+        mistakes
+    }
+}
+
+fn against_period(said: &Statement, Period { truth, down, .. }: &Period) -> Mistakes {
+    if truth.phase == Phase::Changing {
+        return Mistakes::new();
+    }
+    let is_fault = matches!(truth.phase, Phase::Fault | Phase::RestartLoop);
+    let is_true = truth.labels.contains(&said.label.as_str());
+    let step_has = |pattern| regex(pattern).is_match(&said.step);
+    // A recovery before the start is no needless change: it saves time.
+    let changes = step_has(DISRUPTS) || !START_VERDICTS.contains(&said.label.as_str()) && step_has(OPENS_PLAN);
+    let has_dead_peer = [Truth::PEER_DOWN, Truth::NO_QUORUM].contains(truth);
+    let checks = [
+        (Mistake::WrongVerdict, !is_true),
+        (Mistake::FaultNotNamed, !truth.names.iter().all(|it| regex(it).is_match(&said.verdict()))),
+        (Mistake::FalseAllClear, !is_true && said.label == "HEALTHY"),
+        (Mistake::WaitsInVain, is_fault && step_has(WAITS)),
+        (Mistake::NeedlessChange, !is_fault && changes),
+        (Mistake::FalseClaim("broker N is down"), blamed_broker(said).is_some_and(|it| !down.contains(&it))),
+        (
+            Mistake::DeadBrokerInSync,
+            has_dead_peer && said.brokers.iter().any(|it| it.is_in_sync && down.contains(&it.id)),
+        ),
+    ];
+    let denied = truth.denies.iter().filter(|it| regex(it).is_match(&said.text()));
+    let failed = checks.into_iter().filter(|it| it.1).map(|it| it.0);
+    failed.chain(denied.map(|it| Mistake::FalseClaim(it))).collect()
+}
+
+fn blamed_broker(said: &Statement) -> Option<u32> {
+    regex(r"broker (\d) is down").captures(&said.reason)?[1].parse().ok()
+}
+
+fn contradicts_panes(said: &Statement) -> bool {
+    let are_in_sync = said.brokers.iter().all(|it| it.is_in_sync);
+    let blamed = blamed_broker(said);
+    match said.label.as_str() {
+        "HEALTHY" => {
+            said.is_stopped == Some(true)
+                || !are_in_sync
+                || said.brokers.iter().any(|it| matches!(&*it.state, "down" | "no answer"))
+        }
+        "CATCHING UP" => said.is_stopped == Some(true) || are_in_sync && !said.brokers.is_empty(),
+        "SAFE TO START" | "START WITH CARE" => said.is_stopped == Some(false),
+        _ => said.brokers.iter().any(|it| Some(it.id) == blamed && it.state == "up"),
+    }
+}
+
+/// Checks whether the verdict or its step has just changed to an earlier one. Numbers may differ.
+fn has_returned<'a>(newest_first: impl Iterator<Item = &'a Statement>) -> bool {
+    let mut gists = newest_first.map(|it| (&it.label, it.step.replace(|it: char| !it.is_alphabetic(), "")));
+    let (now, before) = (gists.next(), gists.next());
+    now != before && gists.any(|it| Some(it) == now)
+}

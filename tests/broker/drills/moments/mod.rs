@@ -1,0 +1,19 @@
+//! Judges what krescue says at every moment of a drill.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `truth` | What a drill can state about a period |
+//! | `observer` | Records the dashboards and the fresh commands |
+//! | `statement` | Reads a screen or a command's output |
+//! | `judge` | Compares the two, without krescue's code |
+//! | `timeline` | Writes the result, and counts the wrong moments |
+
+mod judge;
+mod observer;
+mod statement;
+mod tests;
+mod timeline;
+pub(super) mod truth;
+
+pub(super) use observer::Observer;
+pub(super) use timeline::Tally;
