@@ -179,9 +179,8 @@ fn shows_cluster(state: &State) -> bool {
 
 /// Checks whether the cluster must be polled. The verdict depends on it in every pane.
 fn watches_cluster(state: &State) -> bool {
-    shows_cluster(state)
-        || state.world.logs.has_check()
-        || matches!(state.world.presence(), Some(Presence::Running { .. }))
+    let is_judged = |presence: &Presence| state.world.logs.has_check() || matches!(presence, Presence::Running { .. });
+    shows_cluster(state) || state.world.presence().is_some_and(is_judged)
 }
 
 /// Advances the clock, and expires write mode and the notice.

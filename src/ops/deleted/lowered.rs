@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{command_for, copies};
 use crate::check::health::diagnosis::Diagnosis;
-use crate::cluster::MetadataImage;
+use crate::cluster::{ConfigSource, MetadataImage};
 use crate::disk::{DeletedSegment, FileStat, Storage as _};
 use crate::engine::LiveStore;
 use crate::format::file_name::PartitionFile;
@@ -62,7 +62,7 @@ pub(super) fn diagnose(context: &Context, host: &Host, image: &MetadataImage) ->
             && config.of(&limit.topic).0.cleanup_policy.value.deletes();
         if !segments.is_empty() && !matches!(copies(context, &segments), Copies::Current(_)) {
             found.insert(limit.topic.clone(), named);
-        } else if is_due && applies {
+        } else if is_due && applies && (limit.before.is_some() || !config.may_be_edited(ConfigSource::Static)) {
             let undo =
                 CommandLine::retention().topic(shell::name_argument(&limit.topic)).set(format!("{}={old}", limit.key));
             pending = Some(pending_retention(&named, &undo.with(&planning_options(context)).to_string()));

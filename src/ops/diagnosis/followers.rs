@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use super::{FollowerCause, RunningFacts, last_write, quorum};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::progress::{OutOfSyncReplica, stalled_replicas};
+use crate::format::file_name::QUORUM_STATE;
 use crate::host::HostAccess;
 use crate::host::{Host, find_candidates, only_candidate};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{FailedFetches, Symptoms};
 use crate::ops::Context;
 use crate::ops::offline::planning_options;
+use crate::ops::startup::catch_up::metadata_dir;
+use crate::ops::startup::last_stop::modified_at;
 use crate::plan::preflight::{Problem, StartupEffect, min_isr_of};
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replication;
@@ -27,10 +30,16 @@ const FAILOVER_SECONDS: u64 = 20;
 pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     let leads =
         |leader: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, it)| it.leader == Some(leader));
+    // A new controller gives a dead leader a whole session before it replaces it.
+    let could_fail_over = || {
+        let elected_at = metadata_dir(facts.host).and_then(|dir| modified_at(&dir.join(QUORUM_STATE)));
+        elected_at.is_none_or(|at| facts.now.seconds_since(at) >= FAILOVER_SECONDS)
+    };
     let failing = facts.log.failed_fetches.iter().filter(|(leader, it)| {
         it.times.seconds() >= FAILOVER_SECONDS
             && it.times.is_ongoing(facts.now, FailedFetches::MAX_SILENCE_MS)
             && leads(**leader)
+            && could_fail_over()
     });
     let follower = facts.host.node_id();
     failing

@@ -199,7 +199,7 @@ fn only_a_stopped_broker_is_advised_to_delete_its_stale_files() {
     tree.add_log_dir("d1", 1);
     tree.add_partition("d1", "t-0", 1);
     tree.write("d1/t-0/00000000000000000000.log.deleted", [1; 9000]);
-    let is_advised = || run(&tree.path("."), &["--log-dirs", "d1", "volumes"]).out.contains("krescue cleanup");
+    let is_advised = || run(&tree.path("."), &["--log-dirs", "d1", "volumes"]).out.contains("cleanup --stale-files");
     assert!(is_advised());
     let _lock = hold_lock_as_broker(&tree.path("d1"));
     assert!(!is_advised());

@@ -17,7 +17,8 @@ fn an_empty_newest_segment_after_a_crash_is_a_sign_of_lost_writes() {
         fs::write(tree.t0(4000, suffix), "").unwrap();
     }
     assert!(warns(&tree, &["preflight"]));
-    assert!(run_on(&tree, &["preflight"]).out.contains("power cut"));
+    let out = run_on(&tree, &["preflight"]).out;
+    assert!(out.contains("If writes did not reach the disk") && !out.contains("power cut"), "{out}");
     tree.write("d1/.kafka_cleanshutdown", r#"{"version":0,"brokerEpoch":7}"#);
     assert!(!warns(&tree, &["preflight"]));
 }
