@@ -5,7 +5,7 @@ use std::mem::{Discriminant, discriminant};
 use super::effect::Target;
 use super::verdict::{HostVerdict, Label};
 use super::{AppEffect, Level, State};
-use crate::check::health::HealthCause;
+use crate::check::health::{HealthCause, PartitionState};
 use crate::check::verdict::{Assessment, StartCause};
 use crate::log::FindingCode;
 use crate::present::urgency::Urgency;
@@ -16,6 +16,7 @@ pub(crate) enum CauseKind {
     Start(Discriminant<StartCause>, Option<FindingCode>),
     Health(Discriminant<HealthCause>),
     Diagnosed(&'static str),
+    Partitions(Discriminant<HealthCause>, Discriminant<PartitionState>),
 }
 
 impl CauseKind {
@@ -26,6 +27,9 @@ impl CauseKind {
     pub(super) fn of_health(cause: &HealthCause) -> Self {
         match cause {
             HealthCause::Diagnosed(found) => Self::Diagnosed(found.code),
+            HealthCause::Unavailable(effect) | HealthCause::PeerFault { effect, .. } => {
+                Self::Partitions(discriminant(cause), discriminant(effect))
+            }
             other => Self::Health(discriminant(other)),
         }
     }
@@ -66,13 +70,13 @@ mod tests {
         let mut log = VerdictLog::default();
         for (label, cause, is_logged) in [
             (Label::Checking, HealthCause::Awaited, false),
-            (Label::Degraded, HealthCause::BelowMinIsr(3), true),
-            (Label::Degraded, HealthCause::BelowMinIsr(4), false),
-            (Label::Degraded, HealthCause::Leaderless(4), true),
+            (Label::Degraded, HealthCause::Unavailable(PartitionState::BelowMinIsr(3)), true),
+            (Label::Degraded, HealthCause::Unavailable(PartitionState::BelowMinIsr(4)), false),
+            (Label::Degraded, HealthCause::Unavailable(PartitionState::Leaderless(4)), true),
             (Label::Checking, HealthCause::Awaited, false),
-            (Label::Degraded, HealthCause::Leaderless(1), false),
+            (Label::Degraded, HealthCause::Unavailable(PartitionState::Leaderless(1)), false),
             (Label::Stopping, HealthCause::Stopping, true),
-            (Label::Degraded, HealthCause::Leaderless(1), true),
+            (Label::Degraded, HealthCause::Unavailable(PartitionState::Leaderless(1)), true),
         ] {
             let verdict = HostVerdict::new(label, format!("{cause:?}"));
             let verdict = HostVerdict { cause: Some(CauseKind::of_health(&cause)), ..verdict };

@@ -77,6 +77,8 @@ impl NextStep {
 
     /// The code of the step that restarts a broker, because it has taken a log dir offline.
     pub(crate) const DIR_OFFLINE: &str = "dir_offline";
+    /// The code of the step that brings other nodes back first.
+    pub(crate) const OTHER_REPLICAS: &str = "other_replicas";
 
     /// The code of the step that stops the producers and then starts the broker.
     pub(crate) const STOP_PRODUCERS: &str = "stop_producers";

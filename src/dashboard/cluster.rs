@@ -29,6 +29,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(30);
 
 /// What the screen wants from the sampling thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Demand {
     is_watching: bool,
     /// Whether a view shows the partitions that this host's broker does not have.

@@ -67,7 +67,7 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
             return format!("The startup has made no progress for {}.", duration(*seconds));
         }
         HealthCause::UnconfirmedIsr(id) => {
-            return format!("Neither broker {id} nor the controller quorum answers, so the ISR may be old.");
+            return format!("Broker {id} does not answer, although the cluster lists it. The ISR may be old.");
         }
         HealthCause::Full { dir, free, .. } => return format!("{dir} has {} free.", bytes(*free)),
         HealthCause::FailedDir { dir, state } => {
@@ -141,10 +141,14 @@ fn details(cause: &HealthCause) -> Vec<String> {
 
 /// Returns the step that the cause of a verdict calls for.
 pub(crate) fn health_step(health: &Health) -> NextStep {
+    cause_step(health.first_to_cure())
+}
+
+pub(crate) fn cause_step(cause: &HealthCause) -> NextStep {
     let see_replicas =
         |purpose: &str, then: &str| StepKind::SeeReplicas { purpose: purpose.to_owned(), then: then.to_owned() };
     let fix_replicas = |then: &str| see_replicas("to see the replicas.", then);
-    let kind = match &health.cause {
+    let kind = match cause {
         HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.step.clone(),
         HealthCause::StalledStartup { progress, .. } => StepKind::Plain(match progress.phase {
             BootPhase::Loading => "check the disks (dmesg, iostat -x 1) and the broker's GC log.".to_owned(),

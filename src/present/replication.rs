@@ -13,7 +13,10 @@ const SEE_LOG: &str = "Press 7 for details.";
 
 pub(crate) fn quorum_lost(facts: &QuorumFacts) -> Diagnosis {
     let (why, what) = match facts.unreachable.as_slice() {
-        [] => (String::new(), format!("run {} on each controller's host.", CommandLine::status())),
+        // A frozen controller still accepts connections.
+        _ if !facts.lacks_majority() => {
+            (String::new(), format!("run {} on each controller's host.", CommandLine::status()))
+        }
         down => (
             format!(
                 " {} of {} cannot be reached.",
@@ -52,7 +55,7 @@ pub(crate) fn follower_stalled(stalled: &[OutOfSyncReplica], replicas: &str) -> 
     );
     Some(
         Diagnosis::new("follower_failed", Harm::Risk, reason, step)
-            .on_screen(None, "remove the cause, then restart this broker."),
+            .on_screen(None, "remove the cause, then restart this broker if preflight --stop allows it."),
     )
 }
 

@@ -139,7 +139,7 @@ impl<'a> Sample<'a> {
     pub(crate) fn lacks_quorum(self) -> bool {
         let world = self.state.shown();
         let is_diagnosed = world.logs.diagnoses().iter().any(|it| it.code == Diagnosis::QUORUM_LOST);
-        self.is_current() && self.facts.quorum.is_none() && (is_diagnosed || world.health.unconfirmed_peer.is_some())
+        self.is_current() && self.facts.quorum.is_none() && (is_diagnosed || world.health.is_isr_frozen)
     }
 
     fn age(self) -> String {

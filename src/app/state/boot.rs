@@ -2,6 +2,7 @@
 
 use crate::check::crash_loop;
 use crate::check::crash_loop::Forecast;
+use crate::check::health::startup::count_losses;
 use crate::engine::LogState;
 use crate::log::Severity;
 pub use crate::observe::DirReport as BootDir;
@@ -123,8 +124,7 @@ impl Boot {
 
     /// Returns how many losses were reported.
     pub fn losses(&self) -> u64 {
-        let losses = self.troubles.iter();
-        losses.filter(|trouble| trouble.severity >= Severity::Loss).count() as u64
+        count_losses(&self.once.troubles)
     }
 }
 

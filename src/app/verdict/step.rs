@@ -27,7 +27,8 @@ pub(super) fn words(state: &State, step: &NextStep) -> Words {
     let partitions = |purpose| open(PaneId::Recovery, purpose, "select a partition for details.");
     match &step.kind {
         StepKind::FreeSpace { is_served: false } | StepKind::SeeDamage | StepKind::RepairDisk { is_offline: true }
-            if let Some(step) = advised(state) =>
+            // The health has newer facts about the other brokers than the report.
+            if let Some(step) = advised(state).filter(|it| !it.has_code(NextStep::OTHER_REPLICAS)) =>
         {
             words(state, step)
         }

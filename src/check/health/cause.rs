@@ -133,7 +133,7 @@ pub(crate) enum HealthCause {
     Damaged(DiskDamage),
     Awaited,
     Unreachable,
-    /// Neither this broker nor a controller answers, so the ISR may be old.
+    /// This listed broker does not answer, so the ISR may be old.
     UnconfirmedIsr(i32),
     HiddenTopics,
     /// All replicas are in sync, but the cluster does not list this node as a broker.
@@ -185,7 +185,6 @@ impl HealthCause {
 
     /// Checks whether this host's broker is in danger. The state of the other brokers does not count.
     pub(crate) fn is_local_danger(&self) -> bool {
-        self.verdict().1 == Urgency::Danger
-            && !matches!(self, Self::Absent(_) | Self::PeerFault { .. } | Self::Unavailable(_))
+        self.verdict().1 == Urgency::Danger && !matches!(self, Self::PeerFault { .. } | Self::Unavailable(_))
     }
 }

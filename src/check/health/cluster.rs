@@ -28,8 +28,10 @@ pub struct ClusterHealth {
     pub(crate) behind_here: u64,
     /// The lowest id of another broker that holds replicas and is not alive.
     pub(crate) dead_peer: Option<i32>,
-    /// A listed broker that does not answer while no controller does either. Only a controller can shrink an ISR.
-    pub(crate) unconfirmed_peer: Option<i32>,
+    /// A listed broker that does not answer.
+    pub(crate) silent_peer: Option<i32>,
+    /// Whether no controller answers either. Only a controller can shrink an ISR.
+    pub(crate) is_isr_frozen: bool,
     /// The lowest id of a live broker with a replica outside the ISR.
     pub(crate) lagging_broker: Option<i32>,
 }
@@ -47,7 +49,8 @@ impl ClusterHealth {
         let lacks_controller = facts.quorum.is_none() && facts.features.contains_key("metadata.version");
         let lagging = facts.judged_rows().filter(|row| !row.is_in_sync()).map(|row| row.broker);
         Self {
-            unconfirmed_peer: silent.filter(|_| lacks_controller).map(|(id, _)| *id),
+            silent_peer: silent.map(|(id, _)| *id),
+            is_isr_frozen: silent.is_some() && lacks_controller,
             lagging_broker: lagging.filter(is_alive).min(),
             dead_peer: holders.filter(|id| Some(*id) != facts.node_id && !is_alive(id)).min(),
             node_id: facts.node_id,

@@ -27,6 +27,8 @@ pub(crate) struct Health {
     pub(crate) cause: HealthCause,
     /// The worst problem that does not follow from the cause.
     pub(crate) also: Option<HealthCause>,
+    /// What must be cured before this broker is restarted.
+    pub(crate) before_restart: Option<HealthCause>,
     /// How many data losses Kafka reported in this startup, unless they are the cause.
     pub(crate) startup_losses: u64,
     /// Why the cluster gave no answer.
@@ -34,6 +36,12 @@ pub(crate) struct Health {
 }
 
 impl Health {
+    /// Returns the cause that the next step is about.
+    pub(crate) fn first_to_cure(&self) -> &HealthCause {
+        let needs_restart = matches!(self.cause, HealthCause::FailedDir { .. });
+        self.before_restart.as_ref().filter(|_| needs_restart).unwrap_or(&self.cause)
+    }
+
     /// Returns the diagnosis that gave the verdict.
     pub(crate) fn diagnosis(&self) -> Option<&Diagnosis> {
         match &self.cause {

@@ -29,14 +29,17 @@ pub(crate) enum ControllerAnswer {
 }
 
 impl QuorumFacts {
+    pub(crate) fn lacks_majority(&self) -> bool {
+        self.controllers > 0 && self.unreachable.len() * 2 >= self.controllers
+    }
+
     /// A silent log alone proves nothing, because `metadata.max.idle.interval.ms` can turn the idle records off.
     pub(crate) fn is_lost(&self) -> bool {
-        let lacks_majority = self.controllers > 0 && self.unreachable.len() * 2 >= self.controllers;
         self.silent_seconds >= MAX_SILENCE_SECONDS
             && match self.answer {
                 ControllerAnswer::Answered => false,
                 ControllerAnswer::TimedOut => true,
-                ControllerAnswer::Unknown => self.is_leaderless || lacks_majority,
+                ControllerAnswer::Unknown => self.is_leaderless || self.lacks_majority(),
             }
     }
 }

@@ -4,7 +4,7 @@ use super::cluster::Membership;
 use super::diagnosis::{Diagnosis, Harm, is_replaced};
 use super::facts::Known;
 use super::progress::startup_stall;
-use super::startup::{is_overcome, may_recover, registration_remedy};
+use super::startup::{freed_threshold, is_overcome, may_recover, registration_remedy};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
 use crate::check::problems::DiskDamage;
@@ -39,6 +39,7 @@ type Rule = fn(Known<'_>) -> Option<HealthCause>;
 /// The rules, worst first. The first that applies gives the verdict, so a cause comes before its symptoms.
 const RULES: &[(Area, Rule)] = &[
     (Area::Process, forbidden_startup),
+    (Area::Process, unchecked_on_full_volume),
     (Area::Process, doomed_recovery),
     (Area::Process, cannot_register),
     (Area::Process, awaits_quorum),
@@ -49,13 +50,13 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Space, full_volume),
     (Area::Disk, failed_volume),
     (Area::Disk, dir_reported_offline),
-    (Area::Cluster, |known| diagnosis(known, |it| it.code == Diagnosis::QUORUM_LOST)),
+    (Area::Cluster, lost_quorum),
     (Area::Cluster, |known| diagnosed(known, Harm::Outage).filter(|_| soon_full(known).is_none())),
     (Area::Cluster, absent),
     (Area::Cluster, unavailable),
     (Area::Space, soon_full),
     (Area::Cluster, |known| diagnosed(known, Harm::Risk)),
-    (Area::Cluster, |known| peer_fault(known, PartitionState::UnderReplicated(known.facts.answer()?.under_replicated))),
+    (Area::Cluster, missed_peer),
     (Area::Lag, stuck),
     (Area::Lag, |known| diagnosis(known, Diagnosis::is_symptom)),
     (Area::Lag, catching_up),
@@ -83,6 +84,8 @@ impl Health {
             urgency: if startup_losses > 0 { Urgency::Danger } else { urgency },
             cause,
             also,
+            before_restart: lost_quorum(known)
+                .or_else(|| missed_peer(known).filter(|it| matches!(it, HealthCause::PeerFault { dir: None, .. }))),
             startup_losses,
         }
     }
@@ -98,6 +101,20 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         hazard: hazard.reason.clone(),
         stop: check.stop_command.clone(),
         pid: check.pid,
+    })
+}
+
+/// The check of a startup can take longer than the startup. Until it answers, a full volume is no reason to wait.
+fn unchecked_on_full_volume(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+    let is_unchecked = facts.check.is_none() && (facts.phase == ProcessPhase::Launching || facts.starting().is_some());
+    facts.dirs.iter().filter(|_| is_unchecked).find_map(|dir| {
+        let space = dir.pressure.as_ref()?.space;
+        (space.free < freed_threshold(space.total)).then(|| HealthCause::Full {
+            dir: dir.name.clone(),
+            free: space.free,
+            is_offline: false,
+            pressure: dir.pressure.clone(),
+        })
     })
 }
 
@@ -211,6 +228,14 @@ fn diagnosis(Known { facts, .. }: Known<'_>, matches: impl Fn(&Diagnosis) -> boo
     Some(HealthCause::Diagnosed(Box::new(facts.diagnoses.iter().find(|it| matches(it))?.clone())))
 }
 
+fn lost_quorum(known: Known<'_>) -> Option<HealthCause> {
+    diagnosis(known, |it| it.code == Diagnosis::QUORUM_LOST)
+}
+
+fn missed_peer(known: Known<'_>) -> Option<HealthCause> {
+    peer_fault(known, PartitionState::UnderReplicated(known.facts.answer()?.under_replicated))
+}
+
 /// Returns the other broker that is down or has lost a log dir, if partitions suffer from it.
 fn peer_fault(Known { facts, .. }: Known<'_>, effect: PartitionState) -> Option<HealthCause> {
     let health = facts.answer().filter(|_| effect != PartitionState::UnderReplicated(0))?;
@@ -287,7 +312,7 @@ fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
     match facts.cluster {
         ClusterAnswer::Awaited => HealthCause::Awaited,
         ClusterAnswer::Unreachable(_) => HealthCause::Unreachable,
-        ClusterAnswer::Current(it) if let Some(peer) = it.unconfirmed_peer => HealthCause::UnconfirmedIsr(peer),
+        ClusterAnswer::Current(it) if let Some(peer) = it.silent_peer => HealthCause::UnconfirmedIsr(peer),
         ClusterAnswer::Current(_) if facts.has_hidden_topics => HealthCause::HiddenTopics,
         ClusterAnswer::Current(it) if !facts.is_remote && it.membership != Membership::Active => HealthCause::NotListed,
         ClusterAnswer::Current(it) => HealthCause::InSync {

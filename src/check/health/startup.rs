@@ -2,7 +2,7 @@
 
 use super::Startup;
 use super::diagnosis::Diagnosis;
-use crate::observe::server_log::{BootEnd, BootPhase, CauseKind, Signature};
+use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, CauseKind, Signature};
 use crate::observe::{Attempt, BootReport};
 
 /// A reason why the check forbids a startup that is under way.
@@ -45,6 +45,12 @@ impl StartupCheck {
             Reach::Whole => true,
         })
     }
+}
+
+/// Counts the losses of a startup. An offline log dir or a dead cleaner is none, and has its own rule.
+pub(crate) fn count_losses(problems: &[BootProblem]) -> u64 {
+    let losses = problems.iter().filter(|it| it.is_loss());
+    losses.filter(|it| !matches!(it.event, BootEvent::DirOffline { .. } | BootEvent::CleanerDead)).count() as u64
 }
 
 /// Checks whether a log recovery may be ahead or under way.

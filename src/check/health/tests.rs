@@ -5,14 +5,14 @@ use serde_json::json;
 use super::cluster::{ClusterHealth, Membership};
 use super::diagnosis::{Diagnosis, Harm};
 use super::startup::{Hazard, Reach, StartupCheck};
-use super::{ClusterAnswer, DirSample, Health, HealthCause, HealthFacts, PartitionState, Startup};
+use super::{ClusterAnswer, DirSample, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup};
 use crate::check::judge_process;
 use crate::check::label::Label;
 use crate::check::step::StepKind;
 use crate::observe::cluster::{BrokerVolume, InSyncIn};
 use crate::observe::server_log::{BootEnd, BootPhase};
 use crate::observe::{Attempt, BootReport, History};
-use crate::plan::volumes::DirState;
+use crate::plan::volumes::{DirState, Pressure, SpaceFacts};
 use crate::present::health::health_step;
 use crate::terms::Timestamp;
 
@@ -61,9 +61,9 @@ fn a_lost_quorum_outranks_whatever_the_old_isr_shows() {
 }
 
 #[test]
-fn an_isr_that_no_controller_confirms_is_no_all_clear() {
-    for (unconfirmed_peer, label) in [(None, Label::Healthy), (Some(2), Label::Unknown)] {
-        assert_eq!(judge_process(&answered(&ClusterHealth { unconfirmed_peer, ..in_sync() }), None).label, label);
+fn an_isr_with_a_silent_broker_is_no_all_clear() {
+    for (silent_peer, label) in [(None, Label::Healthy), (Some(2), Label::Unknown)] {
+        assert_eq!(judge_process(&answered(&ClusterHealth { silent_peer, ..in_sync() }), None).label, label);
     }
 }
 
@@ -100,6 +100,32 @@ fn the_preflight_rules_overrule_the_measured_space() {
     let facts = HealthFacts { dirs: vec![dir], ..answered(&answer) };
     assert_eq!(judge_process(&facts, None).label, Label::DiskFull);
     assert_eq!(judge_process(&facts, Some(&[])).label, Label::Healthy);
+}
+
+#[test]
+fn a_full_volume_is_the_verdict_until_the_startup_is_checked() {
+    let passed = StartupCheck { hazards: vec![], is_clean: true, stop_command: None, pid: None, lost_quorum: None };
+    for (free, check, label) in
+        [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
+    {
+        let space = SpaceFacts { total: 1 << 40, free, free_root: free, inodes: None, free_inodes: None };
+        let pressure = Some(Pressure::of(vec!["/d".into()], space, &[], None));
+        let dir =
+            DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(free), pressure };
+        let facts = HealthFacts { phase: ProcessPhase::Launching, check, dirs: vec![dir], ..HealthFacts::default() };
+        assert_eq!(judge_process(&facts, None).label, label);
+    }
+}
+
+#[test]
+fn a_restart_for_an_offline_dir_waits_for_a_dead_peer() {
+    for (dead_peer, restarts) in [(None, true), (Some(3), false)] {
+        let dir =
+            DirSample { path: "/d".into(), name: "d".into(), state: DirState::Offline, free: None, pressure: None };
+        let answer = ClusterHealth { dead_peer, under_replicated: 1, ..in_sync() };
+        let step = health_step(&judge_process(&HealthFacts { dirs: vec![dir], ..answered(&answer) }, None));
+        assert_eq!(step.kind == StepKind::RepairDisk { is_offline: true }, restarts);
+    }
 }
 
 /// Judges a startup at second `now`, after `failures`. Its recovery threads last read at second 100.

@@ -116,9 +116,11 @@ impl Dashboard {
         if self.boot.as_ref().is_none_or(|boot| !boot.watches(pid)) {
             self.boot = BootObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
         }
-        let before = self.host.replace(Arc::clone(&host));
         // The state of each log dir comes from these two, so the volumes are read again with the new ones.
-        if before.is_some_and(|it| it.presence != host.presence || it.log_dirs != host.log_dirs) {
+        let has_changed =
+            self.host.as_ref().is_some_and(|it| it.presence != host.presence || it.log_dirs != host.log_dirs);
+        self.host = Some(host);
+        if has_changed {
             self.update(AppEvent::HostChanged);
         }
         self.forget_space();

@@ -100,7 +100,7 @@ impl BrokerFocus {
 
     async fn refresh(&mut self, client: &Client, now: Timestamp) -> Result<(), ClientError> {
         if let Some(topics) = self.due_topics(now) {
-            let answer = client.metadata(Some(&Vec::from_iter(topics.iter().cloned()))).await?;
+            let answer = client.metadata(Some(&topics.iter().cloned().collect::<Vec<_>>())).await?;
             let ids = |it: &ClusterMetadata| it.brokers.iter().map(|broker| broker.id).collect::<BTreeSet<_>>();
             // A broker that comes or goes changes leaders and ISRs in any topic.
             if ids(&answer) == ids(&self.metadata) {

@@ -12,6 +12,7 @@ use crate::terms::TopicPartition;
 /// What ACLs keep out of a sample of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct HiddenTopics {
     /// The topics that are on a broker's disk and that the client may not describe, sorted.
     pub topics: Vec<String>,

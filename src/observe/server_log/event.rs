@@ -248,8 +248,11 @@ impl BootEvent {
 
 /// Returns whether a line announces the end of the process, in the words of any release or distribution.
 fn is_fatal(line: &LogLine<'_>) -> bool {
-    const PARTS: [&str; 3] = ["Fatal error during ", "Exiting Kafka", "Exiting because "];
-    line.level == Level::Fatal || (line.level == Level::Error && PARTS.iter().any(|part| line.message.contains(part)))
+    line.level == Level::Fatal || (line.level == Level::Error && announces_exit(line.message))
+}
+
+pub(crate) fn announces_exit(message: &str) -> bool {
+    ["Fatal error during ", "Exiting Kafka", "Exiting because "].iter().any(|part| message.contains(part))
 }
 
 /// Limits a text to `TEXT_CAP` bytes. An error message may contain a whole request.

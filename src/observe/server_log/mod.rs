@@ -36,7 +36,7 @@ pub use cleaner::{CleanerLog, UncleanablePartition};
 pub use dir_failure::{DirFailure, dir_failures};
 pub use entities::{LoadedLog, RemovedSegment};
 pub use event::BootEvent;
-pub(crate) use event::LOADING_FAULT;
+pub(crate) use event::{LOADING_FAULT, announces_exit};
 pub(crate) use failed_start::FailedStart;
 pub(crate) use failure::{errors_in, is_hang};
 pub(crate) use last_run::{LastRun, RunEnd};

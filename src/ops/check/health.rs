@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::check::health::cluster::ClusterHealth;
 use crate::check::health::diagnosis::Diagnosis;
-use crate::check::health::startup::StartupCheck;
+use crate::check::health::startup::{StartupCheck, count_losses};
 use crate::check::health::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
@@ -109,7 +109,7 @@ impl ProcessSample {
             phase: self.phase,
             startup,
             check: self.check.as_ref(),
-            startup_losses: startup.iter().flat_map(|it| it.problems).filter(|it| it.is_loss()).count() as u64,
+            startup_losses: startup.map_or(0, |it| count_losses(it.problems)),
             dirs: self.dirs.clone(),
             cluster: match &self.cluster {
                 Some(Ok(answer)) => ClusterAnswer::Current(&answer.sums),

@@ -29,7 +29,7 @@ use crate::ops::deleted::diagnose_deleted;
 use crate::ops::diagnosis::unattended_losses;
 use crate::ops::volumes::pressure::pressures;
 use crate::plan::volumes::Pressure;
-use crate::present::health::health_step;
+use crate::present::health::{cause_step, health_step};
 
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::NextStep;
@@ -214,7 +214,9 @@ impl Checked {
         let (context, startup) = (host.context(), host.startup());
         if !host.presence.is_running() {
             facts.diagnoses = diagnose_deleted(context, host, startup.image.as_deref());
-            facts.diagnoses.extend(host.skips_batches().then(|| unattended_losses(host)).unwrap_or_default());
+            if host.skips_batches() {
+                facts.diagnoses.extend(unattended_losses(host));
+            }
         }
         let is_awaited = is_scan && observer.wants_step();
         if is_awaited {
@@ -272,6 +274,12 @@ impl Checked {
             chosen = Some(way_out.flatten().unwrap_or(proposal));
         }
         let shown = chosen.as_ref().map_or(report.next_step(), |it| &it.shown);
+        if shown.has_code(NextStep::DIR_OFFLINE)
+            && let Some(first) = report.health.as_ref().and_then(|it| it.before_restart.as_ref())
+            && let Some(text) = cause_step(first).text_with(&repeated_options(context))
+        {
+            return Some(NextStep::outside(Some(NextStep::OTHER_REPLICAS), text).into());
+        }
         // Freeing a tight volume goes before any diagnosis but that of a loss.
         let is_tight = report.pressure.iter().any(Pressure::is_tight);
         if let Some(found) = report.health.as_ref().and_then(Health::diagnosis)

@@ -57,15 +57,15 @@ pub(super) fn diagnose(context: &Context, host: &Host, image: &MetadataImage) ->
             let size = served.clone().map(|it| it.stat.len).sum();
             is_due |= served.min_by_key(|it| &it.name).is_some_and(|oldest| is_cut(&oldest.stat, size));
         }
-        let named = format!("{} ({}={})", limit.topic, limit.key, limit.value);
+        let setting = format!("{} ({}={})", limit.topic, limit.key, limit.value);
         let applies = u64::try_from(limit_of(&limit.topic)) == Ok(limit.value)
             && config.of(&limit.topic).0.cleanup_policy.value.deletes();
         if !segments.is_empty() && !matches!(copies(context, &segments), Copies::Current(_)) {
-            found.insert(limit.topic.clone(), named);
+            found.insert(limit.topic.clone(), setting);
         } else if is_due && applies && (limit.before.is_some() || !config.may_be_edited(ConfigSource::Static)) {
             let undo =
                 CommandLine::retention().topic(shell::name_argument(&limit.topic)).set(format!("{}={old}", limit.key));
-            pending = Some(pending_retention(&named, &undo.with(&planning_options(context)).to_string()));
+            pending = Some(pending_retention(&setting, &undo.with(&planning_options(context)).to_string()));
         }
     }
     let command = command_for(context, &found.keys().cloned().collect());

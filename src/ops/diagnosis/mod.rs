@@ -126,7 +126,7 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> Vec<Diagnosis> {
         Some(frozen) => found.push(frozen),
         // Without a controller, a dead broker stays leader and in sync, which would mislead the rules about replicas.
         None if let Some(lost) = quorum::diagnose(host) => {
-            found.extend(open_files::diagnose(&facts).into_iter().chain([lost]))
+            found.extend(open_files::diagnose(&facts).into_iter().chain([lost]));
         }
         None => found.extend(RULES.iter().flat_map(|rule| rule(&facts))),
     }

@@ -128,7 +128,7 @@ fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() 
         }
         let _broker = FakeBroker::writing(&config, OwnedFd::from(port));
         for command in ["status", "replicas", "preflight --stop"] {
-            let written = SystemTime::now() - Duration::from_secs(age_s);
+            let written = SystemTime::from(jiff::Timestamp::now()) - Duration::from_secs(age_s);
             set_modified(&cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log"), written);
             let out = ask(&cluster, command).out;
             assert_eq!(out.contains("no controller quorum"), is_lost, "{out}");
@@ -158,7 +158,10 @@ fn a_follower_is_failed_until_it_is_written_to_again() {
     assert!(!has_failed(), "a change of leader logs no error");
     std::fs::write(&log, error + &mark).unwrap();
     assert!(has_failed());
-    set_modified(&cluster.tree.path("d1/u-0/00000000000000000000.log"), SystemTime::now() + Duration::from_secs(2));
+    set_modified(
+        &cluster.tree.path("d1/u-0/00000000000000000000.log"),
+        SystemTime::from(jiff::Timestamp::now()) + Duration::from_secs(2),
+    );
     assert!(!has_failed());
 }
 

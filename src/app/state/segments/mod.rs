@@ -121,6 +121,7 @@ pub fn segment_keys(log: &RetainedLog) -> impl Iterator<Item = SegmentKey> + '_ 
 
 /// Records the last read of the facts, which decides when the next one is due.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct LastRead {
     pub(crate) started: Option<Timestamp>,
     pub(crate) ended: Option<Timestamp>,

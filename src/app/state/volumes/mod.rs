@@ -51,6 +51,7 @@ enum Outdated {
 
 /// The selection, order and filter of the Volumes pane, and the sums that it draws.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct VolumesView {
     /// The log dir that is open; `None` shows all log dirs.
     pub open: Option<PathBuf>,

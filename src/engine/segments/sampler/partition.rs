@@ -26,6 +26,7 @@ pub(super) struct Pass<'a> {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Tracked {
     /// The dir as it was before it was listed.
     pub(super) entry: Listed,

@@ -7,7 +7,7 @@ use crate::host::HostAccess;
 use crate::observe::BootReport;
 use crate::observe::KernelKill;
 use crate::observe::server_log::BootProblem;
-use crate::observe::server_log::{Boot, BootEnd, CauseKind, LineTime};
+use crate::observe::server_log::{Boot, BootEnd, CauseKind, LineTime, announces_exit};
 use crate::ops::diagnosis::{diagnose, diagnose_log};
 use crate::ops::startup::causes::causes;
 use crate::ops::{ErrorCode, Exit, OpError};
@@ -25,7 +25,7 @@ pub(super) fn is_startup(boot: &Boot) -> bool {
 
 /// Checks whether the lines of `boot` end in an error that a running broker can log too.
 fn is_fragment(boot: &Boot) -> bool {
-    let is_possible = |cause: &str| !cause.contains("Exiting Kafka") && CauseKind::of(cause) != CauseKind::Registration;
+    let is_possible = |cause: &str| !announces_exit(cause) && CauseKind::of(cause) != CauseKind::Registration;
     !is_startup(boot)
         && boot.hang().is_none()
         && matches!(boot.end_if_gone(), BootEnd::Died { cause } if is_possible(&cause))
