@@ -112,6 +112,8 @@ fn make_repeatable(state: &mut State, message: &mut Message) -> bool {
             | AppEvent::Reclaimable(_)
             | AppEvent::Retention(_)
             | AppEvent::BackupPlace(_)
+            | AppEvent::ClusterLost { .. }
+            | AppEvent::StoredReplicas(_)
             | AppEvent::Pressures(_) => return false,
             _ => {}
         },

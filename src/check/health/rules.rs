@@ -52,6 +52,7 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Disk, dir_reported_offline),
     (Area::Cluster, lost_quorum),
     (Area::Cluster, |known| diagnosed(known, Harm::Outage).filter(|_| soon_full(known).is_none())),
+    (Area::Space, |known| absent(known).and_then(|_| nearly_full(known))),
     (Area::Cluster, absent),
     (Area::Cluster, unavailable),
     (Area::Space, soon_full),
@@ -105,14 +106,19 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 /// The check of a startup can take longer than the startup. Until it answers, a full volume is no reason to wait.
-fn unchecked_on_full_volume(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn unchecked_on_full_volume(known @ Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let is_unchecked = facts.check.is_none() && (facts.phase == ProcessPhase::Launching || facts.starting().is_some());
-    facts.dirs.iter().filter(|_| is_unchecked).find_map(|dir| {
+    nearly_full(known).filter(|_| is_unchecked)
+}
+
+/// A failed write leaves a little space, so this explains a broker that does not serve.
+fn nearly_full(known: Known<'_>) -> Option<HealthCause> {
+    known.facts.dirs.iter().find_map(|dir| {
         let space = dir.pressure.as_ref()?.space;
         (space.free < freed_threshold(space.total)).then(|| HealthCause::Full {
             dir: dir.name.clone(),
             free: space.free,
-            is_offline: false,
+            is_offline: known.state(dir) == DirState::Offline,
             pressure: dir.pressure.clone(),
         })
     })

@@ -103,7 +103,7 @@ fn the_preflight_rules_overrule_the_measured_space() {
 }
 
 #[test]
-fn a_full_volume_is_the_verdict_until_the_startup_is_checked() {
+fn a_full_volume_outranks_an_unchecked_startup_and_a_fenced_broker() {
     let passed = StartupCheck { hazards: vec![], is_clean: true, stop_command: None, pid: None, lost_quorum: None };
     for (free, check, label) in
         [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
@@ -114,6 +114,9 @@ fn a_full_volume_is_the_verdict_until_the_startup_is_checked() {
             DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(free), pressure };
         let facts = HealthFacts { phase: ProcessPhase::Launching, check, dirs: vec![dir], ..HealthFacts::default() };
         assert_eq!(judge_process(&facts, None).label, label);
+        let fenced = ClusterHealth { membership: Membership::Fenced, ..lagging() };
+        let health = judge_process(&HealthFacts { dirs: facts.dirs, ..answered(&fenced) }, None);
+        assert_eq!(health.label, if free == 1 << 20 { Label::DiskFull } else { Label::Degraded });
     }
 }
 

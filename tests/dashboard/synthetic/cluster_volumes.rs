@@ -54,12 +54,12 @@ fn the_worst_dir_comes_first_and_a_missing_broker_is_named() {
 }
 
 #[test]
-fn brokers_are_asked_only_while_their_dirs_are_shown() {
+fn brokers_are_asked_again_on_request() {
     let mut session = on_cluster();
     assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
     session.type_keys("r");
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [AppEffect::AskCluster, AppEffect::WatchCluster(false)]);
+    assert_eq!(session.take_acts(), [AppEffect::AskCluster]);
 }
 
 #[test]

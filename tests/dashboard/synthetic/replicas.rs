@@ -397,16 +397,12 @@ fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
 }
 
 #[test]
-fn the_cluster_of_a_stopped_broker_is_sampled_only_while_it_is_shown() {
+fn the_cluster_of_a_stopped_broker_is_sampled_on_request() {
     let mut session = listed();
     session.type_keys("2");
     session.take();
-    session.type_keys("5");
-    assert_eq!(session.take_acts(), [AppEffect::WatchCluster(true)]);
-    session.type_keys("r");
+    session.type_keys("5r2");
     assert_eq!(session.take_acts(), [AppEffect::AskCluster]);
-    session.type_keys("2");
-    assert_eq!(session.take_acts(), [AppEffect::WatchCluster(false)]);
 }
 
 #[test]

@@ -331,19 +331,19 @@ fn healthy_needs_a_current_answer_from_the_cluster() {
 }
 
 #[test]
-fn a_lagging_replica_here_is_catching_up_and_elsewhere_is_degraded() {
+fn a_lagging_replica_here_is_catching_up_and_a_dead_peer_is_degraded() {
     let mut session = running();
     sample(&mut session, &[1, 2, 3], &[1, 2]);
     assert!(verdict(&session).starts_with("CATCHING UP: 2 replicas here"));
     sample(&mut session, &[1, 3], &[1, 3]);
-    assert_eq!(verdict(&session), "DEGRADED: 2 partitions are under-replicated.");
+    assert_eq!(verdict(&session), "DEGRADED: Broker 2 is down. 2 partitions are under-replicated.");
 }
 
 #[test]
 fn the_worst_problem_comes_first_and_a_second_one_is_mentioned() {
     for (full_in, start, second) in [
-        (3 * 3600, "DEGRADED: 2 partitions are under-replicated. Also: ", "will be full in 3 h"),
-        (600, "DISK FILLING: ", "Also: 2 partitions are under-replicated."),
+        (3 * 3600, "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Also: ", "will be full in 3 h"),
+        (600, "DISK FILLING: ", "Also: Broker 2 is down."),
     ] {
         let mut session = running();
         super::volumes::fill_in(&mut session, full_in);
@@ -378,13 +378,12 @@ fn the_header_does_not_call_a_fenced_broker_running() {
 }
 
 #[test]
-fn the_overview_watches_the_cluster() {
+fn the_verdict_watches_the_cluster_in_every_pane() {
     let mut session = listed();
     assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
     session.type_keys("2");
-    assert!(session.take_acts().contains(&AppEffect::WatchCluster(false)));
     open(&mut session, Presence::Running { pid: None });
-    assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
+    assert!(!session.take_acts().contains(&AppEffect::WatchCluster(false)));
 }
 
 #[test]

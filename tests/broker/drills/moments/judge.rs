@@ -98,7 +98,12 @@ impl Judge<'_> {
         let near: Vec<_> = banners.iter().filter(|it| it.at.abs_diff(now.at) <= GRACE).collect();
         let agrees = near.iter().any(|it| it.said.label == now.said.label || self.is_forecast(it));
         // While the host changes, a command can meet a state that is too short for the dashboard.
-        let is_steady = self.settled_period(now.at).is_some_and(|it| it.truth.phase != Phase::Changing);
+        let is_steady = self.settled_period(now.at).is_some_and(|it| match it.truth.phase {
+            Phase::Changing => false,
+            // The broker is stopped for only a second between two startups.
+            Phase::RestartLoop => !START_VERDICTS.contains(&now.said.label.as_str()),
+            _ => true,
+        });
         if is_steady && !agrees && !mistakes.contains(&Mistake::Forecast) {
             mistakes.insert(Mistake::DisagreesWithBanner);
         }

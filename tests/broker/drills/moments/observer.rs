@@ -166,8 +166,10 @@ impl Watch {
             (said, screen)
         });
         let commands = Sampler::start(begin, COMMAND_INTERVAL, move || {
-            let name = if is_stopped.load(Ordering::Relaxed) { "preflight" } else { "status" };
-            run_command(&options, name)
+            // `preflight` refers to `status` if the broker has started in the meantime.
+            let checked = is_stopped.load(Ordering::Relaxed).then(|| run_command(&options, "preflight"));
+            let checked = checked.filter(|it| !it.1.contains("The broker is running, and preflight"));
+            checked.unwrap_or_else(|| run_command(&options, "status"))
         });
         Self { banners, commands, steps: Vec::new() }
     }
