@@ -37,7 +37,6 @@ mod replicas;
 pub mod retention;
 #[doc(hidden)]
 pub mod salvage;
-#[cfg(feature = "tui")]
 pub(crate) mod sample;
 mod step;
 mod truncation;

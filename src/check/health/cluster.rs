@@ -75,14 +75,12 @@ impl ClusterHealth {
 
 /// What the verdict on a stopped broker takes from the cluster. The verdict is old once that has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[cfg(feature = "tui")]
 pub(crate) struct ClusterBasis {
     brokers: usize,
     in_isr: usize,
     leaderless: usize,
 }
 
-#[cfg(feature = "tui")]
 impl ClusterBasis {
     /// `partitions` has the leader and the ISR of each partition of broker `id`.
     pub(crate) fn of<'a>(id: i32, brokers: usize, partitions: impl Iterator<Item = (Option<i32>, &'a [i32])>) -> Self {
