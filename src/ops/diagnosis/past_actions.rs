@@ -1,4 +1,4 @@
-//! Notes what earlier actions have left: a loss that nobody has reviewed, a quota, or a setting that is gone.
+//! Notes what earlier actions have left: an unreviewed loss, a quota, or a setting that is gone.
 
 use std::collections::BTreeSet;
 

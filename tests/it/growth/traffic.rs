@@ -81,6 +81,7 @@ mod dashboard {
     fn a_host_with_one_partition_of_every_topic_describes_them_in_turns() {
         let (cluster, folder) = start(Layout { topics: 120, topics_here: 120, partitions_here: 1, ..SMALL });
         let _lock = hold_lock(&folder.path().join("data"));
+        let opened = std::time::Instant::now();
         let mut terminal = open_terminal(&HOST, folder.path(), (200, 50));
         terminal.see("This broker: 120 partitions");
         // The metadata of these topics has 600 kB. Other requests may fall between two samples.
@@ -98,6 +99,8 @@ mod dashboard {
         script.exchanges.clear();
         drop(script);
         terminal.see("1 offline");
-        assert_eq!(count(&cluster, is_whole_metadata), 1);
+        // The whole metadata is also requested once a minute.
+        let most = 1 + usize::from(opened.elapsed().as_secs() >= 60);
+        assert!((1..=most).contains(&count(&cluster, is_whole_metadata)));
     }
 }
