@@ -55,7 +55,7 @@ impl VerdictLog {
             return None;
         }
         let level = if matches!(verdict.urgency, Urgency::Danger | Urgency::Work) { Level::Warn } else { Level::Note };
-        // Capitals are for the banner, so that nobody takes an old verdict for the current one.
+        // Capitals are for the banner, so that an old verdict is not mistaken for the current one.
         let text = format!("Verdict: {}. {}", verdict.label.to_lowercase(), verdict.brief);
         Some(AppEffect::Log { target: Target::Krescue, level, text })
     }
