@@ -186,6 +186,8 @@ pub(crate) enum AppEvent {
     },
     /// The automatic check began. It runs the preflight rules, and then a read-only scan of all partitions.
     CheckStarted,
+    /// The dashboard is about to repeat the check, although the operator has not asked for that.
+    RecheckDue,
     /// The event loop of another program ran the preflight rules. The check sends a [`Self::Report`] instead.
     RulesRan(Arc<RuleResults>),
     /// The scan of the check began at this time. It reports with [`Self::Work`] and [`Self::Progress`].

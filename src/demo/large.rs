@@ -5,7 +5,6 @@ use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use super::template::Template;
 use super::tree::{DemoError, DemoTree, write_crashed};
@@ -273,10 +272,6 @@ fn add_high_watermarks(tree: &DemoTree, ends: &[Vec<(TopicPartition, Offset)>]) 
         let known = OffsetCheckpoint::parse(&bytes).unwrap_or_default();
         let checkpoint = OffsetCheckpoint::new([known.entries(), ends].concat());
         write(&path, &checkpoint.encode())?;
-        // A broker writes on after its last checkpoint, from which the time of the crash is estimated.
-        files::edit(&path)
-            .and_then(|file| file.set_modified(file.metadata()?.modified()? - Duration::from_secs(4)))
-            .map_err(DemoError::at(&path))?;
     }
     Ok(())
 }

@@ -141,7 +141,8 @@ fn details(cause: &HealthCause) -> Vec<String> {
 
 /// Returns the step that the cause of a verdict calls for.
 pub(crate) fn health_step(health: &Health) -> NextStep {
-    cause_step(health.first_to_cure())
+    let step = cause_step(&health.cause);
+    health.prerequisite(&step).map_or(step, cause_step)
 }
 
 pub(crate) fn cause_step(cause: &HealthCause) -> NextStep {

@@ -38,6 +38,15 @@ pub(crate) fn quorum_lost(facts: &QuorumFacts) -> Diagnosis {
     Diagnosis::new(Diagnosis::QUORUM_LOST, Harm::Outage, reason, step).on_screen(None, what)
 }
 
+pub(crate) fn quorum_at_risk(facts: &QuorumFacts) -> Diagnosis {
+    let (down, all) = (&facts.unreachable, facts.controllers);
+    let reason = format!(
+        "A stop would end the controller quorum, because {} of {all} controllers cannot be reached.",
+        down.len()
+    );
+    Diagnosis::new(Diagnosis::QUORUM_LOST, Harm::Risk, reason, format!("Bring back {} first.", short_list(down, 3)))
+}
+
 /// `replicas` is the command that samples the cluster.
 pub(crate) fn follower_stalled(stalled: &[OutOfSyncReplica], replicas: &str) -> Option<Diagnosis> {
     let names = short_list(stalled.iter().map(|it| &it.partition).collect::<Vec<_>>(), 3);
@@ -54,7 +63,7 @@ pub(crate) fn follower_stalled(stalled: &[OutOfSyncReplica], replicas: &str) -> 
         CommandLine::preflight()
     );
     Some(
-        Diagnosis::new("follower_failed", Harm::Risk, reason, step)
+        Diagnosis::new(Diagnosis::FOLLOWER_FAILED, Harm::Risk, reason, step)
             .on_screen(None, "remove the cause, then restart this broker if preflight --stop allows it."),
     )
 }

@@ -280,6 +280,13 @@ fn a_cleanup_and_a_recovery_do_not_lower_the_rate() {
     touch("a/d/replication-offset-checkpoint", 3605);
     touch("a/d/bulk-0/00000000000000000002.log", 0);
     host.assert_prints("preflight", "Producers last wrote 64.0 KiB/s");
+
+    // Files that were copied in a second show no rate, also after a recovery.
+    fs::write(host.path("a/d/bulk-0/00000000000000000001.timeindex"), []).unwrap();
+    touch("a/d/bulk-0/partition.metadata", 3606);
+    touch("a/d/bulk-0/00000000000000000001.log", 3605);
+    let text = host.run(&["preflight"]).out;
+    assert!(text.contains("START") && !text.contains("Producers last wrote"), "{text}");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::app::effect::{AppEffect, Target};
 use crate::app::event::{Level, RuleResults};
 use crate::app::state::advice::Advice;
 use crate::app::state::{State, Work, WorkKind};
-use crate::app::verdict::{ClusterHealth, gist, place, sentence};
+use crate::app::verdict::{ClusterHealth, gist, place, sentence, stopped};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::report::{HostReport, Stage};
 use crate::check::verdict::{Impact, StartVerdict};
@@ -80,6 +80,13 @@ pub(super) fn on_cluster_lost(state: &State, cause: &str, effects: &mut Effects)
 pub(super) fn on_action(state: &mut State, action: &Action) {
     if matches!(action, Action::Refresh) && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.dismiss_failures(state.now);
+    }
+}
+
+pub(super) fn on_recheck_due(state: &mut State) {
+    if state.frozen.is_none() && state.world.presence() == Some(&Presence::Down) {
+        let verdict = stopped::of_disk(state);
+        state.world.logs.hold_ban(verdict);
     }
 }
 

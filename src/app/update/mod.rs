@@ -80,6 +80,7 @@ fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
         AppEvent::StoredReplicas(stored) => replicas::on_stored(state, stored),
         AppEvent::Mirror(read) => mirror::on_read(state, read),
         AppEvent::Notice { level, text } => notify(state, effects, level, &text),
+        AppEvent::RecheckDue => check::on_recheck_due(state),
         AppEvent::CheckStarted => check::on_started(state),
         AppEvent::RulesRan(rules) => check::on_rules(state, rules, effects),
         AppEvent::CheckScanStarted(at) => check::on_scan_started(state, at),

@@ -11,7 +11,7 @@ use crate::check::health::diagnosis::Diagnosis;
 use crate::check::judge_process;
 use crate::observe::CatchUp;
 use crate::present::admin::report::readable_description;
-use crate::present::health::{health_sentences, health_step, statement};
+use crate::present::health::{cause_step, health_sentences, statement};
 
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::{
@@ -73,13 +73,15 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     if matches!(health.cause, HealthCause::EmergencySetting { .. }) && health.startup_losses == 0 {
         verdict.brief = statement(&health.cause, &state.setup.zone);
     }
-    let verdict = match (state.view.dialogs.due_reports.first(), health.diagnosis()) {
+    let step = super::step::specific(state, cause_step(&health.cause));
+    let (cause, step) = health.prerequisite(&step).map_or((&health.cause, step), |first| (first, cause_step(first)));
+    let verdict = match (state.view.dialogs.due_reports.first(), cause.diagnosis()) {
         (Some(command), _) if health.label == Label::Healthy && !facts.is_remote => {
             verdict.with_words(format!("type :{command} to check what the lost records have affected."), None)
         }
         (_, Some(Diagnosis { on_screen: Some((key, words)), .. })) => verdict.with_words(words, *key),
         (_, Some(found)) => verdict.with_words(found.step_text(), None),
-        (_, None) => verdict.with_step(state, &health_step(&health)),
+        (_, None) => verdict.with_step(state, &step),
     };
     let verdict = verdict.with_urgency(health.urgency);
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);

@@ -19,6 +19,16 @@ pub(super) fn advised(state: &State) -> Option<&NextStep> {
     (!matches!(step.kind, StepKind::Start(_) | StepKind::Nothing)).then_some(step)
 }
 
+/// Returns the step of the check where the `general` one for a running broker only leads to a pane.
+pub(super) fn specific(state: &State, general: NextStep) -> NextStep {
+    let needs_check = matches!(
+        general.kind,
+        StepKind::FreeSpace { is_served: false } | StepKind::SeeDamage | StepKind::RepairDisk { is_offline: true }
+    );
+    // The samples of the other brokers are newer than the report.
+    advised(state).filter(|it| needs_check && !it.has_code(NextStep::OTHER_REPLICAS)).cloned().unwrap_or(general)
+}
+
 /// Words `step`. A step that leads to a pane has other words while that pane is open.
 pub(super) fn words(state: &State, step: &NextStep) -> Words {
     let open = |pane: PaneId, purpose: &str, then: &str| {
@@ -26,12 +36,6 @@ pub(super) fn words(state: &State, step: &NextStep) -> Words {
     };
     let partitions = |purpose| open(PaneId::Recovery, purpose, "select a partition for details.");
     match &step.kind {
-        StepKind::FreeSpace { is_served: false } | StepKind::SeeDamage | StepKind::RepairDisk { is_offline: true }
-            // The health has newer facts about the other brokers than the report.
-            if let Some(step) = advised(state).filter(|it| !it.has_code(NextStep::OTHER_REPLICAS)) =>
-        {
-            words(state, step)
-        }
         StepKind::Plan { action, .. } if state.session.forbidden().is_some() => {
             press('R', &format!("to preview the plan to {action}. This session cannot apply it."))
         }

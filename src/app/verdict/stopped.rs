@@ -43,6 +43,9 @@ pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
 pub(crate) fn of_disk(state: &State) -> HostVerdict {
     let (world, progress) = (state.shown(), progress(state));
     let (logs, job) = (&world.logs, jobs::unfinished(world));
+    if let Some(ban) = logs.held_ban() {
+        return ban.clone().before(&format!("Still checking{}.", progress.unwrap_or_default()));
+    }
     let so_far = logs.start_verdict();
     let label = |progress| Label::of_check(so_far, progress);
     let check_again = NextStep::from(StepKind::CheckAgain { has_cause: false });

@@ -178,6 +178,13 @@ impl HealthCause {
         }
     }
 
+    pub(crate) fn diagnosis(&self) -> Option<&Diagnosis> {
+        match self {
+            Self::Diagnosed(found) | Self::AwaitsQuorum(found) => Some(found),
+            _ => None,
+        }
+    }
+
     /// Checks whether a rule has found this, and not only how much of the cluster is known.
     pub(crate) fn is_problem(&self) -> bool {
         !matches!(self.verdict().0, Label::Checking | Label::Unknown | Label::Healthy)

@@ -46,6 +46,7 @@ pub(crate) struct DiagnosisFields {
 impl Diagnosis {
     pub(crate) const QUORUM_LOST: &str = "quorum_lost";
     pub(crate) const FOLLOWER_BEHIND: &str = "follower_behind";
+    pub(crate) const FOLLOWER_FAILED: &str = "follower_failed";
     pub(crate) const FOLLOWER_STALLED: &str = "follower_stalled";
     pub(crate) const SETTING_REPLACED: &str = "setting_replaced";
 

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::cluster::ClusterHealth;
+use super::cluster::{ClusterHealth, Membership};
 use super::diagnosis::Diagnosis;
-use super::startup::StartupCheck;
+use super::startup::{StartupCheck, freed_threshold};
 use crate::check::problems::DiskDamage;
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::{BrokerVolume, InSyncIn, ReplicaRow};
@@ -110,6 +110,17 @@ impl HealthFacts<'_> {
         self.phase == ProcessPhase::Running && self.startup.is_none()
     }
 
+    /// The check of a startup can take longer than the startup.
+    pub(super) fn is_unchecked_startup(&self) -> bool {
+        self.check.is_none() && (self.phase == ProcessPhase::Launching || self.starting().is_some())
+    }
+
+    /// Returns why the cluster does not use this broker.
+    pub(super) fn absence(&self) -> Option<Membership> {
+        let membership = self.answer().filter(|_| !self.is_remote)?.membership;
+        matches!(membership, Membership::Fenced | Membership::Silent).then_some(membership)
+    }
+
     pub(super) fn answer(&self) -> Option<&ClusterHealth> {
         match self.cluster {
             ClusterAnswer::Current(health) => Some(health),
@@ -131,11 +142,14 @@ impl Known<'_> {
     }
 
     /// Returns the free bytes of `dir` if they are too few. Until the preflight rules have run, only the least that
-    /// any startup needs is known.
+    /// any startup needs is known. A failed write leaves a little more, so a dir that is not served is full with that too.
     pub(super) fn full_at(self, dir: &DirSample) -> Option<u64> {
         let lacks_space =
             |it: &Problem| it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine;
-        dir.free.filter(|free| self.reports(dir, lacks_space).unwrap_or_else(|| is_exhausted(*free)))
+        let is_unserved =
+            self.state(dir) == DirState::Offline || self.facts.absence().is_some() || self.facts.is_unchecked_startup();
+        let least = dir.pressure.as_ref().filter(|_| is_unserved).map_or(0, |it| freed_threshold(it.space.total));
+        dir.free.filter(|free| *free < least || self.reports(dir, lacks_space).unwrap_or_else(|| is_exhausted(*free)))
     }
 
     pub(super) fn state(self, dir: &DirSample) -> DirState {

@@ -17,6 +17,7 @@ pub(crate) use self::facts::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
 use super::label::Label;
+use super::step::{NextStep, StepKind};
 use crate::present::urgency::Urgency;
 
 /// A verdict and its causes.
@@ -28,7 +29,7 @@ pub(crate) struct Health {
     /// The worst problem that does not follow from the cause.
     pub(crate) also: Option<HealthCause>,
     /// What must be cured before this broker is restarted.
-    pub(crate) before_restart: Option<HealthCause>,
+    before_restart: Option<HealthCause>,
     /// How many data losses Kafka reported in this startup, unless they are the cause.
     pub(crate) startup_losses: u64,
     /// Why the cluster gave no answer.
@@ -36,17 +37,10 @@ pub(crate) struct Health {
 }
 
 impl Health {
-    /// Returns the cause that the next step is about.
-    pub(crate) fn first_to_cure(&self) -> &HealthCause {
-        let needs_restart = matches!(self.cause, HealthCause::FailedDir { .. });
-        self.before_restart.as_ref().filter(|_| needs_restart).unwrap_or(&self.cause)
-    }
-
-    /// Returns the diagnosis that gave the verdict.
-    pub(crate) fn diagnosis(&self) -> Option<&Diagnosis> {
-        match &self.cause {
-            HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => Some(found),
-            _ => None,
-        }
+    /// Returns what must be cured before `step`. A restart beside a dead peer can cost the quorum, or the last replica.
+    pub(crate) fn prerequisite(&self, step: &NextStep) -> Option<&HealthCause> {
+        let restarts = matches!(step.kind, StepKind::RepairDisk { .. })
+            || [NextStep::DIR_OFFLINE, Diagnosis::FOLLOWER_FAILED].into_iter().any(|it| step.has_code(it));
+        self.before_restart.as_ref().filter(|_| restarts)
     }
 }

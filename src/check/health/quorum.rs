@@ -33,6 +33,11 @@ impl QuorumFacts {
         self.controllers > 0 && self.unreachable.len() * 2 >= self.controllers
     }
 
+    /// Checks whether the controllers that are down leave a majority with none to spare.
+    pub(crate) fn needs_all_others(&self) -> bool {
+        !self.unreachable.is_empty() && !self.lacks_majority() && (self.unreachable.len() + 1) * 2 >= self.controllers
+    }
+
     /// A silent log alone proves nothing, because `metadata.max.idle.interval.ms` can turn the idle records off.
     pub(crate) fn is_lost(&self) -> bool {
         self.silent_seconds >= MAX_SILENCE_SECONDS
@@ -47,6 +52,27 @@ impl QuorumFacts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::present::replication::quorum_lost;
+
+    fn with_down(down: usize, controllers: usize) -> QuorumFacts {
+        QuorumFacts { controllers, unreachable: vec!["c:9093".to_owned(); down], ..QuorumFacts::default() }
+    }
+
+    #[test]
+    fn a_bare_majority_needs_each_of_its_controllers() {
+        for (down, all, needs) in
+            [(0, 1, false), (0, 3, false), (1, 3, true), (2, 3, false), (1, 4, true), (1, 5, false), (2, 5, true)]
+        {
+            assert_eq!(with_down(down, all).needs_all_others(), needs, "{down} of {all}");
+        }
+    }
+
+    #[test]
+    fn a_minority_that_is_down_is_not_named_as_the_cause() {
+        for (down, is_named) in [(1, false), (2, true)] {
+            assert_eq!(quorum_lost(&with_down(down, 3)).reason.contains("cannot be reached"), is_named);
+        }
+    }
 
     #[test]
     fn a_lost_quorum_needs_a_silent_log_and_a_second_sign() {

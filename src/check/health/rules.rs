@@ -4,7 +4,7 @@ use super::cluster::Membership;
 use super::diagnosis::{Diagnosis, Harm, is_replaced};
 use super::facts::Known;
 use super::progress::startup_stall;
-use super::startup::{freed_threshold, is_overcome, may_recover, registration_remedy};
+use super::startup::{is_overcome, may_recover, registration_remedy};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
 use crate::check::problems::DiskDamage;
@@ -39,7 +39,7 @@ type Rule = fn(Known<'_>) -> Option<HealthCause>;
 /// The rules, worst first. The first that applies gives the verdict, so a cause comes before its symptoms.
 const RULES: &[(Area, Rule)] = &[
     (Area::Process, forbidden_startup),
-    (Area::Process, unchecked_on_full_volume),
+    (Area::Process, |known| full_volume(known).filter(|_| known.facts.is_unchecked_startup())),
     (Area::Process, doomed_recovery),
     (Area::Process, cannot_register),
     (Area::Process, awaits_quorum),
@@ -52,8 +52,7 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Disk, dir_reported_offline),
     (Area::Cluster, lost_quorum),
     (Area::Cluster, |known| diagnosed(known, Harm::Outage).filter(|_| soon_full(known).is_none())),
-    (Area::Space, |known| absent(known).and_then(|_| nearly_full(known))),
-    (Area::Cluster, absent),
+    (Area::Cluster, |known| known.facts.absence().map(HealthCause::Absent)),
     (Area::Cluster, unavailable),
     (Area::Space, soon_full),
     (Area::Cluster, |known| diagnosed(known, Harm::Risk)),
@@ -102,25 +101,6 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         hazard: hazard.reason.clone(),
         stop: check.stop_command.clone(),
         pid: check.pid,
-    })
-}
-
-/// The check of a startup can take longer than the startup. Until it answers, a full volume is no reason to wait.
-fn unchecked_on_full_volume(known @ Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let is_unchecked = facts.check.is_none() && (facts.phase == ProcessPhase::Launching || facts.starting().is_some());
-    nearly_full(known).filter(|_| is_unchecked)
-}
-
-/// A failed write leaves a little space, so this explains a broker that does not serve.
-fn nearly_full(known: Known<'_>) -> Option<HealthCause> {
-    known.facts.dirs.iter().find_map(|dir| {
-        let space = dir.pressure.as_ref()?.space;
-        (space.free < freed_threshold(space.total)).then(|| HealthCause::Full {
-            dir: dir.name.clone(),
-            free: space.free,
-            is_offline: known.state(dir) == DirState::Offline,
-            pressure: dir.pressure.clone(),
-        })
     })
 }
 
@@ -271,11 +251,6 @@ fn stuck(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         Some((row.broker, cause.clone()))
     });
     (found.is_some() || is_never).then_some(HealthCause::Stuck(found))
-}
-
-fn absent(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let membership = facts.answer().filter(|_| !facts.is_remote)?.membership;
-    matches!(membership, Membership::Fenced | Membership::Silent).then_some(HealthCause::Absent(membership))
 }
 
 /// Some partitions reject writes.

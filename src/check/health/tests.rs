@@ -4,13 +4,13 @@ use serde_json::json;
 
 use super::cluster::{ClusterHealth, Membership};
 use super::diagnosis::{Diagnosis, Harm};
-use super::startup::{Hazard, Reach, StartupCheck};
+use super::startup::{Hazard, Reach, StartupCheck, count_losses};
 use super::{ClusterAnswer, DirSample, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup};
 use crate::check::judge_process;
 use crate::check::label::Label;
 use crate::check::step::StepKind;
 use crate::observe::cluster::{BrokerVolume, InSyncIn};
-use crate::observe::server_log::{BootEnd, BootPhase};
+use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
 use crate::observe::{Attempt, BootReport, History};
 use crate::plan::volumes::{DirState, Pressure, SpaceFacts};
 use crate::present::health::health_step;
@@ -56,7 +56,7 @@ fn a_lost_quorum_outranks_whatever_the_old_isr_shows() {
     let diagnoses = &[diagnosis("writes_refused", Harm::Outage), diagnosis(Diagnosis::QUORUM_LOST, Harm::Outage)];
     for answer in [in_sync(), ClusterHealth { dead_peer: Some(2), ..lagging() }] {
         let health = judge_process(&HealthFacts { diagnoses, ..answered(&answer) }, None);
-        assert_eq!((health.diagnosis(), &health.also), (diagnoses.last(), &None));
+        assert_eq!((health.cause.diagnosis(), &health.also), (diagnoses.last(), &None));
     }
 }
 
@@ -103,7 +103,7 @@ fn the_preflight_rules_overrule_the_measured_space() {
 }
 
 #[test]
-fn a_full_volume_outranks_an_unchecked_startup_and_a_fenced_broker() {
+fn a_full_volume_outranks_an_unchecked_startup_a_fenced_broker_and_an_offline_dir() {
     let passed = StartupCheck { hazards: vec![], is_clean: true, stop_command: None, pid: None, lost_quorum: None };
     for (free, check, label) in
         [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
@@ -115,20 +115,41 @@ fn a_full_volume_outranks_an_unchecked_startup_and_a_fenced_broker() {
         let facts = HealthFacts { phase: ProcessPhase::Launching, check, dirs: vec![dir], ..HealthFacts::default() };
         assert_eq!(judge_process(&facts, None).label, label);
         let fenced = ClusterHealth { membership: Membership::Fenced, ..lagging() };
-        let health = judge_process(&HealthFacts { dirs: facts.dirs, ..answered(&fenced) }, None);
-        assert_eq!(health.label, if free == 1 << 20 { Label::DiskFull } else { Label::Degraded });
+        for (answer, state) in [(fenced, DirState::Online), (lagging(), DirState::Offline)] {
+            let dirs = vec![DirSample { state, ..facts.dirs[0].clone() }];
+            let health = judge_process(&HealthFacts { dirs, ..answered(&answer) }, Some(&[]));
+            assert_eq!(health.label, if free == 1 << 20 { Label::DiskFull } else { Label::Degraded });
+        }
     }
 }
 
 #[test]
-fn a_restart_for_an_offline_dir_waits_for_a_dead_peer() {
+fn a_restart_waits_for_a_dead_peer() {
     for (dead_peer, restarts) in [(None, true), (Some(3), false)] {
         let dir =
             DirSample { path: "/d".into(), name: "d".into(), state: DirState::Offline, free: None, pressure: None };
         let answer = ClusterHealth { dead_peer, under_replicated: 1, ..in_sync() };
         let step = health_step(&judge_process(&HealthFacts { dirs: vec![dir], ..answered(&answer) }, None));
         assert_eq!(step.kind == StepKind::RepairDisk { is_offline: true }, restarts);
+        let diagnoses = &[diagnosis(Diagnosis::FOLLOWER_FAILED, Harm::Risk)];
+        let step = health_step(&judge_process(&HealthFacts { diagnoses, ..answered(&answer) }, None));
+        assert_eq!(step.has_code(Diagnosis::FOLLOWER_FAILED), restarts);
     }
+}
+
+#[test]
+fn a_fenced_or_silent_broker_is_in_danger_and_the_peer_of_a_dead_one_is_not() {
+    for (membership, is_danger) in [(Membership::Fenced, true), (Membership::Silent, true), (Membership::Active, false)]
+    {
+        let answer = ClusterHealth { membership, dead_peer: Some(2), ..lagging() };
+        assert_eq!(judge_process(&answered(&answer), None).cause.is_local_danger(), is_danger);
+    }
+}
+
+#[test]
+fn an_offline_log_dir_is_no_data_loss() {
+    let event = BootEvent::DirOffline { dir: "/d".into() };
+    assert_eq!(count_losses(&[BootProblem { time: LineTime(0), event, cause: None, cut_bytes: None }]), 0);
 }
 
 /// Judges a startup at second `now`, after `failures`. Its recovery threads last read at second 100.

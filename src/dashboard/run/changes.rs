@@ -97,6 +97,7 @@ impl Dashboard {
             self.changes.inspected_at = Some(Instant::now());
             // A deleted topic can be saved only for a minute.
             self.changes.diagnosis.due = None;
+            self.update(AppEvent::RecheckDue);
             self.start_inspection(Purpose::Again);
             self.update(AppEvent::HostChanged);
         }

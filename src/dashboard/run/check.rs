@@ -168,6 +168,7 @@ impl Dashboard {
         };
         if std::mem::replace(&mut change.sampled, sampled) != sampled && sampled != change.checked {
             self.check.due = self.host.as_ref().map(|it| Arc::new(it.with_access(it.access())));
+            self.update(AppEvent::RecheckDue);
         }
     }
 
@@ -327,7 +328,10 @@ impl Dashboard {
         } else {
             match world.logs.advice().and(world.logs.report()).map(|it| it.full_dir().is_some()) {
                 None => return,
-                Some(was_full) if was_full != is_full => self.start_inspection(Purpose::Again),
+                Some(was_full) if was_full != is_full => {
+                    self.update(AppEvent::RecheckDue);
+                    self.start_inspection(Purpose::Again);
+                }
                 Some(_) => {}
             }
         }

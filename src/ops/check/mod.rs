@@ -29,7 +29,7 @@ use crate::ops::deleted::diagnose_deleted;
 use crate::ops::diagnosis::unattended_losses;
 use crate::ops::volumes::pressure::pressures;
 use crate::plan::volumes::Pressure;
-use crate::present::health::{cause_step, health_step};
+use crate::present::health::cause_step;
 
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::NextStep;
@@ -260,7 +260,7 @@ impl Checked {
         observer: &mut dyn CheckObserver,
     ) -> Option<Proposal> {
         let (context, report) = (host.context(), &self.report);
-        let of_health = report.health.as_ref().filter(|it| it.label != Label::Healthy).map(health_step);
+        let of_health = report.health.as_ref().filter(|it| it.label != Label::Healthy);
         let mut chosen = stop_first(host, report).map(Proposal::from);
         let is_busy =
             |it: &Health| matches!(it.label, Label::Starting | Label::CrashLoop | Label::Stopping | Label::Start(_));
@@ -274,23 +274,20 @@ impl Checked {
             chosen = Some(way_out.flatten().unwrap_or(proposal));
         }
         let shown = chosen.as_ref().map_or(report.next_step(), |it| &it.shown);
-        if shown.has_code(NextStep::DIR_OFFLINE)
-            && let Some(first) = report.health.as_ref().and_then(|it| it.before_restart.as_ref())
-            && let Some(text) = cause_step(first).text_with(&repeated_options(context))
-        {
-            return Some(NextStep::outside(Some(NextStep::OTHER_REPLICAS), text).into());
-        }
+        let Some(health) = of_health else { return chosen };
         // Freeing a tight volume goes before any diagnosis but that of a loss.
-        let is_tight = report.pressure.iter().any(Pressure::is_tight);
-        if let Some(found) = report.health.as_ref().and_then(Health::diagnosis)
-            && (found.harm == Harm::Loss || !is_tight || shown.arguments().is_none())
-        {
-            return Some(found.step.clone().into());
-        }
-        let of_health = of_health.filter(|_| *shown == NextStep::NOTHING);
-        let worded = of_health
-            .and_then(|it| Some(NextStep::outside(it.code.as_deref(), it.text_with(&repeated_options(context))?)));
-        worded.map(Proposal::from).or(chosen)
+        let frees_space = report.pressure.iter().any(Pressure::is_tight) && shown.arguments().is_some();
+        let diagnosis = health.cause.diagnosis().filter(|it| it.harm == Harm::Loss || !frees_space);
+        let own = (diagnosis.is_some() || *shown == NextStep::NOTHING).then(|| cause_step(&health.cause));
+        let worded = |code: Option<&str>, step: &NextStep| {
+            Some(NextStep::outside(code, step.text_with(&repeated_options(context))?))
+        };
+        let step = match health.prerequisite(own.as_ref().unwrap_or(shown)) {
+            Some(first) => worded(Some(NextStep::OTHER_REPLICAS), &cause_step(first)),
+            None if diagnosis.is_some() => own,
+            None => own.and_then(|it| worded(it.code.as_deref(), &it)),
+        };
+        step.map(Proposal::from).or(chosen)
     }
 
     fn with_step(self, proposal: Option<Proposal>) -> Self {

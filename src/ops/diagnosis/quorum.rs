@@ -9,7 +9,8 @@ use crate::host::Host;
 use crate::host::ports::{Ports, controllers};
 use crate::ops::clock;
 use crate::ops::startup::catch_up::metadata_dir;
-use crate::present::replication::quorum_lost;
+use crate::plan::preflight::ControllerFacts;
+use crate::present::replication::{quorum_at_risk, quorum_lost};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -18,16 +19,36 @@ pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
     // A broker that is migrating has a metadata log too.
     let topics = Some(host.topics()).filter(|it| !it.is_zookeeper && silence() >= Some(MAX_SILENCE_SECONDS))?;
     let state = topics.node.as_ref().and_then(|it| it.quorum.as_ref()?.as_ref().ok());
-    let controllers = controllers(&host.candidate.broker, Ports::Try);
+    let reached = facts_of(controllers(&host.candidate.broker, Ports::Try));
     let facts = QuorumFacts {
         is_leaderless: state.is_some_and(|it| it.leader_id < 0),
-        controllers: controllers.len(),
-        unreachable: controllers.into_iter().filter(|it| it.refused.is_some()).map(|it| it.address).collect(),
         answer: ask_controller(host).unwrap_or_default(),
         // A leader may have been elected in the meantime.
         silent_seconds: silence()?,
+        ..reached
     };
     facts.is_lost().then(|| quorum_lost(&facts))
+}
+
+/// Warns if this node is a voter that the quorum cannot spare, because others are down.
+pub(crate) fn before_stop(host: &Host) -> Option<Diagnosis> {
+    let all = controllers(&host.candidate.broker, Ports::Try);
+    let own = all.iter().find(|it| it.is_self)?;
+    // The bootstrap servers need not be the voters.
+    let are_voters = own.key == "controller.quorum.voters" || {
+        let voters = &host.topics().image.as_ref()?.voters;
+        voters.len() == all.len() && voters.contains(&host.node_id()?)
+    };
+    let facts = facts_of(all);
+    (are_voters && facts.needs_all_others()).then(|| quorum_at_risk(&facts))
+}
+
+fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
+    QuorumFacts {
+        controllers: all.len(),
+        unreachable: all.into_iter().filter(|it| it.refused.is_some()).map(|it| it.address).collect(),
+        ..QuorumFacts::default()
+    }
 }
 
 fn ask_controller(host: &Host) -> Option<ControllerAnswer> {

@@ -84,7 +84,7 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
 /// Only a controller can move the leaders of a broker that shuts down.
 fn without_quorum(host: &Host) -> Option<Problem> {
     let is_serving = host.presence.is_running() && starting_process(host).is_err();
-    let lost = is_serving.then(|| quorum::diagnose(host))??;
+    let lost = is_serving.then(|| quorum::diagnose(host).or_else(|| quorum::before_stop(host)))??;
     let problem = Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, &lost.reason);
     Some(Problem { rule: "stop", ..problem.severity(Severity::Warning).next(lost.step_text()) })
 }

@@ -231,12 +231,17 @@ impl ReplicaDir {
 
     /// Restores the times that a cleanup or a recovery has changed since the broker's `stop`.
     fn date_before_repairs(&self, disk: &dyn Storage, replica: &mut ReplicaLoad, stop: Timestamp) {
+        // The stop is only known to within one checkpoint, so it gives no rate for files that were written faster.
+        let checkpoint = Timestamp(stop.0 - CHECKPOINT_MS);
+        let oldest = replica.begun.or(replica.segments.first().map(|it| it.written_at));
+        let latest =
+            if oldest.is_some_and(|it| checkpoint.0.saturating_sub(it.0) < CHECKPOINT_MS) { checkpoint } else { stop };
         // Trimming a torn tail is no write of a producer.
         let mut newest = replica.segments.iter_mut().rev().filter(|it| it.bytes > 0);
         if let Some(last) = newest.next()
-            && newest.next().is_none_or(|it| it.written_at <= stop)
+            && newest.next().is_none_or(|it| it.written_at <= latest)
         {
-            last.written_at = last.written_at.min(stop);
+            last.written_at = last.written_at.min(latest);
         }
         // A recovery deletes the snapshot that showed when the oldest remaining segment began.
         if let [first, _, ..] = *replica.segments.as_slice()

@@ -230,6 +230,7 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     for (topic, of_topic) in image.topics() {
         let min = min_isr_of(image, topic, stop.min_isr);
         let (mut gone, mut below) = (Vec::new(), Vec::new());
+        let mut dead_peer = None;
         for (number, partition) in of_topic.partitions.numbered() {
             if !partition.isr.contains(&node) {
                 continue;
@@ -239,19 +240,25 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
                 gone.push(*number);
             } else if left < min {
                 below.push(*number);
+            } else {
+                continue;
             }
+            let is_dead = |id: &i32| *id != node && image.broker(*id).is_some_and(|it| it.fenced);
+            dead_peer = dead_peer.or_else(|| partition.replicas.iter().copied().find(is_dead));
         }
+        // No replica on a dead broker catches up by itself.
+        let wait = dead_peer.map_or_else(|| "Wait".to_owned(), |id| format!("Bring back broker {id}, and wait"));
         if !gone.is_empty() {
             let text = format!(
                 "Topic {topic}: {} would have no in-sync replica and be offline until this broker is \
                  back ({age}).",
                 numbers(&gone)
             );
-            problems.push(stop_problem(FindingCode::BelowMinIsr, Severity::Loss, text).next(
-                "Wait until other replicas are in sync (kafka-topics.sh --describe \
+            problems.push(stop_problem(FindingCode::BelowMinIsr, Severity::Loss, text).next(format!(
+                "{wait} until other replicas are in sync (kafka-topics.sh --describe \
                      --under-replicated-partitions), or accept the outage. It is unavoidable for \
                      a topic with one replica.",
-            ));
+            )));
         }
         if !below.is_empty() {
             let text = format!(
@@ -261,7 +268,7 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
             );
             problems.push(
                 stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text)
-                    .next("Wait until the other replicas are in sync."),
+                    .next(format!("{wait} until the other replicas are in sync.")),
             );
         }
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::app::situation::Situation;
 use crate::app::state::{KilledJob, WorkKind};
+use crate::app::verdict::HostVerdict;
 use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest};
 use crate::client::PartitionMetadata;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
@@ -111,6 +112,33 @@ fn log_lines(session: &mut Session) -> Vec<String> {
         _ => None,
     });
     lines.collect()
+}
+
+#[test]
+fn an_automatic_recheck_keeps_a_ban_but_no_all_clear() {
+    for (scan, label) in [(plan(), "DO NOT START"), (plan_of_nothing(), "CHECKING")] {
+        let mut session = checked(scan);
+        session.event(AppEvent::RecheckDue);
+        begin_check(&mut session, Vec::new());
+        assert_label(&session, label);
+        end_check(&mut session, plan_of_nothing());
+        assert_label(&session, "SAFE TO START");
+    }
+}
+
+#[test]
+fn a_kept_ban_ends_when_its_rule_passes() {
+    let full = Problem::new(FindingCode::NoSpace, StartupEffect::FailsLater, "The volume is full.");
+    let full = full.severity(Severity::Fatal).next("Enlarge the volume.");
+    for (remaining, is_kept) in [(vec![full.clone()], true), (vec![], false)] {
+        let mut session = listed();
+        begin_check(&mut session, vec![full.clone()]);
+        end_check(&mut session, plan_of_nothing());
+        session.event(AppEvent::RecheckDue);
+        begin_check(&mut session, remaining);
+        assert_label(&session, if is_kept { "DO NOT START" } else { "CHECKING" });
+        assert_eq!(HostVerdict::of(&session.state).step == "Enlarge the volume.", is_kept);
+    }
 }
 
 #[test]

@@ -137,6 +137,42 @@ fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() 
 }
 
 #[test]
+fn a_voter_must_not_stop_while_the_quorum_needs_it() {
+    let (cluster, port) = cluster();
+    let controllers = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let voters: Vec<_> = (1..).zip(&controllers).map(|(id, it)| format!("{id}@{}", it.local_addr().unwrap())).collect();
+    let config = cluster.tree.path("server.properties");
+    let settings = format!("process.roles=broker,controller\ncontroller.quorum.voters={}\n", voters.join(","));
+    cluster.tree.edit(&config, |it| it.extend(settings.bytes()));
+    let _broker = FakeBroker::writing(&config, OwnedFd::from(port));
+    let verdict = || {
+        let now = SystemTime::from(jiff::Timestamp::now());
+        set_modified(&cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log"), now);
+        ask(&cluster, "preflight --stop").out.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    assert!(!verdict().contains("quorum"));
+    let [_own, _second, third] = controllers;
+    stop_listening(third);
+    let out = verdict();
+    assert!(out.starts_with("DO NOT STOP") && out.contains("would end the controller quorum"), "{out}");
+}
+
+#[test]
+fn a_stop_does_not_just_wait_for_a_dead_peer() {
+    for is_fenced in [false, true] {
+        let (cluster, _port) = cluster();
+        let _lock = hold_lock_as_broker(&cluster.tree.path("d1"));
+        log_partition(&cluster, &[1, 2], 1, &[&[1]], 0);
+        let peer =
+            fields![[1, 0, 0], int(2), [7; 16], 4_i64.to_be_bytes(), ids(&[]), ids(&[]), [0, u8::from(is_fenced)]];
+        let metadata = cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log");
+        cluster.tree.edit(&metadata, |log| log.extend(metadata_batch(5, &peer)));
+        let out = ask(&cluster, "preflight --stop").out;
+        assert_eq!(out.contains("Bring back broker 2"), is_fenced, "{out}");
+    }
+}
+
+#[test]
 fn a_follower_is_failed_until_it_is_written_to_again() {
     const FETCHER: &str = "[ReplicaFetcher replicaId=1, leaderId=2, fetcherId=0]";
     let (cluster, port) = cluster();

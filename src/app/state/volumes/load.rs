@@ -104,11 +104,13 @@ impl Loads {
     }
 }
 
-/// Drops the rates of the causes if the time left comes from far slower writes than the walk found, as after a restart.
+/// Drops the rates of the causes if the time left comes from far slower or faster writes than the walk found, as after
+/// a restart or in a new flood.
 fn without_old_rates(walked: &Pressure, now: Option<Forecast>) -> Pressure {
-    const MAX_SLOWDOWN: u64 = 10;
+    const MAX_FACTOR: u64 = 10;
+    let differs = |rate: u64| rate.min(walked.bytes_per_s) < rate.max(walked.bytes_per_s) / MAX_FACTOR;
     let mut pressure = walked.clone();
-    if now.is_some_and(|it| it.is_soon() && it.bytes_per_s < walked.bytes_per_s / MAX_SLOWDOWN) {
+    if now.is_some_and(|it| it.is_soon() && differs(it.bytes_per_s)) {
         for share in &mut pressure.shares {
             share.bytes_per_s = 0;
         }
@@ -150,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_rate_that_contradicts_the_time_left_is_dropped() {
-        for (bytes_per_s, shown) in [(2 << 10, Some(3 << 10)), (100, None)] {
+        for (bytes_per_s, shown) in [(2 << 10, Some(3 << 10)), (100, None), (1 << 20, None)] {
             let now = Forecast { bytes_per_s, full_in: Some(3600) };
             let pressure = without_old_rates(&walk(None)[0], Some(now));
             assert_eq!(pressure.fastest().map(|it| it.bytes_per_s), shown);

@@ -13,7 +13,7 @@ use crate::app::state::advice::Advice;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::state::table::status::Status;
 use crate::app::state::{LogId, LogRow, Logs};
-use crate::app::verdict::{CheckStage, StartText};
+use crate::app::verdict::{CheckStage, HostVerdict, StartText};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
 use crate::check::problems::{DiskDamage, PartitionFindings, partition_problems};
@@ -21,7 +21,7 @@ use crate::check::report::{HostReport, Stage};
 use crate::check::step::NextStep;
 use crate::check::verdict::StartVerdict;
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::crash_cost::CrashCost;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
@@ -35,6 +35,7 @@ pub(super) struct Check {
     /// Whether the gate is comparing a confirmed plan with the disk.
     is_at_gate: bool,
     advice: Option<Arc<Advice>>,
+    ban: Option<HeldBan>,
     /// The rows whose files a job or a broker has changed since they were scanned.
     outdated: HashSet<LogId>,
     /// Startup failures before this time no longer decide the verdict.
@@ -50,6 +51,21 @@ pub(super) struct Check {
     /// When the last scan of the check ended.
     checked_at: Option<Timestamp>,
     cache: Cache,
+}
+
+/// A verdict that forbids the start. It stays on screen while the dashboard repeats the check by itself.
+#[derive(Debug, Clone, PartialEq)]
+struct HeldBan {
+    verdict: HostVerdict,
+    /// Whether only a scan can show that its cause is gone.
+    needs_scan: bool,
+}
+
+impl HeldBan {
+    fn outlasts(&self, report: &HostReport) -> bool {
+        let is_repeated = report.verdict() == Some(StartVerdict::DoNotStart);
+        report.stage != Stage::Complete && (is_repeated || self.needs_scan && report.stage == Stage::Rules)
+    }
 }
 
 /// Where the verdict comes from.
@@ -124,7 +140,7 @@ impl Check {
     /// Discards the results of the rules and of the `changed` rows. A new check follows.
     pub(super) fn on_disk_changed(&mut self, changed: Vec<LogId>) {
         self.outdated.extend(changed);
-        self.rules = Rules::Outdated;
+        (self.rules, self.ban) = (Rules::Outdated, None);
         self.prepare();
         self.invalidate();
     }
@@ -220,10 +236,25 @@ impl Logs {
 
     pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
         let check = &mut self.results.check;
+        check.ban.take_if(|it| advice.is_some() || !it.outlasts(&report));
         check.last_stop.clone_from(&report.last_stop);
         check.recovered_dirs.clone_from(&report.recovered_dirs);
         (check.source, check.advice) = (Source::Report(Some(report)), advice);
         check.invalidate();
+    }
+
+    /// Keeps the `verdict` of a complete report for the time of the next check, if it forbids the start.
+    pub(crate) fn hold_ban(&mut self, verdict: HostVerdict) {
+        let forbids = |it: &&HostReport| it.stage == Stage::Complete && it.verdict() == Some(StartVerdict::DoNotStart);
+        if let Some(report) = self.report().filter(forbids) {
+            let needs_scan = report.assessment.problem.as_ref().is_some_and(|it| it.kind() == ProblemKind::Log);
+            self.results.check.ban = Some(HeldBan { verdict, needs_scan });
+        }
+    }
+
+    /// Returns the earlier verdict, until the running check has a step or shows that the cause is gone.
+    pub(crate) fn held_ban(&self) -> Option<&HostVerdict> {
+        Some(&self.results.check.ban.as_ref().filter(|_| self.awaits_verdict())?.verdict)
     }
 
     /// Returns what a start of the broker would lose, once the check knows it.
