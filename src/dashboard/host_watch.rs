@@ -88,6 +88,10 @@ pub(super) struct RuleDigest {
 }
 
 impl RuleDigest {
+    pub(super) fn expects_restart(&self) -> bool {
+        self.last_stop.as_ref().is_some_and(|it| it.series.is_restarting)
+    }
+
     pub(super) fn of(host: &Host) -> Self {
         let run = check_rules(host);
         let serious = run.problems.iter().filter(|it| it.finding.severity > Severity::Routine);

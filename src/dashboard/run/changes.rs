@@ -25,6 +25,7 @@ const PAUSE_PER_FILE: Duration = Duration::from_millis(2);
 pub(super) struct Changes {
     pub(super) modified: Option<Modified>,
     pub(super) diagnosis: super::diagnosis::DiagnosisPoll,
+    pub(super) active: super::active_changes::ActiveChangesPoll,
     rules: Option<RuleDigest>,
     /// When the rules run next. It is `None` while they run, so that a hanging disk does not collect threads.
     rules_due: Option<Instant>,
@@ -39,7 +40,17 @@ impl Changes {
         let pause = PAUSE_PER_FILE.saturating_mul(files.try_into().unwrap_or(u32::MAX));
         self.rules = Some(rules);
         self.rules_pause = MIN_RULES_PAUSE.max(pause);
-        self.rules_due = Some(Instant::now() + self.rules_pause);
+        self.schedule_rules(Duration::ZERO);
+    }
+
+    /// A restart that is expected either comes or is overdue within seconds.
+    fn schedule_rules(&mut self, last_run: Duration) {
+        let pause = if self.rules.as_ref().is_some_and(RuleDigest::expects_restart) {
+            MIN_RULES_PAUSE
+        } else {
+            self.rules_pause.max(last_run * PAUSE_PER_RUN)
+        };
+        self.rules_due = Some(Instant::now() + pause);
     }
 }
 
@@ -78,8 +89,7 @@ impl Dashboard {
     }
 
     pub(super) fn on_rules_polled(&mut self, rules: Option<&RuleDigest>, took: Duration) {
-        let pause = self.changes.rules_pause.max(took * PAUSE_PER_RUN);
-        self.changes.rules_due = Some(Instant::now() + pause);
+        self.changes.schedule_rules(took);
         if rules.is_some() && rules != self.changes.rules.as_ref() {
             self.inspect_changed_host(MIN_INTERVAL);
         }
@@ -90,7 +100,7 @@ impl Dashboard {
         world.running().is_none() && self.gate.is_none() && world.booting().is_none() && !self.is_inspecting()
     }
 
-    fn inspect_changed_host(&mut self, interval: Duration) {
+    pub(super) fn inspect_changed_host(&mut self, interval: Duration) {
         let is_allowed = self.changes.inspected_at.is_none_or(|at| at.elapsed() >= interval);
         if is_allowed && self.is_idle() {
             tracing::debug!(target: "krescue", "Inspecting the broker again after a change.");

@@ -1,5 +1,6 @@
 //! The event loop: it waits, handles what has arrived, and draws at most once a frame.
 
+mod active_changes;
 mod changes;
 mod check;
 mod diagnosis;
@@ -420,6 +421,7 @@ impl Dashboard {
         self.poll_presence();
         self.poll_rules();
         self.poll_diagnosis();
+        self.poll_active_changes();
         self.poll_sampling();
         log_view::flush();
         self.poll_scan();

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::cluster::MetadataImage;
 use crate::disk::Volume;
 use crate::engine::{keep_volume_samples, volume_facts, volume_samples};
-use crate::host::{Host, Presence};
+use crate::host::Host;
 use crate::observe::server_log::{Boots, DirFailure, LineTime, LogReader, Tail, dir_failures};
 use crate::observe::{DeviceErrors, kernel_io_errors, log_file_of};
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts};
@@ -14,7 +14,8 @@ use crate::settings::is_writable;
 use crate::terms::{Order, Timestamp};
 
 use crate::host::broken_dir;
-use crate::ops::Context;
+use crate::ops::startup::probe::process_age_ms;
+use crate::ops::{Context, clock};
 
 const KMSG: &str = "/dev/kmsg";
 
@@ -77,14 +78,12 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
     let errors = kernel_io_errors(Path::new(KMSG));
     let cordoned = cordoned(host, host.topics().image.as_deref());
     let mut facts = volume_facts(&host.log_dirs);
+    // The log ends with the failures of the previous process until the new one has written to it.
+    let began = process_age_ms(host).map(|age| Timestamp(clock::now().0 - age));
     for of_dir in &mut facts {
         let dir = &of_dir.dir;
         let failure = failures.iter().find(|(failure, _)| Path::new(&failure.dir) == dir);
-        let given_up = match &host.presence {
-            Presence::Running { locked, .. } => !locked.is_empty() && !locked.contains(dir),
-            _ => false,
-        };
-        if failure.is_some() || given_up {
+        if failure.is_some_and(|(_, since)| Some(*since) >= began) || host.presence.is_offline(dir) {
             of_dir.problems.push(DirProblem::Offline {
                 since: failure.map(|(_, since)| *since),
                 cause: failure.and_then(|(failure, _)| failure.cause.clone()),

@@ -213,6 +213,36 @@ fn a_quota_is_listed_until_the_metadata_shows_that_it_is_gone() {
 }
 
 #[test]
+#[cfg(feature = "tui")]
+#[ignore = "slow"]
+fn the_banner_follows_a_quota_of_another_krescue() {
+    let (cluster, port) = cluster();
+    let _broker = FakeBroker::writing(&cluster.tree.path("server.properties"), OwnedFd::from(port));
+    let words = ["--config", "server.properties", "--bootstrap", &cluster.address()];
+    let mut terminal = crate::support::program::open_terminal(&words, &cluster.tree.path("."), (200, 50));
+    terminal.see("does not list this node");
+    ask(&cluster, "quota --producer-rate 1MiB/s --apply --yes-to-all").exits(0);
+    terminal.see("An emergency setting");
+    ask(&cluster, "quota --restore --apply --yes-to-all").exits(0);
+    terminal.wait_for("no alarm", |it| !it.contains("DEGRADED"));
+}
+
+#[test]
+fn a_log_dir_that_failed_in_the_previous_process_is_not_offline() {
+    let (cluster, port) = cluster();
+    let (log, dir) = (cluster.tree.path("server.log"), cluster.tree.path("d1"));
+    let _broker = FakeBroker::with_open_files(&cluster.tree.path("server.properties"), OwnedFd::from(port), &[&log]);
+    for (seconds, is_offline) in [(-60, false), (2, true)] {
+        let at = &jiff::Zoned::now() + jiff::SignedDuration::from_secs(seconds);
+        let at = at.strftime("[%Y-%m-%d %H:%M:%S,%3f]");
+        let failure = format!("[ReplicaManager broker=1] Stopped serving replicas in dir {}", dir.display());
+        std::fs::write(&log, format!("{at} INFO Starting log manager (a.B)\n{at} WARN {failure} (a.B)\n")).unwrap();
+        let out = cluster.run("volumes --json").out;
+        assert_eq!(out.contains(r#""state":"offline""#), is_offline, "{out}");
+    }
+}
+
+#[test]
 fn the_loss_of_an_unattended_recovery_is_named_until_it_is_undone() {
     let home = tempfile::tempdir().unwrap();
     crate::cli::preflight_stop::broker(home.path(), "");

@@ -22,7 +22,7 @@ pub(crate) struct CheckedPlan {
 }
 
 /// The changes to the running cluster whose old values are saved.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct ActiveChanges {
     pub(crate) all: Vec<TemporaryChange>,
     /// Those that are meant to stay.

@@ -1,0 +1,40 @@
+//! Notices a change of the cluster that another krescue on this host has applied, kept or restored.
+
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use super::Dashboard;
+use crate::app::AppEvent;
+use crate::app::state::forms::admin::ActiveChanges;
+use crate::dashboard::live::active_changes;
+
+const INTERVAL: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Default)]
+pub(super) struct ActiveChangesPoll {
+    /// The listing that is under way, and what the screen had when it began.
+    running: Option<(JoinHandle<ActiveChanges>, ActiveChanges)>,
+    due: Option<Instant>,
+}
+
+impl Dashboard {
+    pub(super) fn poll_active_changes(&mut self) {
+        let (poll, state) = (&mut self.changes.active, &self.state);
+        let shown = || ActiveChanges { all: state.world.in_force.clone(), lasting: state.view.dialogs.lasting.clone() };
+        if let Some((thread, before)) = poll.running.take_if(|it| it.0.is_finished()) {
+            poll.due = Some(Instant::now() + INTERVAL);
+            // A change of this dashboard in the meantime is newer than the listing.
+            if let Some(listed) = thread.join().ok().filter(|it| *it != before && before == shown()) {
+                self.update(AppEvent::ChangesListed(listed));
+                // A quota or a limit changes the next step for a volume.
+                if self.state.view.overlays.is_empty() {
+                    self.inspect_changed_host(Duration::ZERO);
+                }
+            }
+        } else if poll.running.is_none() && poll.due <= Some(Instant::now()) && self.host.is_some() {
+            let context = Arc::clone(&self.context);
+            poll.running = Some((std::thread::spawn(move || active_changes(&context)), shown()));
+        }
+    }
+}
