@@ -1,5 +1,7 @@
 //! Decides whether a node has lost the controller quorum.
 
+use crate::observe::cluster::Quorum;
+
 /// The active controller writes a record every 500 ms, and an election takes a few seconds.
 pub(crate) const MAX_SILENCE_SECONDS: u64 = 10;
 
@@ -12,7 +14,7 @@ pub(crate) struct QuorumFacts {
     pub(crate) is_leaderless: bool,
     /// The number of configured controllers, which may include this node.
     pub(crate) controllers: usize,
-    /// The addresses of those that accept no connection.
+    /// The addresses of those that accept no connection, or the names of those that do not fetch.
     pub(crate) unreachable: Vec<String>,
     pub(crate) answer: ControllerAnswer,
 }
@@ -29,6 +31,14 @@ pub(crate) enum ControllerAnswer {
 }
 
 impl QuorumFacts {
+    /// Returns what the active controller knows about the voters, if `node` is one of those that fetch.
+    pub(crate) fn of_answer(quorum: &Quorum, node: i32) -> Option<Self> {
+        let current = quorum.current_voters().filter(|it| it.contains(&node))?;
+        let silent = quorum.voters.iter().filter(|it| !current.contains(&it.id));
+        let unreachable = silent.map(|it| format!("controller {}", it.id)).collect();
+        Some(Self { controllers: quorum.voters.len(), unreachable, ..Self::default() })
+    }
+
     pub(crate) fn lacks_majority(&self) -> bool {
         self.controllers > 0 && self.unreachable.len() * 2 >= self.controllers
     }
@@ -51,6 +61,8 @@ impl QuorumFacts {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::present::replication::quorum_lost;
 
@@ -64,6 +76,18 @@ mod tests {
             [(0, 1, false), (0, 3, false), (1, 3, true), (2, 3, false), (1, 4, true), (1, 5, false), (2, 5, true)]
         {
             assert_eq!(with_down(down, all).needs_all_others(), needs, "{down} of {all}");
+        }
+    }
+
+    #[test]
+    fn a_voter_that_has_stopped_fetching_is_down() {
+        for (third, needs) in [(59_000, false), (30_000, true)] {
+            let voters = [(1, 60_000), (2, 60_000), (3, third)]
+                .map(|(id, at)| json!({"id": id, "log_end_offset": 9, "last_fetch": at}));
+            let quorum = json!({"leader": 1, "epoch": 1, "high_watermark": 9, "voters": voters, "observers": []});
+            let quorum = serde_json::from_value(quorum).unwrap();
+            assert_eq!(QuorumFacts::of_answer(&quorum, 2).unwrap().needs_all_others(), needs);
+            assert_eq!(QuorumFacts::of_answer(&quorum, 4), None);
         }
     }
 

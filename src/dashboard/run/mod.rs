@@ -323,7 +323,9 @@ impl Dashboard {
 
     /// Applies an event to the state and runs its effects.
     pub(super) fn update(&mut self, event: AppEvent) {
-        self.flags.draw = true;
+        // The clock causes a frame each second, which is soon enough for the result of a poll.
+        let is_poll = matches!(event, AppEvent::Present(_) | AppEvent::Cluster(_) | AppEvent::ClusterLost { .. });
+        self.flags.draw |= !is_poll || self.replay.is_some();
         self.record_event(&event);
         for effect in handle(&mut self.state, event) {
             self.run_effect(effect);
@@ -455,7 +457,8 @@ impl Dashboard {
         screen.terminal().draw(|frame| {
             let area = frame.area();
             root.render(state, area, frame.buffer_mut());
-            drawn.clone_from(frame.buffer_mut());
+            drawn.area = area;
+            drawn.content.clone_from(&frame.buffer_mut().content);
         })?;
         self.flags.draw = false;
         self.drawn_at = Instant::now();

@@ -18,7 +18,7 @@ use crate::ops::status::crash_cost::sampled_crash_cost;
 use crate::ops::volumes::load::space_of;
 
 /// The time between two samples grows with the host, so that their share of a core does not.
-const INTERVAL_PER_PARTITION: Duration = Duration::from_millis(3);
+const INTERVAL_PER_PARTITION: Duration = Duration::from_millis(4);
 const MIN_INTERVAL: Duration = Duration::from_secs(2);
 /// The log dirs that have answered wait this long for the others.
 const SLOW_DIR_WAIT: Duration = Duration::from_secs(1);

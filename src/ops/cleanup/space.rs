@@ -121,7 +121,7 @@ pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem
         let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text)
             .dir(&dir.path)
             .severity(Severity::Warning)
-            .next("Remove the cause, then restart the broker.");
+            .next("Remove the cause, then restart the broker when preflight --stop allows it.");
         Some(Problem { rule: ProblemKind::Offline.name(), ..problem })
     };
     let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|it| *it == dir.path);

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use tokio::time::error::Elapsed;
+
 use super::{client, last_write};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::quorum::{ControllerAnswer, MAX_SILENCE_SECONDS, QuorumFacts};
 use crate::host::Host;
 use crate::host::ports::{Ports, controllers};
+use crate::observe::cluster::Quorum;
 use crate::ops::clock;
 use crate::ops::startup::catch_up::metadata_dir;
 use crate::plan::preflight::ControllerFacts;
@@ -22,7 +25,11 @@ pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
     let reached = facts_of(controllers(&host.candidate.broker, Ports::Try));
     let facts = QuorumFacts {
         is_leaderless: state.is_some_and(|it| it.leader_id < 0),
-        answer: ask_controller(host).unwrap_or_default(),
+        answer: match ask_controller(host) {
+            Some(Ok(_)) => ControllerAnswer::Answered,
+            Some(Err(_)) => ControllerAnswer::TimedOut,
+            None => ControllerAnswer::Unknown,
+        },
         // A leader may have been elected in the meantime.
         silent_seconds: silence()?,
         ..reached
@@ -33,14 +40,13 @@ pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
 /// Warns if this node is a voter that the quorum cannot spare, because others are down.
 pub(crate) fn before_stop(host: &Host) -> Option<Diagnosis> {
     let all = controllers(&host.candidate.broker, Ports::Try);
-    let own = all.iter().find(|it| it.is_self)?;
+    let own = all.iter().find(|it| it.is_self).filter(|_| all.len() > 1)?;
     // The bootstrap servers need not be the voters.
-    let are_voters = own.key == "controller.quorum.voters" || {
-        let voters = &host.topics().image.as_ref()?.voters;
-        voters.len() == all.len() && voters.contains(&host.node_id()?)
-    };
-    let facts = facts_of(all);
-    (are_voters && facts.needs_all_others()).then(|| quorum_at_risk(&facts))
+    let are_voters = own.key == "controller.quorum.voters";
+    // Only the active controller knows of a frozen voter. A closed port shows a dead one sooner, and without a login.
+    let by_ports = are_voters.then(|| facts_of(all)).filter(QuorumFacts::needs_all_others);
+    let facts = by_ports.or_else(|| QuorumFacts::of_answer(&ask_controller(host)?.ok()?, host.node_id()?))?;
+    facts.needs_all_others().then(|| quorum_at_risk(&facts))
 }
 
 fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
@@ -51,13 +57,11 @@ fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
     }
 }
 
-fn ask_controller(host: &Host) -> Option<ControllerAnswer> {
+/// Returns `None` if the broker itself gives no answer, or refuses the request.
+fn ask_controller(host: &Host) -> Option<Result<Quorum, Elapsed>> {
     let live = client(host)?;
     live.run(async {
         tokio::time::timeout(ANSWER_TIMEOUT, live.client.metadata(Some(&[]))).await.ok()?.ok()?;
-        match tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await {
-            Ok(answer) => answer.ok().map(|_| ControllerAnswer::Answered),
-            Err(_) => Some(ControllerAnswer::TimedOut),
-        }
+        tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await.map(Result::ok).transpose()
     })
 }

@@ -68,7 +68,8 @@ fn dead_cleaner(cause: &str) -> Finding {
         "A log cleaner thread crashed and is not restarted. Its partitions are not compacted, and \
          compact,delete partitions are not trimmed ({cause})."
     );
-    Finding::new(FindingCode::CleanerGaveUp, Severity::Warning, text).next("Fix the cause, then restart the broker.")
+    Finding::new(FindingCode::CleanerGaveUp, Severity::Warning, text)
+        .next("Fix the cause, then restart the broker when preflight --stop allows it.")
 }
 
 /// The partitions of a host, with everything that retention depends on.
