@@ -120,8 +120,8 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
         Some(WhatIfScope::Topic(topic)) => Some(topic),
         _ => None,
     };
-    let entity = entity.map(|topic| format!("topics {}", shell::quote_option("--entity-name", topic)));
-    if let (Some(entity), false) = (entity, values.is_empty()) {
+    for topic in entity.iter().chain(view.more_topics()).filter(|_| !values.is_empty()) {
+        let entity = format!("topics {}", shell::quote_option("--entity-name", topic));
         lines.push("# Set these limits for the whole topic on the running cluster".to_owned());
         lines.push(format!(
             "kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type {entity} --add-config {values}",

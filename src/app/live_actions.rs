@@ -85,9 +85,16 @@ pub(super) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<
     Some(match (name, words.as_slice()) {
         ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.in_force {
             [only] => only.topic().cloned().or(subject(state).topic)?,
+            all if let [parts] = state.view.dialogs.combined.as_slice()
+                && parts.len() == all.len() =>
+            {
+                return ClusterRequest::keeping(parts);
+            }
             _ => subject(state).topic?,
         }),
-        ("retention", [topic, "keep" | "--keep"]) => ClusterRequest::KeepConfigs((*topic).to_owned()),
+        ("retention", [topics @ .., "keep" | "--keep"]) if !topics.is_empty() => {
+            ClusterRequest::keep_topics(topics.iter().map(|it| (*it).to_owned()).collect())
+        }
         ("quota", ["keep" | "--keep"]) => ClusterRequest::KeepQuota(None),
         ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => ClusterRequest::KeepQuota(Some((*id).to_owned())),
         _ => return None,
@@ -285,7 +292,9 @@ pub(super) fn restorable(state: &State) -> Vec<BackupFacts> {
         } else if state.world.is_of_another_cluster(change) {
             Some("it was made to another cluster".to_owned())
         } else {
-            let is_covered = newer.any(|it| it.plan.restore_request() == request);
+            let is_covered = newer.any(|it| {
+                state.made_with(&change.plan).iter().any(|part| part.restore_request() == it.plan.restore_request())
+            });
             is_covered.then(|| "restore the newer change first".to_owned())
         };
         BackupFacts {
@@ -297,7 +306,8 @@ pub(super) fn restorable(state: &State) -> Vec<BackupFacts> {
             why_not,
         }
     };
-    changes.iter().enumerate().map(row).collect()
+    // A plan for several topics has one row.
+    changes.iter().enumerate().filter(|(_, it)| state.made_with(&it.plan).last() == Some(&it.plan)).map(row).collect()
 }
 
 /// Returns the change to the running cluster that a row of the undo list stands for, if any.

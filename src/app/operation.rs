@@ -110,7 +110,7 @@ pub fn tried(state: &State, copies: Copies) -> Option<Shorten> {
     let facts = state.shown().retention.as_ref()?;
     let names = match view.scope(facts) {
         WhatIfScope::Partition(partition) => vec![partition.to_string()],
-        WhatIfScope::Topic(topic) => vec![topic],
+        WhatIfScope::Topic(topic) => [&[topic], view.more_topics()].concat(),
         WhatIfScope::Host => Vec::new(),
     };
     (error.is_none() && !limits.is_empty()).then_some(Shorten { names, limits, copies })

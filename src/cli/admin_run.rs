@@ -19,7 +19,7 @@ use crate::ops::leaders::next_step::after_apply;
 use crate::ops::next_step::Proposal;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PlanFormat};
+use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, ClusterRequest, LivePlan, PlanFormat};
 use crate::present::admin::report::kafka_instructions;
 use crate::present::admin::review::{headline, nothing_text};
 use crate::present::command_line::short_hash;
@@ -56,7 +56,7 @@ pub(crate) fn run_request(
         arguments: request.arguments(),
         request: match &request {
             ChangeRequest::Live(request) => Some(request),
-            ChangeRequest::Cluster(_) => None,
+            ChangeRequest::Cluster(_) | ChangeRequest::Topics(_) => None,
         },
         out,
         applied: None,
@@ -164,7 +164,7 @@ impl<'a> AdminRun<'a> {
             return Err(error);
         }
         let is_stale = error.code == ErrorCode::PlanStale;
-        let again = |it| self.live.run(trial(self.context, &self.live.client, it));
+        let again = |it: &AdminRequest| self.live.run(trial(self.context, &self.live.client, it));
         let next = if self.request.filter(|_| is_stale).and_then(again).is_some() {
             let code = Some(error.code.name());
             step(self.context, "make the plan again", &self.arguments, code)
@@ -229,9 +229,16 @@ impl<'a> AdminRun<'a> {
 
     /// Returns the command that keeps or restores a change whose old values are saved, with its label.
     fn later_command(&self, plan: &AdminPlan) -> Option<(&'static str, String)> {
-        let live = plan.live()?;
-        let restore = restore_command(self.context, live)?;
-        let Some(keep) = live.keep_request().filter(|_| live.limits_size()) else {
+        let parts = plan.parts();
+        let restore = match parts {
+            [only] => restore_command(self.context, only)?,
+            _ => ChangeRequest::restoring(parts)?
+                .command_line()
+                .apply()
+                .with(&planning_options(self.context))
+                .to_string(),
+        };
+        let Some(keep) = ClusterRequest::keeping(parts).filter(|_| parts.iter().all(LivePlan::limits_size)) else {
             return Some((RESTORE_LATER, restore));
         };
         Some((KEEP_LIMIT, keep.command_line().apply().with(&planning_options(self.context)).to_string()))
@@ -249,7 +256,11 @@ impl<'a> AdminRun<'a> {
 
     fn write_plan(&mut self, plan: &AdminPlan) -> Result<(), OpError> {
         if self.json {
-            let line = AdminPlanLine::of(plan, self.route().kafka_command(plan));
+            let line = AdminPlanLine::of(
+                plan,
+                self.route().kafka_command(plan),
+                &client_options(self.context, &self.live.client),
+            );
             return Ok(JsonReport::new(self.out).line(&Line::AdminPlan(Box::new(line)))?);
         }
         let name = output::heading(format!("Plan {}:", short_hash(&plan.hash)));

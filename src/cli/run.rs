@@ -304,7 +304,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Replicas { args, reassignment } => command::replicas(&plain()?, (args, reassignment), out),
         Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
         Command::Replay(args) => command::replay(args, global, out),
-        Command::Retention { args, keep } => command::retention(&plain()?, args, *keep, out),
+        Command::Retention { args, more_topics, keep } => command::retention(&plain()?, args, more_topics, *keep, out),
         Command::DeleteRecords(args) => command::delete_records(&plain()?, args, out),
         Command::Quota { args, keep } => command::quota(&plain()?, args, *keep, out),
         Command::Move(args) => command::move_replica(&plain()?, args, out),

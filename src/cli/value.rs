@@ -32,6 +32,25 @@ pub(super) fn parse_topic(text: &str) -> Result<String, String> {
     }
 }
 
+/// Like [`parse_topic`], where a setting without its option would pass for a topic.
+pub(super) fn parse_further_topic(text: &str) -> Result<String, String> {
+    if text.contains('=') {
+        Err("expected the name of a topic; a setting needs --set".to_owned())
+    } else {
+        parse_topic(text)
+    }
+}
+
+/// Parses `KEY=VALUE` or `TOPIC:KEY=VALUE`. The topic stays in front of the key.
+pub(super) fn parse_setting(text: &str) -> Result<(String, String), String> {
+    match text.split_once(':').filter(|it| !it.0.contains('=')) {
+        Some((topic, rest)) => {
+            crate::plan::parse_topic_setting(rest).map(|(key, value)| ([topic, &key].join(":"), value))
+        }
+        None => crate::plan::parse_topic_setting(text),
+    }
+}
+
 /// Parses a topic name, or a partition in any form. A path becomes `TOPIC:N`, which no topic can be mistaken for.
 pub(super) fn parse_topic_or_partition(text: &str) -> Result<String, String> {
     let text = text.trim();

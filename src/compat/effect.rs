@@ -133,9 +133,7 @@ pub(crate) fn released(effect: AppEffect) -> Effect {
         AppEffect::Log { target, level, text } => Effect::Log { target, level, text },
         AppEffect::Quit => Effect::Quit,
         AppEffect::PlanChange(ChangeRequest::Live(request)) => Effect::PlanLive(request),
-        AppEffect::PlanChange(ChangeRequest::Cluster(request)) => {
-            Effect::ReadForm(FormRequest::Cluster(ClusterChange(request)))
-        }
+        AppEffect::PlanChange(request) => Effect::ReadForm(FormRequest::Cluster(ClusterChange(request))),
         AppEffect::PlanBalance { broker, throttle } => Effect::ReadForm(FormRequest::Balance { broker, throttle }),
         AppEffect::ApplyChange { hash, format: PlanFormat::Live, .. } => Effect::ApplyLive { hash },
         AppEffect::ApplyChange { hash, format: PlanFormat::Cluster, .. } => {

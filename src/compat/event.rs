@@ -293,7 +293,7 @@ fn convert(event: Event, scan: Option<&RecoveryPlan>) -> Option<AppEvent> {
             let brokers = BrokerResult::all(&freeing.so_far);
             AppEvent::ChangeFreed(freeing, brokers)
         }
-        Event::InForce(all) => AppEvent::ChangesListed(ActiveChanges { all, lasting: Vec::new() }),
+        Event::InForce(all) => AppEvent::ChangesListed(ActiveChanges { all, ..ActiveChanges::default() }),
         Event::FormRead(reply) => reply.into_event(scan)?,
         Event::VolumeUpdate(update) => convert_volume_update(*update),
         Event::Check(event) => convert_check_event(event)?,

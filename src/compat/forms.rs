@@ -9,7 +9,7 @@ use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::app::state::forms::query::Question;
 use crate::app::state::forms::{CleanupSelection, FormResult, PartitionDir, Rescue, Submission};
 use crate::plan::loss::Holders;
-use crate::plan::{ClusterRequest, HandOver, OnLoss, RecoveryPlan, TruncationTarget, Verdict};
+use crate::plan::{ChangeRequest, HandOver, OnLoss, RecoveryPlan, TruncationTarget, Verdict};
 use crate::present::offline::compare::{OPTIONS, compare, damaged};
 use crate::terms::{KafkaVersion, Order as _};
 
@@ -132,9 +132,9 @@ pub enum FormAnswer {
     Failed(String),
 }
 
-/// A requested election.
+/// A requested change that no released request can hold, such as an election.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ClusterChange(pub(crate) ClusterRequest);
+pub struct ClusterChange(pub(crate) ChangeRequest);
 
 /// The content of a released event that no program can make.
 #[derive(Debug, Clone)]

@@ -156,7 +156,8 @@ fn apply(
     if plan.format() == PlanFormat::Cluster && !left.is_empty() {
         return Err(OpError::failed(format!("Not finished: {}", left.join("; "))));
     }
-    if is_lasting && let Err(error) = LiveStore::new(&context.state_dir()?.value).mark_lasting(&plan.hash) {
+    let store = LiveStore::new(&context.state_dir()?.value);
+    if is_lasting && let Err(error) = plan.parts().iter().try_for_each(|it| store.mark_lasting(&it.hash())) {
         left.push(format!("the change counts as temporary: {}", error.sentence()));
     }
     Ok(applied)
@@ -257,7 +258,9 @@ pub(super) fn active_changes(context: &Context) -> ActiveChanges {
         return changes;
     };
     let store = LiveStore::new(&dir.value);
-    for active in store.active_changes() {
+    let all = store.active_changes();
+    changes.combined = store.by_plan(&all).into_iter().filter(|it| it.len() > 1).collect();
+    for active in all {
         let change = TemporaryChange { plan: active.plan, since: Timestamp(active.since) };
         if store.is_lasting(&active.hash) {
             changes.lasting.push(change.clone());

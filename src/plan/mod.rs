@@ -52,9 +52,10 @@ pub mod volumes;
 pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, parse_time};
 pub(crate) use crate::format::quantity::duration_text;
 pub(crate) use admin::{
-    AdminChange, AdminPlan, BrokerResult, ChangeRequest, ClusterAction, ClusterPlan, ClusterRequest, DeletionTimes,
-    Election, MOVE_THROTTLE, NothingFreed, Pace, PlanFormat, Reassignment, ReplicaOrder, abort_command,
-    kafka_abort_command,
+    AdminChange, AdminPlan, BrokerResult, BytesByAge, ChangeRequest, ClusterAction, ClusterPlan, ClusterRequest,
+    Combination, CombinedPlan, DeletionTimes, Election, MOVE_THROTTLE, NothingFreed, Pace, PlanFormat, ProducerQuotas,
+    QuotaChange, QuotaLevel, Reassignment, ReplicaOrder, Retained, TimeKept, TopicLimits, abort_command,
+    kafka_abort_command, share_of,
 };
 pub(crate) use backup::WayBack;
 pub(crate) use content::{hex, sha256};

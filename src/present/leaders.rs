@@ -82,6 +82,7 @@ pub(crate) fn action_text(plan: &ClusterPlan) -> String {
         ClusterAction::CancelReassignments { .. } => format!("cancel the reassignment of {object}"),
         ClusterAction::Keep { .. } => match &plan.request {
             ClusterRequest::KeepConfigs(topic) => format!("keep {object} of topic {topic}"),
+            ClusterRequest::KeepTopics(topics) => format!("keep {object} of {} topics", topics.len()),
             _ => "keep the quota".to_owned(),
         },
         ClusterAction::ResetGroups { .. } => {

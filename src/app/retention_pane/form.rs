@@ -86,7 +86,8 @@ pub(crate) fn exceptions(impact: &Impact) -> String {
 /// Says which plan Enter leads to.
 pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
     if let Operation::Live(_) = act {
-        return "Changes the topic on all brokers. The plan counts all data past the limit.".to_owned();
+        let object = if form.more_topics.is_empty() { "topic" } else { "topics" };
+        return format!("Changes the {object} on all brokers. The plan counts all data past the limit.");
     }
     let Impact { offline, deleted, .. } = form.impact;
     let skipped = match deleted.segments - offline.segments {
@@ -111,7 +112,7 @@ pub(crate) fn obstacle(form: &RetentionForm, obstacle: &Obstacle) -> String {
                 "Preview only: on a running broker, Kafka sets retention per topic, not per partition. On Scope, press → to choose topic {}.",
                 partition.topic
             ),
-            _ => "Preview only: on a running broker, krescue changes one topic at a time. On Scope, press ← or type its name."
+            _ => "Preview only: on a running broker, krescue changes only named topics. On Scope, press ← or type their names."
                 .to_owned(),
         },
         Obstacle::NothingToDelete if form.impact.deleted.segments > 0 => {

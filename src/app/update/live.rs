@@ -10,7 +10,7 @@ use crate::app::state::forms::review::Review;
 use crate::app::state::{LiveDialog, LiveWork, Overlay, PlanDialog, State, TemporaryChange};
 use crate::app::{AppEffect, Effects, live_actions, volume_pane};
 use crate::plan::volumes::{NEARLY_FULL, Pressure};
-use crate::plan::{AdminPlan, BrokerResult, ChangeRequest, LiveAction, PlanFormat};
+use crate::plan::{AdminPlan, BrokerResult, ChangeRequest, LiveAction, LivePlan, PlanFormat};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::review::action_text;
@@ -62,7 +62,8 @@ pub(super) fn show(state: &mut State, checked: &Arc<CheckedPlan>, effects: &mut 
     let plan = &checked.plan;
     state.view.dialogs.checked_plans.insert(plan.hash.clone(), Arc::clone(checked));
     state.view.dialogs.is_lasting = matches!(state.view.dialogs.origin, Some(Overlay::WhatIf))
-        && plan.live().is_some_and(|live| state.may_last(live) && !live.purges())
+        && state.may_last(plan)
+        && !plan.parts().iter().any(LivePlan::purges)
         && !is_short_of_space(state);
     open(state, checked, obstacle(state, checked), effects);
 }
@@ -79,10 +80,9 @@ fn is_short_of_space(state: &State) -> bool {
 
 /// Switches the plan on screen between a lasting and a temporary change.
 pub(super) fn toggle_lasting(state: &mut State) {
-    if let Some(Overlay::Live(dialog)) = state.view.overlays.last()
-        && !dialog.applied
-        && state.may_last(&dialog.plan)
+    if !matches!(state.view.top(), Some(Overlay::Live(dialog)) if dialog.applied)
         && let Some(checked) = state.shown_change()
+        && state.may_last(&checked.plan)
     {
         state.view.dialogs.is_lasting = !state.view.dialogs.is_lasting;
         let text = PlanReview::of_admin(&checked.plan).brief(&state.review_context());
@@ -174,7 +174,9 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
     let may_change_leaders = checked.is_some_and(|it| it.plan.format() == PlanFormat::Cluster);
     // A move, a limit or a quota changes the next step for a volume.
     let logs = &state.world.logs;
-    let is_about_space = logs.advice().is_some_and(|it| matches!(it.step.change(), Some(ChangeRequest::Live(_))))
+    let is_about_space = logs
+        .advice()
+        .is_some_and(|it| matches!(it.step.change(), Some(ChangeRequest::Live(_) | ChangeRequest::Topics(_))))
         || logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
     if is_about_space || may_change_leaders && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.on_check_started();
@@ -190,6 +192,7 @@ pub(super) fn on_active_changes(state: &mut State, changes: ActiveChanges) {
     state.world.freeing.retain(|freeing| is_in_effect(freeing, &changes.all));
     state.world.in_force = changes.all;
     state.view.dialogs.lasting = changes.lasting;
+    state.view.dialogs.combined = changes.combined;
 }
 
 fn is_in_effect(freeing: &Freeing, kept: &[TemporaryChange]) -> bool {

@@ -7,9 +7,10 @@ use crate::app::action::{Action, FormKind};
 use crate::app::operation::Operation;
 use crate::app::state::{CommandLine, Overlay, Pending, State, WorkKind};
 use crate::app::{Effects, command, live_actions, operation};
+use crate::plan::ChangeRequest;
 
 use super::acts::{self, review};
-use super::{forms, free_space, keys, segments};
+use super::{forms, free_space, keys, live, segments};
 
 /// The help has fewer paragraphs than this.
 const MAX_HELP_LINES: usize = 200;
@@ -72,11 +73,16 @@ fn choose_undo(state: &mut State, effects: &mut Effects) {
     let Some(item) = items.get(*cursor).filter(|item| item.why_not.is_none()) else {
         return;
     };
-    let restore = live_actions::change_of(state, item).and_then(|change| change.plan.restore_request());
+    let change = live_actions::change_of(state, item);
+    let whole = change.and_then(|it| ChangeRequest::restoring(state.made_with(&it.plan)));
+    let restore = change.and_then(|it| it.plan.restore_request());
     let act = restore.map_or_else(|| Operation::Undo(item.plan.clone()), Operation::Live);
     let why = operation::refusal(state, &act);
     if why.is_none() {
-        acts::on_operation(state, act, effects);
+        match whole {
+            Some(request) => live::plan_change(state, request, effects),
+            None => acts::on_operation(state, act, effects),
+        }
     } else if let Some(Overlay::Kept { refused, .. }) = state.view.top_mut() {
         *refused = why;
     }

@@ -4,6 +4,7 @@ use crate::app::state::forms::service::{START_KEY, STOP_KEY};
 use crate::app::{PaneId, State};
 use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
+use crate::plan::ClusterRequest;
 use crate::plan::preflight::ProblemKind;
 use crate::present::findings::code_name;
 use crate::present::next_step::stop_now;
@@ -101,11 +102,11 @@ fn press_after(first: &str, key: char, purpose: &str) -> Words {
 /// Words the step for the newest temporary change. Restoring a size limit would fill the volume again.
 fn settle_setting(state: &State) -> Words {
     let plan = state.emergency_settings().last().map(|it| &it.plan);
-    let Some((plan, keep)) = plan.and_then(|it| Some((it, it.keep_request()?))) else {
+    let Some((plan, keep)) = plan.and_then(|it| Some((it, ClusterRequest::keeping(state.made_with(it))?))) else {
         return press('U', "to restore the old value.");
     };
     let keep = match &*state.shown().in_force {
-        [only] if only.topic().is_some() => "retention keep".to_owned(),
+        all if plan.topic().is_some() && all.len() == state.made_with(plan).len() => "retention keep".to_owned(),
         _ => shell::join(keep.arguments()),
     };
     if plan.limits_size() {

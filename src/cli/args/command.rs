@@ -70,6 +70,9 @@ pub(in crate::cli) enum Command {
     Retention {
         #[command(flatten)]
         args: RetentionArgs,
+        /// Further topics, which change in the same plan
+        #[arg(value_name = "MORE", value_parser = crate::cli::value::parse_further_topic)]
+        more_topics: Vec<String>,
         /// Keep krescue's changes of the topic for good, and forget the old values
         #[arg(long, conflicts_with_all = ["set", "reset", "restore", "wait_freed"])]
         keep: bool,

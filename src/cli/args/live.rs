@@ -3,8 +3,7 @@
 use clap::Args as ClapArgs;
 
 use super::Answers;
-use crate::cli::value::{parse_duration, parse_partition, parse_time};
-use crate::plan::parse_topic_setting;
+use crate::cli::value::{parse_duration, parse_partition, parse_setting, parse_time};
 use crate::settings::{parse_rate, parse_size};
 use crate::terms::{Timestamp, TopicPartition};
 
@@ -18,7 +17,7 @@ pub struct RetentionArgs {
     #[arg(value_name = "TOPIC", value_parser = crate::cli::value::parse_topic)]
     pub topic: String,
     /// Set topic configs. Times and sizes take units, such as retention.ms=1h or retention.bytes=20GiB
-    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_topic_setting, num_args = 1.., visible_alias = "add-config")]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_setting, num_args = 1.., visible_alias = "add-config")]
     pub set: Vec<(String, String)>,
     /// Remove the topic's overrides of these configs
     #[arg(long, value_name = "KEY", num_args = 1.., value_delimiter = ',', visible_alias = "delete-config")]

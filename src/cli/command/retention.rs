@@ -1,7 +1,7 @@
-//! `retention`: shows, changes or restores a topic's config on the running cluster, and reports the space that this frees.
+//! `retention`: shows, changes or restores the config of topics on the running cluster, and reports the space that this frees.
 
 use std::io::{self, Write};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::jobs::report_unreadable;
 use crate::cli::admin_run::{KEEP_LIMIT, run_request};
@@ -16,8 +16,7 @@ use crate::ops::admin::plan::{saved_topic_changes, unreadable_changes};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError, clock};
-use crate::plan::AdminRequest;
-use crate::plan::ClusterRequest;
+use crate::plan::{AdminRequest, ChangeRequest, ClusterRequest};
 use crate::present::admin::report::{changed_values, retention_summary, value_text};
 use crate::present::text::age;
 use crate::terms::{CommandLine, Timestamp, shell};
@@ -25,50 +24,69 @@ use crate::terms::{CommandLine, Timestamp, shell};
 pub(in crate::cli) fn retention(
     context: &Context,
     args: &RetentionArgs,
+    more_topics: &[String],
     keep: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    let mut topics = vec![args.topic.clone()];
+    for topic in more_topics {
+        if !topics.contains(topic) {
+            topics.push(topic.clone());
+        }
+    }
     let live = BlockingClient::new(context)?;
     if keep {
-        let request = ClusterRequest::KeepConfigs(args.topic.clone());
-        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
+        return Ok(
+            run_request(context, &live, ClusterRequest::keep_topics(topics), &args.answers, args.json, out)?.exit
+        );
     }
-    if let Some(request) = change_request(args) {
+    let request = change_request(args, &topics)?;
+    let only_shows = request.is_none();
+    if let Some(request) = request {
         let exit = run_request(context, &live, request, &args.answers, args.json, out)?.exit;
         if args.wait_freed.is_none() || exit != Exit::Ok {
             return Ok(exit);
         }
-    } else {
-        write_configs(&live, args, out)?;
     }
-    let saved = saved_topic_changes(context, &args.topic);
-    let mut temporary = saved.clone();
-    if let Some(dir) = &context.settings.state_dir {
-        temporary.retain(|it| !LiveStore::new(&dir.value).is_lasting(&it.hash));
+    let (start, mut exit, mut to_settle) = (Instant::now(), Exit::Ok, Vec::new());
+    for topic in &topics {
+        if topics.len() > 1 && !args.json {
+            writeln!(out, "\n{}", output::heading(format!("Topic {topic}")))?;
+        }
+        if only_shows {
+            write_configs(&live, topic, args.json, out)?;
+        }
+        let saved = saved_topic_changes(context, topic);
+        let mut temporary = saved.clone();
+        if let Some(dir) = &context.settings.state_dir {
+            temporary.retain(|it| !LiveStore::new(&dir.value).is_lasting(&it.hash));
+        }
+        if !args.json {
+            write_changes(&temporary, out)?;
+        }
+        if *topic == args.topic {
+            exit = report_unreadable(&unreadable_changes(context), args.json, out)?;
+        }
+        let measured = args.wait_freed.map_or(&temporary, |_| &saved);
+        if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, measured))? {
+            // All topics share one timeout.
+            let timeout = args.wait_freed.map(|it| Duration::from_secs(it.saturating_sub(start.elapsed().as_secs())));
+            FreedReport { context, live: &live, watch: &watch, json: args.json }.write(timeout, out)?;
+        } else if !args.json && !measured.is_empty() {
+            writeln!(out, "No segments will be deleted because of this.")?;
+        }
+        to_settle.extend(temporary);
     }
-    if !args.json {
-        write_changes(&temporary, out)?;
-    }
-    let exit = report_unreadable(&unreadable_changes(context), args.json, out)?;
-    let measured = args.wait_freed.map_or(&temporary, |_| &saved);
-    if measured.is_empty() {
+    if to_settle.is_empty() {
         return Ok(exit);
     }
-    if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, measured))? {
-        let report = FreedReport { context, live: &live, watch: &watch, json: args.json };
-        report.write(args.wait_freed.map(Duration::from_secs), out)?;
-    } else if !args.json {
-        writeln!(out, "No segments will be deleted because of this.")?;
-    }
-    if temporary.is_empty() {
-        return Ok(exit);
-    }
     if !args.json {
-        let topic = CommandLine::retention().topic(shell::name_argument(&args.topic));
-        let (label, planning) = if temporary.iter().all(|it| it.plan.limits_size()) {
-            (KEEP_LIMIT, topic.keep())
+        topics.retain(|topic| to_settle.iter().any(|it| it.plan.topic() == Some(topic.as_str())));
+        let named = CommandLine::retention().each(&topics, |line, it| line.topic(shell::name_argument(it)));
+        let (label, planning) = if to_settle.iter().all(|it| it.plan.limits_size()) {
+            (KEEP_LIMIT, named.keep())
         } else {
-            ("To restore the previous config:", topic.restore())
+            ("To restore the previous config:", named.restore())
         };
         let command = planning.build().apply().with(&planning_options(context));
         writeln!(out)?;
@@ -78,21 +96,46 @@ pub(in crate::cli) fn retention(
 }
 
 /// Returns the requested change, or `None` if the command only shows the config.
-fn change_request(args: &RetentionArgs) -> Option<AdminRequest> {
-    let topic = args.topic.clone();
-    if args.restore {
-        return Some(AdminRequest::Restore { topic });
+fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<ChangeRequest>, OpError> {
+    let has_values = !args.set.is_empty() || !args.reset.is_empty();
+    if !has_values && !args.restore && args.answers.stored().is_none() {
+        return Ok(None);
     }
-    let only_shows = args.set.is_empty() && args.reset.is_empty() && args.answers.stored().is_none();
-    (!only_shows).then(|| AdminRequest::Configs { topic, set: args.set.clone(), reset: args.reset.clone() })
+    let mut named = args.set.iter().filter_map(|it| it.0.split_once(':'));
+    if let Some((other, _)) = named.find(|it| topics.iter().all(|topic| topic != it.0)) {
+        return Err(OpError::usage(format!("--set has a value for topic {other}, which is not among the topics"))
+            .hint("Name every topic before the options."));
+    }
+    let request = |topic: String| {
+        if args.restore {
+            return Ok(AdminRequest::Restore { topic });
+        }
+        let set = settings_of(&topic, &args.set);
+        if has_values && set.is_empty() && args.reset.is_empty() {
+            return Err(OpError::usage(format!("--set has no value for topic {topic}"))
+                .hint("Give it one as TOPIC:KEY=VALUE, or leave the topic out."));
+        }
+        Ok(AdminRequest::Configs { topic, set, reset: args.reset.clone() })
+    };
+    Ok(Some(ChangeRequest::all(topics.iter().cloned().map(request).collect::<Result<_, _>>()?)))
 }
 
-fn write_configs(live: &BlockingClient, args: &RetentionArgs, out: &mut dyn Write) -> Result<(), OpError> {
-    let configs = live.run(retention_configs(&live.client, &args.topic))?;
-    if args.json {
+/// Returns the settings for `topic`. Its own value of a key replaces the one for all topics.
+fn settings_of(topic: &str, all: &[(String, String)]) -> Vec<(String, String)> {
+    let has_own = |key: &str| all.iter().any(|it| it.0.split_once(':') == Some((topic, key)));
+    let settings = all.iter().filter_map(|(key, value)| match key.split_once(':') {
+        Some((of, key)) => (of == topic).then(|| (key.to_owned(), value.clone())),
+        None => (!has_own(key)).then(|| (key.clone(), value.clone())),
+    });
+    settings.collect()
+}
+
+fn write_configs(live: &BlockingClient, topic: &str, json: bool, out: &mut dyn Write) -> Result<(), OpError> {
+    let configs = live.run(retention_configs(&live.client, topic))?;
+    if json {
         for config in configs {
             JsonReport::new(out).line(&Line::Config(ConfigLine {
-                topic: args.topic.clone(),
+                topic: topic.to_owned(),
                 key: config.key.to_owned(),
                 value: config.value,
                 source: config.source.to_owned(),
@@ -100,7 +143,7 @@ fn write_configs(live: &BlockingClient, args: &RetentionArgs, out: &mut dyn Writ
         }
         return Ok(());
     }
-    output::paragraph(out, 0, retention_summary(&args.topic, &configs))?;
+    output::paragraph(out, 0, retention_summary(topic, &configs))?;
     let mut table = Table::new(&["CONFIG", "VALUE", "SOURCE"].map(|name| (name, Align::Left)));
     for config in configs {
         let value = value_text(config.key, &config.value);

@@ -8,7 +8,11 @@ use crate::check::step::NextStep;
 use crate::client::Quorum;
 use crate::observe::cluster::{Cause, ClusterSample, InSyncIn, ReplicaRow};
 use crate::ops::Exit;
-use crate::plan::{AdminChange, AdminPlan, Class, GroupBelow, LiveAction, LivePlan, MirrorBelow, TruncationCause};
+use crate::plan::{
+    AdminChange, AdminPlan, Class, GroupBelow, LiveAction, LivePlan, MirrorBelow, QuotaChange, Retained,
+    TruncationCause,
+};
+use crate::present::admin::review::action_text;
 use crate::present::next_step::NextFields;
 use crate::present::replicas;
 use crate::present::replicas::facts::ReplicaForecast;
@@ -290,12 +294,48 @@ impl ReplicasSummaryLine {
 pub(crate) enum AdminPlanLine<'a> {
     Live(LivePlanLine<'a>),
     Cluster(ClusterPlanLine<'a>),
+    /// A quota that changes on further levels.
+    Quota {
+        #[serde(flatten)]
+        line: LivePlanLine<'a>,
+        levels: &'a [QuotaChange],
+    },
+    Topics {
+        plan: &'a str,
+        class: Class,
+        cluster_id: Option<&'a str>,
+        act: &'static str,
+        topics: Vec<LivePlanLine<'a>>,
+        skipped: &'a [String],
+        text: String,
+        notes: &'a [String],
+        kafka_line: String,
+    },
 }
 
 impl<'a> AdminPlanLine<'a> {
-    pub(crate) fn of(plan: &'a AdminPlan, kafka_line: String) -> Self {
+    /// `options` connect Kafka's own tools.
+    pub(crate) fn of(plan: &'a AdminPlan, kafka_line: String, options: &str) -> Self {
+        let line = |part: &'a LivePlan, command: String| LivePlanLine {
+            retained: plan.retained.iter().find(|it| part.topic() == Some(it.topic.as_str())),
+            ..LivePlanLine::of(&plan.hash, part, command)
+        };
         match &plan.change {
-            AdminChange::Live(live) => Self::Live(LivePlanLine::of(&plan.hash, live, kafka_line)),
+            AdminChange::Live(live) => Self::Live(line(live, kafka_line)),
+            AdminChange::Combined(all) => match all.quota() {
+                Some(quota) => Self::Quota { line: line(quota, kafka_line), levels: &all.quotas },
+                None => Self::Topics {
+                    plan: &plan.hash,
+                    class: plan.class(),
+                    cluster_id: plan.cluster_id(),
+                    act: "topics",
+                    topics: all.parts.iter().map(|it| line(it, it.kafka_command(options))).collect(),
+                    skipped: &all.skipped,
+                    text: action_text(plan),
+                    notes: plan.notes(),
+                    kafka_line,
+                },
+            },
             AdminChange::Cluster(cluster) => Self::Cluster(ClusterPlanLine::of(&plan.hash, cluster, kafka_line)),
         }
     }
@@ -328,6 +368,8 @@ pub(crate) struct LivePlanLine<'a> {
     pub(crate) mirrors_unread: &'a [String],
     /// Whether the old values are saved, so that `--restore` can set them again.
     pub(crate) can_be_restored: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) retained: Option<&'a Retained>,
     /// The equivalent command for Kafka's own tools.
     pub(crate) kafka_line: String,
 }
@@ -336,6 +378,7 @@ impl<'a> LivePlanLine<'a> {
     pub(crate) fn of(hash: &'a str, plan: &'a LivePlan, kafka_line: String) -> Self {
         Self {
             plan: hash,
+            retained: None,
             class: plan.class(),
             cluster_id: plan.cluster_id.as_deref(),
             act: &plan.act,

@@ -90,20 +90,30 @@ impl Client {
         id: i32,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Timestamp>, ClientError> {
+        self.timestamps(id, OffsetSpec::Newest, partitions).await
+    }
+
+    /// Like [`Self::newest`], for the record that `special` finds.
+    pub(crate) async fn timestamps(
+        &self,
+        id: i32,
+        special: OffsetSpec,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, Timestamp>, ClientError> {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let response = self.list(id, OffsetSpec::Newest, partitions).await?;
-        let mut newest = BTreeMap::new();
+        let response = self.list(id, special, partitions).await?;
+        let mut found = BTreeMap::new();
         for topic in response.topics {
             for it in topic.partitions {
                 if it.error_code == 0 && it.timestamp >= 0 {
                     let key = TopicPartition::new(topic.name.to_string(), it.partition_index);
-                    newest.insert(key, Timestamp(it.timestamp));
+                    found.insert(key, Timestamp(it.timestamp));
                 }
             }
         }
-        Ok(newest)
+        Ok(found)
     }
 
     async fn list(

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
-use kafka_protocol::messages::describe_client_quotas_request::ComponentData;
 use kafka_protocol::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::ClientError;
+use crate::format::metadata_record::QuotaEntity;
 
 const CLIENT_ID: &str = "client-id";
 const PRODUCER_RATE: &str = "producer_byte_rate";
@@ -23,27 +23,31 @@ impl Client {
     ///
     /// Fails if no broker responds or the client is not authorized.
     pub async fn producer_quota(&self, client_id: Option<&str>) -> Result<Option<u64>, ClientError> {
-        const EXACT: i8 = 0;
-        const DEFAULT: i8 = 1;
-        let build = |_| {
-            let component = ComponentData::default()
-                .with_entity_type(StrBytes::from_static_str(CLIENT_ID))
-                .with_match_type(if client_id.is_some() { EXACT } else { DEFAULT })
-                .with_match(client_id.map(|id| StrBytes::from_string(id.to_owned())));
-            DescribeClientQuotasRequest::default().with_components(vec![component]).with_strict(true)
-        };
+        let entity = client_entity(client_id);
+        Ok(self.producer_quotas().await?.into_iter().find(|it| it.0 == entity).map(|it| it.1))
+    }
+
+    /// Returns the producer quotas of all users and client ids.
+    pub(crate) async fn producer_quotas(&self) -> Result<Vec<(QuotaEntity, u64)>, ClientError> {
+        let build = |_| DescribeClientQuotasRequest::default().with_strict(false);
         let (response, _) = self.ask(Recipient::Any, build).await?;
         check_error_code(response.error_code, response.error_message.as_deref(), || {
             "reading client quotas".to_owned()
         })?;
-        let values = response.entries.unwrap_or_default().into_iter().flat_map(|entry| entry.values);
-        let mut rates = values.filter(|value| &*value.key == PRODUCER_RATE);
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "brokers take whole bytes above 0 only; the cast saturates"
-        )]
-        Ok(rates.next().map(|value| value.value as u64))
+        let quotas = response.entries.unwrap_or_default().into_iter().filter_map(|entry| {
+            #[expect(
+                clippy::cast_possible_truncation,
+                clippy::cast_sign_loss,
+                reason = "brokers take whole bytes above 0 only; the cast saturates"
+            )]
+            let rate = entry.values.iter().find(|value| &*value.key == PRODUCER_RATE)?.value as u64;
+            let entity = entry
+                .entity
+                .iter()
+                .map(|it| (it.entity_type.to_string(), it.entity_name.as_deref().map(str::to_owned)));
+            Some((entity.collect(), rate))
+        });
+        Ok(quotas.collect())
     }
 
     /// Sets the producer quota of `client_id`, or removes it if `bytes_per_s` is `None`.
@@ -56,16 +60,27 @@ impl Client {
         client_id: Option<&str>,
         bytes_per_s: Option<u64>,
     ) -> Result<(), ClientError> {
+        self.set_quota_of(&client_entity(client_id), bytes_per_s).await
+    }
+
+    /// Like [`Self::set_producer_quota`], for any level.
+    pub(crate) async fn set_quota_of(
+        &self,
+        entity: &[(String, Option<String>)],
+        bytes_per_s: Option<u64>,
+    ) -> Result<(), ClientError> {
         let build = |_| {
-            let entity = EntityData::default()
-                .with_entity_type(StrBytes::from_static_str(CLIENT_ID))
-                .with_entity_name(client_id.map(|id| StrBytes::from_string(id.to_owned())));
+            let entity = entity.iter().cloned().map(|(kind, name)| {
+                EntityData::default()
+                    .with_entity_type(StrBytes::from_string(kind))
+                    .with_entity_name(name.map(StrBytes::from_string))
+            });
             #[expect(clippy::cast_precision_loss, reason = "the protocol has no integer for it")]
             let op = OpData::default()
                 .with_key(StrBytes::from_static_str(PRODUCER_RATE))
                 .with_value(bytes_per_s.unwrap_or(0) as f64)
                 .with_remove(bytes_per_s.is_none());
-            let entry = EntryData::default().with_entity(vec![entity]).with_ops(vec![op]);
+            let entry = EntryData::default().with_entity(entity.collect()).with_ops(vec![op]);
             AlterClientQuotasRequest::default().with_entries(vec![entry])
         };
         let check = |response: &AlterClientQuotasResponse| {
@@ -76,4 +91,8 @@ impl Client {
         };
         self.ask_with_retries(Recipient::Controller, RETRY_LIMIT, build, check).await.map(|_| ())
     }
+}
+
+fn client_entity(client_id: Option<&str>) -> QuotaEntity {
+    vec![(CLIENT_ID.to_owned(), client_id.map(str::to_owned))]
 }

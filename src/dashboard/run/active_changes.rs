@@ -21,7 +21,11 @@ pub(super) struct ActiveChangesPoll {
 impl Dashboard {
     pub(super) fn poll_active_changes(&mut self) {
         let (poll, state) = (&mut self.changes.active, &self.state);
-        let shown = || ActiveChanges { all: state.world.in_force.clone(), lasting: state.view.dialogs.lasting.clone() };
+        let shown = || ActiveChanges {
+            all: state.world.in_force.clone(),
+            lasting: state.view.dialogs.lasting.clone(),
+            combined: state.view.dialogs.combined.clone(),
+        };
         if let Some((thread, before)) = poll.running.take_if(|it| it.0.is_finished()) {
             poll.due = Some(Instant::now() + INTERVAL);
             // A change of this dashboard in the meantime is newer than the listing.

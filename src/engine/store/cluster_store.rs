@@ -3,6 +3,7 @@
 //! | File | Lifetime |
 //! |---|---|
 //! | `STATE/live/cluster-plans/HASH.json` | from when the plan is shown until it is applied; it includes the loss account |
+//! | `STATE/live/combined-plans/HASH.json` | the same, for a plan of several topics or quota levels |
 //! | `STATE/live/orders/CLUSTER.json` | from before an election changes the order of replicas until that is restored |
 //! | `STATE/live/resets/CLUSTER.json` | for ever; it holds when each commit was last reset |
 
@@ -14,10 +15,11 @@ use serde::{Deserialize, Serialize};
 use super::live_store::{find_hash, read, remove, write};
 use crate::engine::EngineError;
 use crate::plan::loss::LossAccount;
-use crate::plan::{ClusterPlan, ReplicaOrder, sha256};
+use crate::plan::{AdminChange, AdminPlan, ClusterPlan, CombinedPlan, ReplicaOrder, sha256};
 use crate::terms::{Order, TopicPartition};
 
 const PLANS: &str = "cluster-plans";
+const COMBINED: &str = "combined-plans";
 const ORDERS: &str = "orders";
 const RESETS: &str = "resets";
 
@@ -57,7 +59,27 @@ impl ClusterStore {
         Ok(found)
     }
 
+    pub(crate) fn keep_combined(&self, combined: &CombinedPlan, plan: &AdminPlan) -> Result<(), EngineError> {
+        super::prune::prune_admin_plans(&self.dir.join(COMBINED));
+        write(&self.dir.join(COMBINED), &plan.hash, &(combined, &plan.loss, &plan.retained))
+    }
+
+    /// Returns the combined plan whose hash starts with `prefix`, if there is one.
+    pub(crate) fn find_combined(&self, prefix: &str) -> Result<Option<AdminPlan>, EngineError> {
+        let hash = match find_hash(&self.dir.join(COMBINED), prefix) {
+            Err(EngineError::NoSuchPlan { .. }) => return Ok(None),
+            other => other?,
+        };
+        let path = self.file(COMBINED, &hash);
+        let (plan, loss, retained): (CombinedPlan, _, _) = read(&path)?;
+        if plan.hash() != hash {
+            return Err(EngineError::damaged(&*path, &"it does not match its hash"));
+        }
+        Ok(Some(AdminPlan { hash, change: AdminChange::Combined(plan.into()), loss, retained }))
+    }
+
     pub(crate) fn mark_applied(&self, hash: &str) -> Result<(), EngineError> {
+        remove(&self.file(COMBINED, hash))?;
         remove(&self.file(PLANS, hash))
     }
 

@@ -17,7 +17,7 @@ use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, audit_line};
 use crate::engine::{Confirmed, EngineError, Who};
 use crate::plan::loss::LossAccount;
-use crate::plan::{LivePlan, ReplicaSize};
+use crate::plan::{Combination, LivePlan, ReplicaSize};
 use crate::terms::{CommandLine, Order, Timestamp, limits};
 
 const MIN_PREFIX: usize = 8;
@@ -46,6 +46,8 @@ struct SavedChange {
     /// Whether the operator meant the change to stay.
     #[serde(default)]
     lasting: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    combination: Option<Combination>,
 }
 
 /// The plans for a running cluster in one state dir.
@@ -121,6 +123,30 @@ impl LiveStore {
             before: before.to_vec(),
         };
         write(&self.active_dir(), hash, &kept)
+    }
+
+    /// Like [`Self::keep_old_values`], for a part of a combined plan.
+    pub(crate) fn keep_part(&self, change: ActiveChange, combination: &Combination) -> Result<(), EngineError> {
+        let saved = SavedChange { change, lasting: false, combination: Some(combination.clone()) };
+        write(&self.active_dir(), &saved.change.hash, &saved)
+    }
+
+    /// Returns what else the plan has changed that the active change `hash` was a part of.
+    pub(crate) fn combination(&self, hash: &str) -> Option<Combination> {
+        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json"))).ok()?.combination
+    }
+
+    /// Groups `changes` by the plan that made them, in their order.
+    pub(crate) fn by_plan(&self, changes: &[ActiveChange]) -> Vec<Vec<LivePlan>> {
+        let mut groups: Vec<(String, Vec<LivePlan>)> = Vec::new();
+        for change in changes {
+            let hash = self.combination(&change.hash).map_or_else(|| change.hash.clone(), |it| it.plan);
+            match groups.iter_mut().find(|it| it.0 == hash) {
+                Some((_, parts)) => parts.push(change.plan.clone()),
+                None => groups.push((hash, vec![change.plan.clone()])),
+            }
+        }
+        groups.into_iter().map(|it| it.1).collect()
     }
 
     /// Deletes the old values of a change that is not active.

@@ -1,23 +1,25 @@
 //! Applies a plan to the running cluster: checks it, saves the old values, makes the change, reads it back and audits
 //! it.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::facts::{MoveOutcome, follow_move, own_value, replica_sizes, retention_check_interval};
+use super::facts::{MoveOutcome, follow_move, own_value, producer_quotas, replica_sizes, retention_check_interval};
 use super::freed::AppliedChange;
 use super::gate::Gate;
 use super::route::Route;
 use super::throttle::Balancing;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Deleted, Recipient};
-use crate::engine::{AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
+use crate::engine::{ActiveChange, AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
 use crate::ops::leaders::next_step::reports_after;
 use crate::ops::leaders::{elect, keep, reassignments, reset};
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
-    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ClusterAction, ClusterPlan, LiveAction, LivePlan, ReplicaSize,
+    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ChangeRequest, ClusterAction, ClusterPlan, Combination, CombinedPlan,
+    LiveAction, LivePlan, QuotaChange, ReplicaSize,
 };
 use crate::present::admin;
 use crate::present::leaders::{self, ClientReport};
@@ -96,6 +98,7 @@ pub(crate) async fn run(
     let mut applied = match &plan.change {
         AdminChange::Live(live) => apply.change_live(live, end).await?,
         AdminChange::Cluster(cluster) => apply.change_cluster(cluster).await?,
+        AdminChange::Combined(combined) => apply.change_combined(combined).await?,
     };
     let audited = apply.audit(applied.result.outcome(), Some(&applied.loss));
     if let Err(error) = audited.and(apply.mark_applied(&applied.result)) {
@@ -120,6 +123,7 @@ impl Apply<'_> {
         let (what, undoes) = match &plan.change {
             AdminChange::Live(live) => (live.description(), live.restores.clone()),
             AdminChange::Cluster(cluster) => (leaders::audit_text(cluster), None),
+            AdminChange::Combined(combined) => (admin::combined::audit_text(combined), None),
         };
         let cluster_id = plan.cluster_id().map(str::to_owned);
         let action = AuditAction::Live { cluster_id, what, line: self.kafka_command.to_owned(), outcome };
@@ -191,6 +195,70 @@ impl Apply<'_> {
         Ok(AppliedPlan { result, loss: loss.clone(), change, reports: Vec::new() })
     }
 
+    /// Changes one part after the other. After a failure, exactly those that may have changed have saved values.
+    async fn change_combined(&self, plan: &CombinedPlan) -> Result<AppliedPlan, OpError> {
+        let Gate { client, plan: AdminPlan { hash, loss, .. }, .. } = self.gate;
+        let combination = Combination { plan: hash.clone(), topics: plan.topics(), quotas: plan.quotas.clone() };
+        self.audit("begun".to_owned(), None)?;
+        let mut lines = Vec::new();
+        for (done, part) in plan.parts.iter().enumerate() {
+            let sent = self.change_part(part, &combination).await;
+            lines.extend(sent.map_err(|error| self.part_failed(plan, done, error))?);
+        }
+        if plan.quota().is_none() {
+            let configs: Vec<_> = plan.parts.iter().filter_map(|it| config_changes_of(&it.act)).collect();
+            lines.extend(read_back(client, &configs).await);
+            lines.push(admin::next_check_text(retention_check_interval(client).await));
+        }
+        Ok(AppliedPlan { result: ApplyResult::all(lines), loss: loss.clone(), change: None, reports: Vec::new() })
+    }
+
+    /// Returns the result of a quota. The topics are read back together.
+    async fn change_part(&self, part: &LivePlan, combination: &Combination) -> Result<Option<String>, OpError> {
+        let (client, store) = (self.gate.client, LiveStore::new(self.state_dir));
+        if part.can_be_restored() {
+            let before = match part.topic() {
+                Some(topic) => replica_sizes(client, topic).await,
+                None => Vec::new(),
+            };
+            let (since, who) = (clock::now().0, self.who.user.clone());
+            store.keep_part(ActiveChange { hash: part.hash(), since, who, plan: part.clone(), before }, combination)?;
+        }
+        let sent = match config_changes_of(&part.act) {
+            Some((resource, changes)) => client.alter_configs(&resource, &changes, Alter::Commit).await.map(|()| None),
+            None => send_quota(client, &part.act, &combination.quotas).await,
+        };
+        match (&sent, &part.restores) {
+            (Ok(_), Some(restored)) => store.drop_old_values(restored)?,
+            // A quota takes several requests, so a refusal does not prove that nothing has changed.
+            (Err(error), None)
+                if error.is_definite() && part.topic().is_some() && self.gate.check_live_values(part).await.is_ok() =>
+            {
+                // If this fails, a later restore only sets the current values again.
+                let _ = store.drop_old_values(&part.hash());
+            }
+            _ => {}
+        }
+        Ok(sent?)
+    }
+
+    /// Audits the failure of the part after the first `done`, and says how to get the old values back.
+    fn part_failed(&self, plan: &CombinedPlan, done: usize, error: OpError) -> OpError {
+        let progress = match plan.quota() {
+            Some(_) => "Some of the quotas may have changed.".to_owned(),
+            None => format!("The brokers have confirmed {done} of {} topics.", plan.parts.len()),
+        };
+        self.audit_failure(&format!("{}. {progress}", error.in_one_line()), Some(&self.gate.plan.loss));
+        let hashes: Vec<_> = plan.parts.iter().map(|it| it.restores.clone().unwrap_or_else(|| it.hash())).collect();
+        let saved = LiveStore::new(self.state_dir).active_changes().into_iter();
+        let saved: Vec<_> = saved.filter(|it| hashes.contains(&it.hash)).map(|it| it.plan).collect();
+        let Some(restore) = ChangeRequest::restoring(&saved) else {
+            return error;
+        };
+        let command = restore.command_line().apply().with(&planning_options(self.gate.context));
+        error.hint(progress).hint(format!("The previous values are saved. Restore them with: {command}"))
+    }
+
     /// Deletes the saved values if it is certain that nothing changed. Otherwise warns that the change may be in
     /// effect.
     async fn handle_failure(&self, plan: &LivePlan, error: ClientError) -> OpError {
@@ -216,10 +284,27 @@ pub(crate) fn restore_command(context: &Context, plan: &LivePlan) -> Option<Stri
     Some(admin::restoring_saved(plan)?.apply().with(&planning_options(context)).to_string())
 }
 
+/// Sets the quota of `act` and the `others` levels, and says which quota applies now. It skips any other action.
+async fn send_quota(client: &Client, act: &LiveAction, others: &[QuotaChange]) -> Result<Option<String>, ClientError> {
+    let LiveAction::ProducerQuota { client_id, bytes_per_s, .. } = act else {
+        return Ok(None);
+    };
+    client.set_producer_quota(client_id.as_deref(), *bytes_per_s).await?;
+    for change in others {
+        client.set_quota_of(&change.level.entity(), change.bytes_per_s).await?;
+    }
+    let mut quotas = producer_quotas(client).await.ok();
+    if let Some(quotas) = &mut quotas {
+        // The broker that answers may not have the changes yet.
+        quotas.apply(act, others);
+    }
+    Ok(Some(admin::quotas::result_text(quotas.as_ref(), client_id.as_deref(), *bytes_per_s)))
+}
+
 async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
     if let Some((resource, changes)) = config_changes_of(act) {
         client.alter_configs(&resource, &changes, Alter::Commit).await?;
-        let mut lines = read_back(client, &resource, &changes).await;
+        let mut lines = read_back(client, &[(resource, changes)]).await;
         if let LiveAction::TopicConfigs { .. } = act {
             lines.push(admin::next_check_text(retention_check_interval(client).await));
         }
@@ -252,10 +337,7 @@ async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Res
                 ),
             }
         }
-        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
-            client.set_producer_quota(client_id.as_deref(), *bytes_per_s).await?;
-            bytes_per_s.map_or("the quota is removed", |_| "the brokers now enforce the quota").to_owned()
-        }
+        LiveAction::ProducerQuota { .. } => send_quota(client, act, &[]).await?.unwrap_or_default(),
         LiveAction::GroupPositions(positions) => {
             return Ok(super::groups::set_each(client, &positions.changes).await.0);
         }
@@ -283,24 +365,25 @@ pub(crate) fn config_changes_of(act: &LiveAction) -> Option<(ConfigResource, Vec
 }
 
 /// Polls the brokers until each reports the new values or the timeout passes, and describes which of them do.
-async fn read_back(client: &Client, resource: &ConfigResource, changes: &[ConfigChange]) -> Vec<String> {
-    let mut waiting = match resource {
-        ConfigResource::Broker(id) => vec![*id],
+async fn read_back(client: &Client, configs: &[(ConfigResource, Vec<ConfigChange>)]) -> Vec<String> {
+    let resources: Vec<_> = configs.iter().map(|it| it.0.clone()).collect();
+    let mut waiting = match resources.as_slice() {
+        [ConfigResource::Broker(id)] => vec![*id],
         _ => client.brokers(),
     };
     let mut has = Vec::new();
     let begin = Instant::now();
-    let keys: Vec<&str> = changes.iter().map(|change| change.key.as_str()).collect();
+    let keys: BTreeSet<&str> = configs.iter().flat_map(|it| &it.1).map(|change| change.key.as_str()).collect();
+    let keys = Vec::from_iter(keys);
     loop {
         let mut still = Vec::new();
         for broker in waiting {
-            let one = std::slice::from_ref(resource);
-            let found = client.configs(Recipient::Broker(broker), one, &keys).await;
-            let entries = found.ok().and_then(|mut found| found.remove(resource)?.ok());
-            let is_there = entries.is_some_and(|entries| {
+            let found = client.configs(Recipient::Broker(broker), &resources, &keys).await.unwrap_or_default();
+            let is_there = configs.iter().all(|(resource, changes)| {
+                let Some(Ok(entries)) = found.get(resource) else { return false };
                 changes
                     .iter()
-                    .all(|change| own_value(&entries, &change.key).filter(|value| !value.is_empty()) == change.value)
+                    .all(|change| own_value(entries, &change.key).filter(|value| !value.is_empty()) == change.value)
             });
             if is_there {
                 has.push(broker);

@@ -9,7 +9,7 @@ use crate::client::{
 };
 use crate::observe::cluster::MoveMeter;
 use crate::ops::{ErrorCode, OpError, clock};
-use crate::plan::{KeyChange, ReplicaSize};
+use crate::plan::{KeyChange, ProducerQuotas, ReplicaSize};
 use crate::present::admin::report::TopicConfigValue;
 use crate::terms::{CommandLine, TopicPartition};
 
@@ -84,6 +84,11 @@ pub(crate) fn key_change(values: &BTreeMap<String, ConfigEntry>, key: &str, valu
         before: own_value(values, key),
         in_force: entry.and_then(|entry| Some((entry.value.clone()?, origin_name(entry.origin).to_owned()))),
     }
+}
+
+/// Returns the producer quotas of all levels.
+pub(crate) async fn producer_quotas(client: &Client) -> Result<ProducerQuotas, ClientError> {
+    client.producer_quotas().await.map(ProducerQuotas::new)
 }
 
 /// Returns the size in bytes of each replica on a broker.

@@ -1,6 +1,6 @@
 //! The steps against producers that fill a volume: a quota buys time, and a size limit lasts.
 
-use super::facts::topic_values;
+use super::facts::{producer_quotas, topic_values};
 use super::next_step::trial;
 use crate::check::step::NextStep;
 use crate::client::Client;
@@ -14,14 +14,23 @@ const SLOW_PRODUCERS: &str = "slow_producers";
 const LIMIT_TOPIC: &str = "limit_topic";
 const RETENTION_BYTES: &str = "retention.bytes";
 
-/// Checks whether a quota that is low enough is in effect.
-pub(crate) async fn is_slowed(client: &Client, inflow: &Inflow) -> bool {
-    matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_slowed_by(quota))
+/// Returns the highest rate that the quotas allow any producer, if every producer is known to have one.
+pub(crate) async fn quota_in_effect(client: &Client) -> Option<u64> {
+    producer_quotas(client).await.ok()?.ceiling()
 }
 
-/// Returns the step that sets a quota, unless one is in effect or the gate refuses it.
+/// Checks whether a quota that is low enough is in effect.
+pub(crate) async fn is_slowed(client: &Client, inflow: &Inflow) -> bool {
+    quota_in_effect(client).await.is_some_and(|quota| inflow.is_slowed_by(quota))
+}
+
+/// Returns the step that sets a quota, unless one is in effect, it may miss the flood, or the gate refuses it.
 pub(crate) async fn slow_producers(context: &Context, client: &Client, inflow: &Inflow) -> Option<NextStep> {
-    if is_slowed(client, inflow).await {
+    let quotas = producer_quotas(client).await.ok()?;
+    let default = quotas.winner(None, None);
+    // Kafka does not report who writes, so a producer with a high quota of its own may be the one that floods.
+    let may_escape = quotas.applying(None).into_iter().any(|it| Some(it) != default && !inflow.is_slowed_by(it.1));
+    if may_escape || default.is_some_and(|it| inflow.is_slowed_by(it.1)) {
         return None;
     }
     let request = inflow.quota();

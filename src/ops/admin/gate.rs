@@ -4,7 +4,7 @@
 //! Both front ends ask the gate before they ask for a confirmation, and the apply asks it again.
 
 use super::apply::FROM_DASHBOARD;
-use super::facts::{own_value, topic_values};
+use super::facts::{own_value, producer_quotas, topic_values};
 use super::groups::first_difference;
 use super::plan::{is_recreated, topic_id};
 use super::route::Route;
@@ -74,6 +74,17 @@ impl Gate<'_> {
         match &self.plan.change {
             AdminChange::Live(plan) => self.check_live_values(plan).await,
             AdminChange::Cluster(plan) => self.check_cluster_state(plan).await,
+            AdminChange::Combined(plan) => {
+                for part in &plan.parts {
+                    self.check_live_values(part).await?;
+                }
+                for change in &plan.quotas {
+                    if producer_quotas(client).await?.get(&change.level) != change.before {
+                        return Err(self.stale("the quota"));
+                    }
+                }
+                Ok(())
+            }
         }
     }
 
@@ -84,7 +95,7 @@ impl Gate<'_> {
             .hint(self.replan_hint())
     }
 
-    async fn check_live_values(&self, plan: &LivePlan) -> Result<(), OpError> {
+    pub(super) async fn check_live_values(&self, plan: &LivePlan) -> Result<(), OpError> {
         let client = self.client;
         let changed = |what: &str| Err(self.stale(what));
         if let Some(topic) = plan.topic() {

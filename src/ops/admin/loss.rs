@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::facts::sizes;
 use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, OffsetResult, OffsetSpec};
 use crate::plan::loss::DeletedHead;
-use crate::plan::{KeyChange, LiveLoss};
+use crate::plan::{KeyChange, LiveLoss, share_of};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 const POLICY: &str = "cleanup.policy";
@@ -59,18 +59,18 @@ struct Limits {
 }
 
 /// A topic's settings before a change and after it.
-struct Settings<'a> {
-    values: &'a BTreeMap<String, ConfigEntry>,
-    changes: &'a [KeyChange],
+pub(super) struct Settings<'a> {
+    pub(super) values: &'a BTreeMap<String, ConfigEntry>,
+    pub(super) changes: &'a [KeyChange],
 }
 
 impl Settings<'_> {
-    fn before(&self, key: &str) -> Option<&str> {
+    pub(super) fn before(&self, key: &str) -> Option<&str> {
         self.values.get(key)?.value.as_deref()
     }
 
     /// Returns the value in effect after the change, or `None` if it is unknown.
-    fn after(&self, key: &str) -> Option<&str> {
+    pub(super) fn after(&self, key: &str) -> Option<&str> {
         let Some(change) = self.changes.iter().find(|change| change.key == key) else {
             return self.before(key);
         };
@@ -81,7 +81,7 @@ impl Settings<'_> {
         }
     }
 
-    fn is_tiered(&self) -> bool {
+    pub(super) fn is_tiered(&self) -> bool {
         self.before(TIERED) == Some("true")
     }
 
@@ -292,14 +292,10 @@ impl LeaderOffsets {
             None => 0,
         };
         let over = max_bytes.map_or(0, |max| bytes.saturating_sub(u64::try_from(max).unwrap_or(0)));
-        let part = |of: u64, share: u64, whole: u64| {
-            let scaled = u128::from(of) * u128::from(share) / u128::from(whole.max(1));
-            u64::try_from(scaled).unwrap_or(u64::MAX)
-        };
-        let on_disk = part(bytes, by_time, records).max(over);
+        let on_disk = share_of(bytes, by_time, records).max(over);
         Some(Deletion {
             start,
-            records: by_time.max(part(records, over, bytes)),
+            records: by_time.max(share_of(records, over, bytes)),
             bytes: (!self.is_tiered).then_some(on_disk),
         })
     }

@@ -16,6 +16,7 @@ pub(crate) mod mirrors;
 pub(crate) mod move_route;
 pub(crate) mod next_step;
 pub(crate) mod plan;
+mod retained;
 pub(crate) mod route;
 pub(crate) mod throttle;
 mod turns;

@@ -6,7 +6,7 @@ use crate::client::Client;
 use crate::engine::Confirmed;
 use crate::ops::Context;
 use crate::ops::offline::{planning_options, writable_state_dir};
-use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, ClusterRequest};
+use crate::plan::{AdminPlan, ChangeRequest, ClusterRequest};
 use crate::present::admin::review::action_text;
 use crate::terms::shell;
 
@@ -33,7 +33,7 @@ impl Route<'_> {
     /// Returns the plan of `request` if it changes something and passes the gate. Nothing is stored.
     async fn trial(self, request: ChangeRequest) -> Option<AdminPlan> {
         writable_state_dir(self.context)?;
-        let plan = self.plan(&request).await.ok()?;
+        let plan = self.draft(&request).await.ok()?;
         let words = shell::join(request.arguments());
         self.gate(&plan, Some(&words)).check(Confirmed::ByHash).await.ok()?;
         (!plan.changes_nothing()).then_some(plan)
@@ -47,6 +47,10 @@ impl Route<'_> {
 }
 
 /// Returns the plan of `request` if it passes its trial, for a caller that describes the step itself.
-pub(crate) async fn trial(context: &Context, client: &Client, request: &AdminRequest) -> Option<AdminPlan> {
+pub(crate) async fn trial(
+    context: &Context,
+    client: &Client,
+    request: &(impl Clone + Into<ChangeRequest>),
+) -> Option<AdminPlan> {
     Route::new(context, client).trial(request.clone().into()).await
 }

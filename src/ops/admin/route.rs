@@ -9,7 +9,8 @@ use std::sync::Arc;
 use super::account::LiveDraft;
 use super::apply::{self, AppliedPlan, MoveEnd};
 use super::gate::Gate;
-use super::plan::plan_request;
+use super::plan::{plan_quota, plan_request, plan_topics};
+use super::retained::retained;
 use super::workflow::{client_options, krescue_command};
 use crate::client::{Client, ClusterMetadata};
 use crate::engine::{ClusterStore, Confirmed, LiveStore};
@@ -17,7 +18,7 @@ use crate::ops::cluster::HostBroker;
 use crate::ops::leaders::{elect, keep, reassignments, reset};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
-use crate::plan::{AdminChange, AdminPlan, ChangeRequest, ClusterPlan, ClusterRequest, PlanFormat};
+use crate::plan::{AdminChange, AdminPlan, AdminRequest, ChangeRequest, ClusterPlan, ClusterRequest, PlanFormat};
 use crate::present::admin::review::action_text;
 use crate::present::command_line::short_hash;
 use crate::present::leaders;
@@ -38,7 +39,21 @@ impl<'a> Route<'a> {
     }
 
     pub(crate) async fn plan(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
+        let plan = self.draft(request).await?;
+        let mut all = Vec::new();
+        for part in plan.parts() {
+            all.extend(retained(self.client, part).await);
+        }
+        Ok(AdminPlan { retained: all, ..plan })
+    }
+
+    /// Returns the plan without the figures that only its review needs.
+    pub(super) async fn draft(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
         Ok(match request {
+            ChangeRequest::Topics(requests) => plan_topics(self.context, self.client, requests).await?,
+            ChangeRequest::Live(AdminRequest::Quota { client_id, cap }) => {
+                plan_quota(self.context, self.client, client_id.as_deref(), *cap).await?
+            }
             ChangeRequest::Live(request) => {
                 let LiveDraft { plan, loss } = plan_request(self.context, self.client, request).await?;
                 AdminPlan::new(AdminChange::Live(Arc::new(plan)), loss)
@@ -56,7 +71,7 @@ impl<'a> Route<'a> {
             ClusterRequest::Elect(named) | ClusterRequest::ElectBroker(_, named) => {
                 elect::plan(self, &metadata, named, request.chosen_broker()).await?
             }
-            ClusterRequest::KeepConfigs(_) | ClusterRequest::KeepQuota(_) => {
+            ClusterRequest::KeepConfigs(_) | ClusterRequest::KeepTopics(_) | ClusterRequest::KeepQuota(_) => {
                 keep::plan(self, &metadata, request).await?
             }
             ClusterRequest::ResetGroups(named) => reset::plan(self, named, &[]).await?,
@@ -95,6 +110,7 @@ impl<'a> Route<'a> {
         match &plan.change {
             AdminChange::Live(plan) => plan.kafka_command(&options),
             AdminChange::Cluster(plan) => leaders::kafka_command(plan, &options),
+            AdminChange::Combined(plan) => plan.kafka_command(&options),
         }
     }
 
@@ -121,6 +137,7 @@ pub(crate) fn store_plan(context: &Context, plan: &AdminPlan) -> Result<(), OpEr
             store.save_loss(&plan.hash, &plan.loss)?;
         }
         AdminChange::Cluster(cluster) => ClusterStore::new(state_dir).keep(cluster, &plan.loss)?,
+        AdminChange::Combined(combined) => ClusterStore::new(state_dir).keep_combined(combined, plan)?,
     }
     Ok(())
 }
@@ -128,11 +145,15 @@ pub(crate) fn store_plan(context: &Context, plan: &AdminPlan) -> Result<(), OpEr
 /// Returns the stored plan whose hash starts with `prefix`.
 pub(crate) fn find_plan(context: &Context, format: PlanFormat, prefix: &str) -> Result<AdminPlan, OpError> {
     let state_dir = &context.state_dir()?.value;
+    if let Some(plan) = ClusterStore::new(state_dir).find_combined(prefix)? {
+        return Ok(plan);
+    }
     Ok(match format {
         PlanFormat::Live => {
             let store = LiveStore::new(state_dir);
             let (hash, plan) = store.find(prefix)?;
-            AdminPlan { loss: store.loss_of(&hash, &plan), hash, change: AdminChange::Live(Arc::new(plan)) }
+            let loss = store.loss_of(&hash, &plan);
+            AdminPlan::new(AdminChange::Live(Arc::new(plan)), loss)
         }
         PlanFormat::Cluster => {
             let (plan, loss) = ClusterStore::new(state_dir).find(prefix)?;

@@ -12,8 +12,8 @@ use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::diagnosis::throttle;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, leaders};
-use crate::plan::AdminRequest;
 use crate::plan::DeletionTimes;
+use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact};
 use crate::terms::CommandLine;
@@ -157,9 +157,19 @@ fn code_of(cause: &Cause) -> Option<&'static str> {
 /// Returns the step about the newest temporary change of this cluster, if there is one.
 async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Option<NextStep> {
     let (context, client) = (route.context, route.client);
-    let mut ours = LiveStore::new(&context.settings.state_dir.as_ref()?.value).temporary_changes();
+    let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
+    let mut ours = store.temporary_changes();
     ours.retain(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
     let change = ours.iter().rfind(|it| it.plan.keep_request().is_some())?.clone();
+    if let Some(parts) = store.by_plan(&ours).iter().find(|it| it.len() > 1 && it.contains(&change.plan)) {
+        let command = ChangeRequest::restoring(parts)?.command_line().with(&planning_options(context));
+        let text = format!(
+            "A temporary change of {} topics is in effect. With --keep it stays for good. Restore it once the \
+             volumes have room for the old limits: {command}",
+            parts.len()
+        );
+        return Some(NextStep::outside(Some(TEMPORARY_CHANGE), text));
+    }
     let (request, keep) = (change.plan.restore_request()?, change.plan.keep_request()?);
     ours.retain(|it| it.plan.keep_request().as_ref() == Some(&keep));
     if ours.iter().all(|it| it.plan.limits_size())
@@ -178,7 +188,7 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
     } else if !has_finished(client, change).await {
         "Restore it once Kafka has deleted the segments"
     } else if (trial(context, client, &request).await)
-        .is_some_and(|it| it.loss.is_empty() && it.live().is_some_and(|live| !live.made_anew))
+        .is_some_and(|it| it.loss.is_empty() && it.parts().iter().all(|part| !part.made_anew))
     {
         let action = format!("restore the value from before this temporary change: {what}");
         let code = Some(TEMPORARY_CHANGE);

@@ -10,7 +10,7 @@ use crate::host::Host;
 use crate::ops::clock;
 use crate::ops::offline::planning_options;
 use crate::plan::loss::Cause;
-use crate::plan::{LiveAction, LivePlan, PlanKind};
+use crate::plan::{LiveAction, LivePlan, PlanKind, ProducerQuotas, QuotaLevel};
 use crate::present::account::entries_text;
 use crate::present::admin::report::readable_description;
 use crate::present::replicas::rounded;
@@ -74,7 +74,9 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     });
     // krescue on another host may have set it, or the operator has kept it.
     let is_listed = active.iter().any(|it| matches!(it.plan.act, LiveAction::ProducerQuota { client_id: None, .. }));
-    let quota = producer_quota(image, None).filter(|_| !is_listed).map(|limit| {
+    let quotas = producer_quotas(image);
+    let is_set = quotas.get(&QuotaLevel::of_client(None)).is_some();
+    let quota = quotas.winner(None, None).filter(|_| is_set && !is_listed).map(|(_, limit)| {
         let reason = format!("A quota limits each producer without its own to {} per broker.", rate(limit));
         let step =
             format!("If krescue set it in an emergency, {} on that host shows how to lift it.", CommandLine::status());
@@ -89,14 +91,16 @@ fn holds(plan: &LivePlan, image: &MetadataImage) -> bool {
             changes.iter().any(|it| image.topic_config(topic, &it.key) == it.value.as_deref())
         }
         LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
-            producer_quota(image, client_id.as_deref()) == *bytes_per_s
+            producer_quotas(image).get(&QuotaLevel::of_client(client_id.as_deref())) == *bytes_per_s
         }
         _ => true,
     }
 }
 
-/// Returns the bytes per second of a client id, or of the default one.
-fn producer_quota(image: &MetadataImage, client_id: Option<&str>) -> Option<u64> {
-    let entity = [("client-id".to_owned(), client_id.map(str::to_owned))];
-    image.quotas().find(|it| *it.0 == entity)?.1.get("producer_byte_rate").copied().map(rounded)
+fn producer_quotas(image: &MetadataImage) -> ProducerQuotas {
+    ProducerQuotas::new(
+        image
+            .quotas()
+            .filter_map(|(entity, values)| Some((entity.clone(), rounded(*values.get("producer_byte_rate")?)))),
+    )
 }

@@ -7,13 +7,13 @@ use crate::client::ClusterMetadata;
 use crate::engine::LiveStore;
 use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
-use crate::ops::admin::facts::{own_value, topic_values};
+use crate::ops::admin::facts::{own_value, producer_quotas, topic_values};
 use crate::ops::admin::plan::{is_recreated, unreadable_changes};
 use crate::ops::admin::route::Route;
 use crate::ops::offline::planning_options;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
-use crate::plan::{Class, ClusterAction, ClusterRequest, LiveAction, LivePlan};
+use crate::plan::{Class, ClusterAction, ClusterRequest, LiveAction, LivePlan, QuotaLevel};
 use crate::present::admin::report::{readable_description, value_text};
 use crate::present::admin::restoring;
 use crate::present::text::rate;
@@ -26,9 +26,18 @@ pub(crate) async fn plan(
     request: &ClusterRequest,
 ) -> Result<ClusterDraft, OpError> {
     let mut changes = LiveStore::new(&route.context.state_dir()?.value).active_changes();
-    changes.retain(|it| it.plan.cluster_id == metadata.cluster_id && it.plan.keep_request().as_ref() == Some(request));
+    let requests = match request {
+        ClusterRequest::KeepTopics(topics) => topics.iter().cloned().map(ClusterRequest::KeepConfigs).collect(),
+        one => vec![one.clone()],
+    };
+    changes.retain(|it| {
+        it.plan.cluster_id == metadata.cluster_id && it.plan.keep_request().is_some_and(|keep| requests.contains(&keep))
+    });
     let (held, gone): (Vec<_>, Vec<_>) = changes.iter().map(|it| &it.plan).partition(|it| has_its_topic(it, metadata));
-    check_still_set(route, &held).await?;
+    for request in &requests {
+        let own: Vec<_> = held.iter().copied().filter(|it| it.keep_request().as_ref() == Some(request)).collect();
+        check_still_set(route, &own).await?;
+    }
     let mut notes = unreadable_changes(route.context);
     notes.extend(gone.first().and_then(|it| it.topic()).map(|topic| {
         format!(
@@ -60,9 +69,17 @@ async fn check_still_set(route: Route<'_>, plans: &[&LivePlan]) -> Result<(), Op
     let difference = match &newest.act {
         LiveAction::TopicConfigs { topic, .. } => config_difference(route, topic, plans).await?,
         LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
-            let now = route.client.producer_quota(client_id.as_deref()).await?;
-            let [set, found] = [*bytes_per_s, now].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
-            (now != *bytes_per_s).then(|| (format!("the quota was {set} and is now {found}"), None))
+            let quotas = producer_quotas(route.client).await?;
+            let others = LiveStore::new(&route.context.state_dir()?.value).combination(&newest.hash());
+            let reverted =
+                others.into_iter().flat_map(|it| it.quotas).find(|it| quotas.get(&it.level) != it.bytes_per_s);
+            let (level, planned) = reverted.map_or_else(
+                || (QuotaLevel::of_client(client_id.as_deref()), *bytes_per_s),
+                |it| (it.level, it.bytes_per_s),
+            );
+            let now = quotas.get(&level);
+            let [set, found] = [planned, now].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
+            (now != planned).then(|| (format!("the quota was {set} and is now {found}"), None))
         }
         _ => None,
     };

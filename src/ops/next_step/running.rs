@@ -10,7 +10,7 @@ use crate::client::Client;
 use crate::host::HostAccess;
 use crate::host::Presence;
 use crate::log::FindingCode;
-use crate::ops::admin::flood::{limit_topic, slow_producers};
+use crate::ops::admin::flood::{limit_topic, quota_in_effect, slow_producers};
 use crate::ops::admin::next_step::{change_step, trial};
 use crate::ops::cleanup::{files_request, is_served, live_ways, was_cleaned_up, way_command};
 use crate::ops::cluster::connection::{live_client, runtime};
@@ -98,7 +98,7 @@ impl Advisor<'_> {
             let limit = async |client: &Client| {
                 let found = limit_topic(context, client, inflow).await?;
                 let is_due = pressure.is_soon_full()
-                    || matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_held_back_by(quota))
+                    || quota_in_effect(client).await.is_some_and(|quota| inflow.is_held_back_by(quota))
                     || was_cleaned_up(context, host, inflow.topic()?);
                 let Some(ChangeRequest::Live(request)) = found.change() else { return None };
                 (is_due || trial(context, client, request).await?.live()?.loss.records == Some(0)).then_some(found)

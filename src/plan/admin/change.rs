@@ -1,10 +1,11 @@
 //! The one request and the one plan that the route and the front ends know for a change to the running cluster.
 //!
-//! Plans are stored in two released formats, [`LivePlan`] and [`ClusterPlan`].
+//! Plans are stored in two released formats, [`LivePlan`] and [`ClusterPlan`]. A [`CombinedPlan`] is found under either.
 
 use std::sync::Arc;
 
-use super::{AdminRequest, ClusterPlan, ClusterRequest, LivePlan};
+use super::combined::topics_command;
+use super::{AdminRequest, ClusterPlan, ClusterRequest, CombinedPlan, LivePlan, Retained};
 use crate::plan::Class;
 use crate::plan::loss::LossAccount;
 use crate::terms::CommandLine;
@@ -21,6 +22,8 @@ pub(crate) enum PlanFormat {
 pub(crate) enum ChangeRequest {
     Live(AdminRequest),
     Cluster(ClusterRequest),
+    /// A config change for each of several topics, or a restore for each. All changes reset the same keys.
+    Topics(Vec<AdminRequest>),
 }
 
 impl From<AdminRequest> for ChangeRequest {
@@ -36,9 +39,28 @@ impl From<ClusterRequest> for ChangeRequest {
 }
 
 impl ChangeRequest {
+    /// Returns the request that sets these keys and values on each topic.
+    pub(crate) fn topic_configs(changes: Vec<(String, Vec<(String, String)>)>) -> Self {
+        Self::all(
+            changes.into_iter().map(|(topic, set)| AdminRequest::Configs { topic, set, reset: Vec::new() }).collect(),
+        )
+    }
+
+    /// Returns one request for `requests`. Several must be as [`Self::Topics`] describes.
+    pub(crate) fn all(requests: Vec<AdminRequest>) -> Self {
+        <[AdminRequest; 1]>::try_from(requests).map_or_else(Self::Topics, |[only]| Self::Live(only))
+    }
+
+    /// Returns the request that undoes the changes of `parts`, which one plan has made.
+    pub(crate) fn restoring(parts: &[LivePlan]) -> Option<Self> {
+        let requests: Vec<_> =
+            parts.iter().filter(|it| it.can_be_restored()).filter_map(LivePlan::restore_request).collect();
+        (!requests.is_empty()).then(|| Self::all(requests))
+    }
+
     pub(crate) fn format(&self) -> PlanFormat {
         match self {
-            Self::Live(_) => PlanFormat::Live,
+            Self::Live(_) | Self::Topics(_) => PlanFormat::Live,
             Self::Cluster(_) => PlanFormat::Cluster,
         }
     }
@@ -48,6 +70,7 @@ impl ChangeRequest {
         match self {
             Self::Live(request) => request.command_line(),
             Self::Cluster(request) => request.command_line(),
+            Self::Topics(requests) => topics_command(requests),
         }
     }
 
@@ -59,7 +82,8 @@ impl ChangeRequest {
     /// Checks whether a stored plan does what was requested.
     pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
         match self {
-            Self::Live(request) => plan.live().is_some_and(|live| request.is_met_by(live)),
+            Self::Live(request) => matches!(plan.parts(), [only] if request.is_met_by(only)),
+            Self::Topics(requests) => matches!(&plan.change, AdminChange::Combined(it) if it.meets(requests)),
             Self::Cluster(request) => plan.request() == Some(request),
         }
     }
@@ -70,6 +94,7 @@ impl ChangeRequest {
 pub(crate) enum AdminChange {
     Live(Arc<LivePlan>),
     Cluster(Arc<ClusterPlan>),
+    Combined(Arc<CombinedPlan>),
 }
 
 /// A plan for the running cluster, with its loss account.
@@ -78,6 +103,8 @@ pub(crate) struct AdminPlan {
     pub(crate) hash: String,
     pub(crate) change: AdminChange,
     pub(crate) loss: LossAccount,
+    /// What each topic keeps whose limits change. It depends on the moment, so the hash does not cover it.
+    pub(crate) retained: Vec<Retained>,
 }
 
 impl From<LivePlan> for AdminPlan {
@@ -91,19 +118,20 @@ impl AdminPlan {
         let hash = match &change {
             AdminChange::Live(plan) => plan.hash(),
             AdminChange::Cluster(plan) => plan.hash(),
+            AdminChange::Combined(plan) => plan.hash(),
         };
-        Self { hash, change, loss }
+        Self { hash, change, loss, retained: Vec::new() }
     }
 
     /// Returns a plan with the losses that it shows by itself.
     pub(crate) fn without_account(hash: String, plan: Arc<LivePlan>) -> Self {
-        Self { hash, loss: LossAccount::of_admin_plan(&plan), change: AdminChange::Live(plan) }
+        Self { hash, loss: LossAccount::of_admin_plan(&plan), change: AdminChange::Live(plan), retained: Vec::new() }
     }
 
     pub(crate) fn format(&self) -> PlanFormat {
         match self.change {
             AdminChange::Live(_) => PlanFormat::Live,
-            AdminChange::Cluster(_) => PlanFormat::Cluster,
+            AdminChange::Cluster(_) | AdminChange::Combined(_) => PlanFormat::Cluster,
         }
     }
 
@@ -111,14 +139,23 @@ impl AdminPlan {
     pub(crate) fn live(&self) -> Option<&Arc<LivePlan>> {
         match &self.change {
             AdminChange::Live(plan) => Some(plan),
-            AdminChange::Cluster(_) => None,
+            AdminChange::Cluster(_) | AdminChange::Combined(_) => None,
+        }
+    }
+
+    /// Returns the plan as released types: itself, or the parts that it combines.
+    pub(crate) fn parts(&self) -> &[LivePlan] {
+        match &self.change {
+            AdminChange::Live(plan) => std::slice::from_ref(&**plan),
+            AdminChange::Cluster(_) => &[],
+            AdminChange::Combined(plan) => &plan.parts,
         }
     }
 
     /// Returns the request that the plan answers, if its format stores that.
     pub(crate) fn request(&self) -> Option<&ClusterRequest> {
         match &self.change {
-            AdminChange::Live(_) => None,
+            AdminChange::Live(_) | AdminChange::Combined(_) => None,
             AdminChange::Cluster(plan) => Some(&plan.request),
         }
     }
@@ -127,6 +164,7 @@ impl AdminPlan {
         match &self.change {
             AdminChange::Live(plan) => plan.class(),
             AdminChange::Cluster(plan) => plan.class,
+            AdminChange::Combined(plan) => plan.class(),
         }
     }
 
@@ -135,6 +173,7 @@ impl AdminPlan {
         match &self.change {
             AdminChange::Live(plan) => plan.cluster_id.as_deref(),
             AdminChange::Cluster(plan) => plan.cluster_id.as_deref(),
+            AdminChange::Combined(plan) => plan.parts.first()?.cluster_id.as_deref(),
         }
     }
 
@@ -142,6 +181,7 @@ impl AdminPlan {
         match &self.change {
             AdminChange::Live(plan) => &plan.notes,
             AdminChange::Cluster(plan) => &plan.notes,
+            AdminChange::Combined(plan) => plan.quota().map_or(&[], |it| it.notes.as_slice()),
         }
     }
 
@@ -150,6 +190,7 @@ impl AdminPlan {
         match &self.change {
             AdminChange::Live(plan) => plan.changes_nothing(),
             AdminChange::Cluster(plan) => plan.changes_nothing(),
+            AdminChange::Combined(plan) => plan.quotas.is_empty() && plan.parts.iter().all(LivePlan::changes_nothing),
         }
     }
 }

@@ -1,10 +1,10 @@
 //! The requests and plans for leaders, reassignments and consumer groups.
 //!
-//! They succeed [`AdminRequest`](super::AdminRequest) and [`LivePlan`](super::LivePlan), which are public and cannot grow.
+//! They succeed [`AdminRequest`](super::AdminRequest) and [`LivePlan`], which are public and cannot grow.
 
 use serde::{Deserialize, Serialize};
 
-use super::GroupPosition;
+use super::{GroupPosition, LivePlan};
 use crate::plan::election::RankedReplica;
 use crate::plan::{Class, sha256};
 use crate::terms::command_line::Builder;
@@ -27,6 +27,8 @@ pub(crate) enum ClusterRequest {
     CancelReassignments(Vec<TopicPartition>),
     /// Keeps the temporary changes of this topic.
     KeepConfigs(String),
+    /// Keeps the temporary changes of several topics.
+    KeepTopics(Vec<String>),
     /// Keeps the temporary quota of this client, or the default one.
     KeepQuota(Option<String>),
 }
@@ -48,6 +50,18 @@ impl ClusterRequest {
             Self::ResetGroups(groups)
         } else {
             Self::ResetCommits { groups, only }
+        }
+    }
+
+    pub(crate) fn keep_topics(topics: Vec<String>) -> Self {
+        <[String; 1]>::try_from(topics).map_or_else(Self::KeepTopics, |[topic]| Self::KeepConfigs(topic))
+    }
+
+    /// Returns the request that keeps the changes of `parts`, which one plan has made.
+    pub(crate) fn keeping(parts: &[LivePlan]) -> Option<Self> {
+        match parts {
+            [] | [_] => parts.first()?.keep_request(),
+            _ => Some(Self::KeepTopics(parts.iter().map(LivePlan::object).collect())),
         }
     }
 
@@ -79,6 +93,9 @@ impl ClusterRequest {
                 .reset()
                 .build(),
             Self::KeepConfigs(topic) => CommandLine::retention().topic(shell::name_argument(topic)).keep().build(),
+            Self::KeepTopics(topics) => {
+                CommandLine::retention().each(topics, |line, it| line.topic(shell::name_argument(it))).keep().build()
+            }
             Self::KeepQuota(client) => CommandLine::quota().each(client, Builder::<Quota>::client_id).keep().build(),
             Self::CancelReassignments(partitions) => {
                 CommandLine::replicas().each(partitions, Builder::<Replicas>::cancel_reassignment).build()

@@ -2,25 +2,31 @@
 
 mod change;
 mod cluster;
+mod combined;
 mod freed;
 mod groups;
 mod lasting;
 mod mirrors;
 mod moves;
 mod plan;
+mod quotas;
 mod request;
 mod results;
+mod retained;
 mod transaction;
 
 pub(crate) use change::{AdminChange, AdminPlan, ChangeRequest, PlanFormat};
 pub(crate) use cluster::{ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment, ReplicaOrder};
+pub(crate) use combined::{Combination, CombinedPlan};
 pub use freed::{BrokerFreed, FALLBACK_TIMEOUT_MS, FreeingProgress, ReplicaSize, freed_by_broker};
 pub use groups::{GroupPosition, GroupPositions, SavedCommit};
 pub use mirrors::{LiveMirrors, MirrorBelow};
 pub(crate) use moves::{MOVE_THROTTLE, Pace};
 pub use moves::{ReplicaMove, ReplicaMoves};
 pub use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan};
+pub(crate) use quotas::{ProducerQuotas, QuotaChange, QuotaLevel};
 pub use request::{AdminRequest, QuotaLimit, RecordsTo, parse_topic_setting};
 pub(crate) use results::{BrokerResult, DeletionTimes, NothingFreed};
+pub(crate) use retained::{BytesByAge, Retained, TimeKept, TopicLimits, share_of};
 pub use transaction::TransactionAbort;
 pub(crate) use transaction::{abort_command, kafka_abort_command};

@@ -1,8 +1,10 @@
 //! The text about changes to the running cluster, for the command line and the dashboard.
 
+pub(crate) mod combined;
 pub(crate) mod freed;
 pub mod freeing;
 mod next_check;
+pub(crate) mod quotas;
 pub(crate) mod report;
 pub(crate) mod review;
 

@@ -1,8 +1,9 @@
 //! The parts of the review of a plan that changes the running cluster.
 
+use super::combined;
 use super::report::{change_text, changed_values, plan_effects, plan_title};
 use crate::plan::loss::LossAccount;
-use crate::plan::{AdminChange, AdminPlan, Class, ClusterPlan, LiveAction, LivePlan};
+use crate::plan::{AdminChange, AdminPlan, Class, ClusterPlan, CombinedPlan, LiveAction, LivePlan};
 use crate::present::account::brief;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::Confirmation;
@@ -15,34 +16,54 @@ use crate::present::{account, admin, leaders, text};
 const MAX_RISKS: usize = 2;
 const MAX_CHANGES: usize = 3;
 
+/// The form of a review. A quota on several levels reads like one on a single level, whose notes name the others.
+enum Layout<'a> {
+    Live(&'a LivePlan),
+    Cluster(&'a ClusterPlan),
+    Topics(&'a CombinedPlan),
+}
+
+impl<'a> Layout<'a> {
+    fn of(plan: &'a AdminPlan) -> Self {
+        match &plan.change {
+            AdminChange::Live(live) => Self::Live(live),
+            AdminChange::Cluster(cluster) => Self::Cluster(cluster),
+            AdminChange::Combined(all) => all.quota().map_or(Self::Topics(all), Self::Live),
+        }
+    }
+}
+
 /// Returns what a plan does, as a phrase in lower case.
 pub(crate) fn action_text(plan: &AdminPlan) -> String {
     match &plan.change {
         AdminChange::Live(live) => live.description(),
         AdminChange::Cluster(cluster) => leaders::action_text(cluster),
+        AdminChange::Combined(all) => combined::action_text(all),
     }
 }
 
 /// Returns what a plan does, as one sentence.
 pub(crate) fn headline(plan: &AdminPlan) -> String {
-    match &plan.change {
-        AdminChange::Live(live) => plan_title(live),
-        AdminChange::Cluster(cluster) => sentence(&leaders::action_text(cluster)),
+    match Layout::of(plan) {
+        Layout::Live(live) => plan_title(live),
+        Layout::Cluster(cluster) => sentence(&leaders::action_text(cluster)),
+        Layout::Topics(all) => sentence(&combined::action_text(all)),
     }
 }
 
 /// Returns the answer in place of a review, if the request has selected nothing to change.
 pub(crate) fn nothing_text(plan: &AdminPlan) -> Option<&'static str> {
-    match &plan.change {
-        AdminChange::Cluster(cluster) if cluster.changes_nothing() => Some(leaders::nothing_text(cluster)),
+    match Layout::of(plan) {
+        Layout::Cluster(cluster) if cluster.changes_nothing() => Some(leaders::nothing_text(cluster)),
         _ => None,
     }
 }
 
 pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
-    let label = match &plan.change {
-        AdminChange::Live(live) => admin::risk_label(live),
-        AdminChange::Cluster(cluster) => leaders::risk_label(cluster),
+    let label = match Layout::of(plan) {
+        Layout::Live(live) => admin::risk_label(live),
+        Layout::Cluster(cluster) => leaders::risk_label(cluster),
+        Layout::Topics(all) => all.parts.iter().max_by_key(|it| it.class()).map_or("", admin::risk_label),
     };
     let tone = match plan.class() {
         Class::A => Tone::Good,
@@ -53,36 +74,53 @@ pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
 }
 
 pub(in crate::present) fn confirmation(plan: &AdminPlan, host: &str) -> Confirmation {
-    match &plan.change {
-        AdminChange::Live(live) => Confirmation::of_live(live, &plan.loss, host),
-        AdminChange::Cluster(cluster) => Confirmation::new(None, leaders::phrase(cluster)),
+    match Layout::of(plan) {
+        Layout::Live(live) => Confirmation::of_live(live, &plan.loss, host),
+        Layout::Cluster(cluster) => Confirmation::new(None, leaders::phrase(cluster)),
+        Layout::Topics(all) => combined::confirmation(all, &plan.loss),
     }
 }
 
 pub(in crate::present) fn rows(plan: &AdminPlan, risk: PlanLine, loss: Vec<PlanLine>) -> Vec<PlanLine> {
-    let (changes, effects) = match &plan.change {
-        AdminChange::Live(live) => {
+    let (changes, effects) = match Layout::of(plan) {
+        Layout::Live(live) => {
             let changes = changed_values(live).into_iter().map(|text| line("Changes", Tone::Plain, text));
             let effects = plan_effects(live).into_iter().map(|(label, text)| line(label, Tone::Plain, text));
             let undo = line("Undo", Tone::Plain, "krescue saves the previous value, and --restore sets it again.");
-            (changes.collect(), effects.chain(live.can_be_restored().then_some(undo)).collect())
+            (
+                changes.chain(combined::keeps_line(plan)).collect(),
+                effects.chain(live.can_be_restored().then_some(undo)).collect(),
+            )
         }
-        AdminChange::Cluster(cluster) => (leaders::change_lines(cluster), note_lines(cluster)),
+        Layout::Cluster(cluster) => (leaders::change_lines(cluster), note_lines(cluster)),
+        Layout::Topics(all) => {
+            let undo = line("Undo", Tone::Plain, "krescue saves the previous values, and --restore sets all again.");
+            let mut effects = combined::effects(all);
+            effects.extend(all.parts.iter().any(LivePlan::can_be_restored).then_some(undo));
+            ([combined::table(plan), combined::changes(all)].concat(), effects)
+        }
     };
     let cluster = line("Cluster", Tone::Plain, plan.cluster_id().unwrap_or("unknown").escape_debug().to_string());
     [vec![risk], changes, loss, effects, vec![cluster]].concat()
 }
 
 pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewContext<'_>) -> BriefReview {
-    match &plan.change {
-        AdminChange::Live(live) => BriefReview {
+    match Layout::of(plan) {
+        Layout::Live(live) => BriefReview {
             title: title(live),
             risk,
-            effect: live_effect(live, &plan.loss, context.is_lasting),
+            effect: [live_effect(live, plan), way_back(plan, context.is_lasting)].concat(),
             notes: admin::warnings(live).into_iter().map(|note| line("", Tone::Warn, note)).collect(),
             fold: "Details".to_owned(),
         },
-        AdminChange::Cluster(cluster) => BriefReview {
+        Layout::Topics(all) => BriefReview {
+            title: capitalized(&combined::action_text(all)),
+            risk,
+            effect: [combined::brief_effect(plan, all), way_back(plan, context.is_lasting)].concat(),
+            notes: combined::warnings(all),
+            fold: format!("Details of plan {}", short_hash(&plan.hash)),
+        },
+        Layout::Cluster(cluster) => BriefReview {
             title: capitalized(&leaders::action_text(cluster)),
             risk,
             effect: cluster_effect(cluster, &plan.loss),
@@ -93,9 +131,13 @@ pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewCo
 }
 
 pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
-    match &plan.change {
-        AdminChange::Live(live) => live_details(live, &plan.loss, &plan.hash),
-        AdminChange::Cluster(cluster) => [leaders::change_lines(cluster), account::detail_lines(&plan.loss)].concat(),
+    match Layout::of(plan) {
+        Layout::Live(live) => live_details(live, &plan.loss, &plan.hash),
+        Layout::Cluster(cluster) => [leaders::change_lines(cluster), account::detail_lines(&plan.loss)].concat(),
+        Layout::Topics(all) => {
+            [combined::table(plan), combined::changes(all), combined::effects(all), account::detail_lines(&plan.loss)]
+                .concat()
+        }
     }
 }
 
@@ -110,9 +152,10 @@ fn cluster_effect(plan: &ClusterPlan, loss: &LossAccount) -> Vec<PlanLine> {
     first.chain(brief::lines(loss, "Afterwards")).chain(note_lines(plan)).chain(changes).collect()
 }
 
-fn live_effect(plan: &LivePlan, loss: &LossAccount, is_lasting: bool) -> Vec<PlanLine> {
+fn live_effect(plan: &LivePlan, whole: &AdminPlan) -> Vec<PlanLine> {
     let mut effect = vec![line("Changes", Tone::Plain, change_text(plan))];
-    effect.extend(brief::lines(loss, "Afterwards"));
+    effect.extend(combined::keeps_line(whole));
+    effect.extend(brief::lines(&whole.loss, "Afterwards"));
     let risks = [
         ("Groups", Tone::Warn, admin::unchecked_groups(plan)),
         ("Mirrors", Tone::Danger, admin::mirror_risks(&plan.mirrors)),
@@ -123,8 +166,13 @@ fn live_effect(plan: &LivePlan, loss: &LossAccount, is_lasting: bool) -> Vec<Pla
     }
     let moves: Vec<_> = admin::moves(plan).iter().map(|it| with_period(it)).collect();
     effect.extend((!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, MAX_CHANGES))));
-    effect.push(undo(plan, loss));
-    if plan.is_temporary() {
+    effect
+}
+
+/// Says how the change is undone, and whether it is meant to stay.
+fn way_back(plan: &AdminPlan, is_lasting: bool) -> Vec<PlanLine> {
+    let mut effect = Vec::from_iter(plan.parts().first().map(|it| undo(it, &plan.loss)));
+    if plan.parts().iter().any(LivePlan::is_temporary) {
         let text = if is_lasting { "Lasting." } else { "Temporary: DEGRADED until you keep or undo it." };
         effect.push(line("Duration", Tone::Plain, text));
     }

@@ -7,7 +7,7 @@ use crate::app::live_actions::change_of;
 use crate::app::operation::MenuItem;
 use crate::app::state::State;
 use crate::app::{Action, menu};
-use crate::plan::Class;
+use crate::plan::{Class, LivePlan};
 use crate::present::admin;
 use crate::present::admin::report::readable_description;
 use crate::present::command_line::short_hash;
@@ -89,6 +89,10 @@ pub(super) fn applied_plans(
         let when = text::age(item.at, state.now);
         let can_undo = item.why_not.as_ref().map_or("yes", |_| "no");
         let (title, backup) = match change_of(state, item) {
+            Some(change) if let parts @ [_, _, ..] = state.made_with(&change.plan) => {
+                let names = text::topic_list(parts.iter().filter_map(LivePlan::topic));
+                (format!("Config of {} topics: {names}", parts.len()), "settings".to_owned())
+            }
             Some(change) => (text::capitalized(&readable_description(&change.plan)), "settings".to_owned()),
             None => (title(item, state), text::bytes(item.bytes)),
         };

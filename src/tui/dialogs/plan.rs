@@ -186,13 +186,10 @@ impl PlanView<'_> {
             KeyHint::new("w", "Enable changes")
         };
         let switch = match self.state.view.top() {
-            Some(Overlay::Live(live)) => match live.plan.act {
-                LiveAction::Balance(_) => Some("Throttle"),
-                _ if !self.state.may_last(&live.plan) => None,
-                _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
-                _ => Some("Lasting"),
-            },
-            _ => None,
+            Some(Overlay::Live(live)) if matches!(live.plan.act, LiveAction::Balance(_)) => Some("Throttle"),
+            _ if self.state.shown_change().is_none_or(|it| !self.state.may_last(&it.plan)) => None,
+            _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
+            _ => Some("Lasting"),
         };
         let can_proceed = self.refused.is_none() || review.needs_write_mode();
         let keys = [

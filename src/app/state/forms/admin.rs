@@ -27,6 +27,8 @@ pub(crate) struct ActiveChanges {
     pub(crate) all: Vec<TemporaryChange>,
     /// Those that are meant to stay.
     pub(crate) lasting: Vec<TemporaryChange>,
+    /// The changes in effect of each plan for several topics.
+    pub(crate) combined: Vec<Vec<LivePlan>>,
 }
 
 impl State {
@@ -50,10 +52,17 @@ impl State {
     }
 
     /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
-    pub(crate) fn may_last(&self, plan: &LivePlan) -> bool {
-        plan.is_temporary()
-            && plan.topic().is_some()
-            && self.emergency_settings().all(|it| it.plan.keep_request() != plan.keep_request())
+    pub(crate) fn may_last(&self, plan: &AdminPlan) -> bool {
+        let is_free = |part: &LivePlan| {
+            part.topic().is_some() && self.emergency_settings().all(|it| it.plan.keep_request() != part.keep_request())
+        };
+        plan.parts().iter().any(LivePlan::is_temporary) && plan.parts().iter().all(is_free)
+    }
+
+    /// Returns the changes in effect that were made together with `change`, including itself.
+    pub(crate) fn made_with<'a>(&'a self, change: &'a LivePlan) -> &'a [LivePlan] {
+        let parts = self.view.dialogs.combined.iter().find(|it| it.contains(change));
+        parts.map_or(std::slice::from_ref(change), Vec::as_slice)
     }
 
     /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use crate::check::step::NextStep;
 use crate::plan::cleanup::RowName;
-use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget};
+use crate::plan::{BrokerResult, HandOver, LivePlan, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
 
 use self::admin::CheckedPlan;
@@ -74,6 +74,8 @@ pub struct DialogsView {
     pub(crate) is_lasting: bool,
     /// The changes in effect that are meant to stay.
     pub(crate) lasting: Vec<TemporaryChange>,
+    /// The changes in effect of each plan for several topics.
+    pub(crate) combined: Vec<Vec<LivePlan>>,
     /// What the applied changes have freed, by hash.
     pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
     /// The form that led to the open plan, to which Esc returns.

@@ -7,13 +7,16 @@ use crate::app::kit::cursor;
 use crate::app::state::Field;
 use crate::app::{Action, PaneId};
 use crate::plan::cleanup::{BackupPlace, BackupRoom};
-use crate::plan::retention::{HostRetention, RetentionLimits, WhatIfScope};
+use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope};
 use crate::present::cleanup::request::Copies;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
 use crate::terms::TopicPartition;
 
 /// The name of the widest scope. No topic has a space in its name.
 const ALL_TOPICS: &str = "all topics";
+
+/// What separates the names of several topics.
+const SEPARATORS: [char; 2] = [',', ' '];
 
 /// A row of the form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,6 +81,8 @@ pub(crate) struct RetentionForm {
     pub(crate) scope_name: Field,
     /// The last valid scope.
     pub(crate) scope: WhatIfScope,
+    /// The topics that were named after that of `scope`.
+    pub(crate) more_topics: Vec<String>,
     pub(crate) scope_error: Option<String>,
     pub(crate) time: Field,
     pub(crate) size: Field,
@@ -107,6 +112,7 @@ impl RetentionForm {
             focus: FormRow::Time,
             scope_name: Field::proposed(scope_name(&scope)),
             scope,
+            more_topics: Vec::new(),
             scope_error: None,
             time: Field::default(),
             size: Field::default(),
@@ -147,7 +153,7 @@ impl RetentionForm {
             self.choose_topic(host);
         }
         let logs = host.logs.iter();
-        let in_scope = logs.filter(|log| self.scope.contains(&log.facts.topic_partition));
+        let in_scope = logs.filter(|log| self.covers(&log.facts.topic_partition));
         let mut limits: Vec<&RetentionLimits> = in_scope.map(|log| &log.limits).collect();
         if limits.iter().any(|it| it.deletes()) {
             limits.retain(|it| it.deletes());
@@ -188,6 +194,23 @@ impl RetentionForm {
         }
     }
 
+    /// Checks whether the typed limits apply to `partition`.
+    pub(crate) fn covers(&self, partition: &TopicPartition) -> bool {
+        self.scope.contains(partition) || self.more_topics.contains(&partition.topic)
+    }
+
+    /// Returns the name of the scope, and those of the further topics.
+    pub(super) fn names(&self) -> Vec<String> {
+        std::iter::once(scope_name(&self.scope)).chain(self.more_topics.iter().cloned()).collect()
+    }
+
+    /// Returns the chosen topics with the typed limits. There are none if the scope is a partition or all topics.
+    pub(crate) fn topic_limits(&self) -> Vec<(String, WhatIf)> {
+        let (limits, _) = self.typed().wish();
+        let topics = if self.reach() == WhatIfExtent::Topic { self.names() } else { Vec::new() };
+        topics.into_iter().map(|topic| (topic, limits)).collect()
+    }
+
     /// Checks whether the scope is `partition` alone.
     pub(crate) fn is_only_for(&self, partition: &TopicPartition) -> bool {
         matches!(&self.scope, WhatIfScope::Partition(it) if it == partition)
@@ -212,7 +235,7 @@ impl RetentionForm {
         };
         self.focus = all.get(next).copied().unwrap_or(FormRow::Time);
         if self.scope_error.is_none() {
-            self.scope_name = Field::proposed(scope_name(&self.scope));
+            self.scope_name = Field::proposed(self.names().join(", "));
         }
     }
 
@@ -225,6 +248,7 @@ impl RetentionForm {
         let Some(anchor) = self.anchor.as_ref().or(first) else {
             return;
         };
+        self.more_topics.clear();
         self.scope = match self.reach().beside(step) {
             WhatIfExtent::Partition => WhatIfScope::Partition(anchor.clone()),
             WhatIfExtent::Topic => WhatIfScope::Topic(anchor.topic.clone()),
@@ -254,14 +278,14 @@ impl RetentionForm {
             FormRow::Scope => {
                 let before = self.scope_name.value().to_owned();
                 let completes = step == Some(1) && self.scope_error.is_some();
-                match host.filter(|_| completes).and_then(|it| similar_topic(it, before.trim())) {
+                let last = before.trim_end().rsplit(SEPARATORS).next().unwrap_or_default();
+                let first = before.trim_end().strip_suffix(last).unwrap_or_default();
+                // A comma adds a topic to the proposed one, which any other letter replaces.
+                let adds = self.scope_name.is_proposed() && request == InputRequest::InsertChar(',');
+                match host.filter(|_| completes).and_then(|it| similar_topic(it, last)) {
                     // The name counts as typed, so a second press does not widen the scope.
-                    Some(topic) => {
-                        self.scope_name = Field::default();
-                        for it in topic.chars() {
-                            self.scope_name.edit(InputRequest::InsertChar(it));
-                        }
-                    }
+                    Some(topic) => self.type_scope(&[first, topic].concat()),
+                    None if adds => self.type_scope(&format!("{before},")),
                     None => self.scope_name.edit(request),
                 }
                 if let Some(host) = host.filter(|_| self.scope_name.value() != before) {
@@ -280,23 +304,41 @@ impl RetentionForm {
         }
     }
 
+    fn type_scope(&mut self, text: &str) {
+        self.scope_name = Field::default();
+        for it in text.chars() {
+            self.scope_name.edit(InputRequest::InsertChar(it));
+        }
+    }
+
     /// Looks up the typed name. A topic's name may look like a partition's, and counts first.
     fn resolve_scope(&mut self, host: &HostRetention) {
         let name = self.scope_name.value().trim();
         let partitions = || host.logs.iter().map(|log| &log.facts.topic_partition);
         let named = parse_partition(name);
         self.scope_error = None;
-        if let Some(first) = partitions().find(|it| it.topic == name) {
+        let mut seen = std::collections::BTreeSet::new();
+        let topics: Vec<&str> = name.split(SEPARATORS).filter(|it| !it.is_empty() && seen.insert(*it)).collect();
+        let find = |topic: &str| partitions().find(|it| it.topic == topic);
+        let unknown = topics.iter().copied().find(|it| find(it).is_none());
+        if unknown.is_none()
+            && let Some(first) = topics.first().and_then(|it| find(it))
+        {
+            self.more_topics = topics.iter().skip(1).map(|it| (*it).to_owned()).collect();
             self.scope = WhatIfScope::Topic(first.topic.clone());
             self.anchor = Some(first.clone());
         } else if let Some(partition) = named.filter(|named| partitions().any(|it| it == named)) {
             self.scope = WhatIfScope::Partition(partition.clone());
             self.anchor = Some(partition);
+            self.more_topics.clear();
         } else if name == ALL_TOPICS || name == "all" {
             self.scope = WhatIfScope::Host;
+            self.more_topics.clear();
         } else {
-            self.scope_error = Some(match similar_topic(host, name) {
+            let part = unknown.unwrap_or_default();
+            self.scope_error = Some(match similar_topic(host, part).filter(|_| name.ends_with(part)) {
                 Some(topic) => format!("Press → for {topic}."),
+                None if topics.len() > 1 => format!("This broker has no topic {part}."),
                 None => "This broker has no such topic or partition.".to_owned(),
             });
         }

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{HostRow, Outlook};
-use crate::plan::retention::{HostRetention, LogRole, PolicyEvidence, RetainedLog, WhatIfScope};
+use crate::plan::retention::{HostRetention, LogRole, PolicyEvidence, RetainedLog};
 use crate::present::retention::fate::Fate;
+use crate::terms::TopicPartition;
 
 /// A number of segments with the bytes of their `.log` files.
 #[derive(Debug, Clone, Copy, Default)]
@@ -53,11 +54,16 @@ pub(crate) struct Impact {
 }
 
 impl Impact {
-    pub(super) fn new(host: &HostRetention, scope: &WhatIfScope, actual: &Outlook, tried: &Outlook) -> Self {
+    pub(super) fn new(
+        host: &HostRetention,
+        covers: &dyn Fn(&TopicPartition) -> bool,
+        actual: &Outlook,
+        tried: &Outlook,
+    ) -> Self {
         let mut impact = Self::default();
         let verdicts = actual.judged.logs.iter().zip(&tried.judged.logs);
         for (number, (log, (before, after))) in host.logs.iter().zip(verdicts).enumerate() {
-            if !scope.contains(&log.facts.topic_partition) {
+            if !covers(&log.facts.topic_partition) {
                 continue;
             }
             let (before, after) = (before.deleted(), after.deleted());

@@ -27,7 +27,7 @@ use crate::plan::retention::{
     TopicRetention, WhatIf, WhatIfScope,
 };
 use crate::present::facts::Presence;
-use crate::terms::{Offset, Timestamp};
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The partitions and their retention settings, as they were read at one moment.
 #[derive(Debug, Clone, PartialEq)]
@@ -187,7 +187,7 @@ impl SegmentsView {
             return self.rows.clear();
         };
         if are_new {
-            self.actual = Outlook::new(&facts.host, WhatIf::default(), &WhatIfScope::Host);
+            self.actual = Outlook::new(&facts.host, WhatIf::default(), &|_| true);
             if let Some(form) = &mut self.form {
                 form.propose(&facts.host);
             }
@@ -195,9 +195,11 @@ impl SegmentsView {
         let (limits, _) = self.what_if.wish();
         if self.form.is_some() || (!limits.is_empty() && self.submitted.is_none()) {
             let scope = self.scope(facts);
-            let tried = Outlook::new(&facts.host, limits, &scope);
+            let more = self.more_topics().to_vec();
+            let covers = |it: &TopicPartition| scope.contains(it) || more.contains(&it.topic);
+            let tried = Outlook::new(&facts.host, limits, &covers);
             if let Some(form) = &mut self.form {
-                form.impact = Impact::new(&facts.host, &scope, &self.actual, &tried);
+                form.impact = Impact::new(&facts.host, &covers, &self.actual, &tried);
                 form.propose_backup(self.backup_place.as_ref());
             }
             self.tried = Some(tried);
@@ -265,7 +267,7 @@ impl SegmentsView {
     pub(crate) fn listed_topic(&self) -> Option<&str> {
         match self.form.as_ref().map(|form| &form.scope) {
             Some(WhatIfScope::Host) => None,
-            Some(WhatIfScope::Topic(topic)) => Some(topic),
+            Some(WhatIfScope::Topic(topic)) => self.more_topics().is_empty().then_some(topic.as_str()),
             Some(WhatIfScope::Partition(it)) => Some(&it.topic),
             None => self.unfolded.as_deref(),
         }
@@ -311,6 +313,11 @@ impl SegmentsView {
             (WhatIfExtent::Partition | WhatIfExtent::Topic, _, Some(topic)) => WhatIfScope::Topic(topic),
             _ => WhatIfScope::Host,
         }
+    }
+
+    /// Returns the topics that the tried limits apply to beside [`Self::scope`].
+    pub(crate) fn more_topics(&self) -> &[String] {
+        self.form.as_ref().or(self.submitted.as_ref()).map_or(&[], |it| it.more_topics.as_slice())
     }
 
     /// Returns the open partition and its index.

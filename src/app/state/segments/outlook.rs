@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 
 use super::{HostRow, Judged};
-use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope};
+use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, plan_retention};
 use crate::present::retention::fate::Tally;
-use crate::terms::Order;
+use crate::terms::{Order, TopicPartition};
 
 /// The overview lists a host with more partitions than this by topic.
 const MAX_PARTITION_ROWS: usize = 100;
@@ -32,19 +32,21 @@ pub(crate) struct Outlook {
 }
 
 impl Outlook {
-    /// Judges the partitions in `scope` by `limits`, and the others by their settings. Those in `scope` rank first.
-    pub(super) fn new(host: &HostRetention, limits: WhatIf, scope: &WhatIfScope) -> Self {
-        let logs = host.judge(limits, scope);
+    /// Judges the partitions that `covers` selects by `limits`, and the others by their settings. The former rank first.
+    pub(super) fn new(host: &HostRetention, limits: WhatIf, covers: &dyn Fn(&TopicPartition) -> bool) -> Self {
+        let mut logs = Vec::new();
         let mut outlook = Self::default();
-        for (log, judged) in host.logs.iter().zip(&logs) {
-            let tally = Tally::of(log, judged);
+        for log in &host.logs {
+            let own = if covers(&log.facts.topic_partition) { log.limits.what_if(limits) } else { log.limits };
+            let judged = plan_retention(&log.facts, &own, host.now);
+            let tally = Tally::of(log, &judged);
             outlook.total += &tally;
             outlook.logs.push(tally);
             outlook.longest_name = outlook.longest_name.max(log.facts.dir_name.chars().count());
-            let is_tried = scope.contains(&log.facts.topic_partition);
-            outlook.limits.push(log.limits.what_if(if is_tried { limits } else { WhatIf::default() }));
+            outlook.limits.push(own);
             let dirty = judged.dirty.map_or(0, |dirty| dirty.dirty_bytes);
             outlook.compaction_backlog = outlook.compaction_backlog.saturating_add(dirty);
+            logs.push(judged);
         }
         let judged = &mut outlook.judged;
         judged.topics = host.topics(&logs);
@@ -58,13 +60,13 @@ impl Outlook {
             }
             outlook.topics.push(tally);
         }
-        outlook.rank(host, scope);
+        outlook.rank(host, covers);
         outlook
     }
 
-    fn rank(&mut self, host: &HostRetention, scope: &WhatIfScope) {
+    fn rank(&mut self, host: &HostRetention, covers: &dyn Fn(&TopicPartition) -> bool) {
         let partition = |number: usize| host.logs.get(number).map(|it| &it.facts.topic_partition);
-        let in_scope = |number: usize| partition(number).is_some_and(|it| scope.contains(it));
+        let in_scope = |number: usize| partition(number).is_some_and(covers);
         let mut logs: Vec<usize> = (0..host.logs.len()).collect();
         logs.order_by_cached_key(|&number| {
             let urgency = self.tally(&HostRow::Log(number)).urgency();

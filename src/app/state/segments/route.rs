@@ -4,8 +4,8 @@ use super::{RetentionForm, scope_name};
 use crate::app::operation;
 use crate::app::operation::Operation;
 use crate::app::state::State;
-use crate::plan::AdminRequest;
 use crate::plan::retention::{WhatIf, WhatIfScope};
+use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::cleanup::request::{CleanupAsk, Shorten};
 use crate::present::facts::Presence;
 
@@ -30,6 +30,13 @@ pub(crate) enum Obstacle {
 }
 
 impl RetentionForm {
+    /// Returns the change of all chosen topics. The released [`Operation`] holds only that of the first.
+    pub(crate) fn change_request(&self) -> ChangeRequest {
+        ChangeRequest::topic_configs(
+            self.topic_limits().into_iter().map(|(topic, limits)| (topic, settings(limits))).collect(),
+        )
+    }
+
     /// Returns the action of Enter: a cleanup if the broker is stopped, a change of the topic's config if it is running.
     pub(crate) fn route(&self, state: &State) -> Result<Operation, Obstacle> {
         let (limits, error) = state.view.segments.what_if.wish();
@@ -46,13 +53,15 @@ impl RetentionForm {
         let mut topics = facts.host.logs.iter().map(|it| &it.facts.topic_partition.topic);
         let act = match (presence, &self.scope) {
             (Presence::Unknown { why }, _) => Err(Obstacle::BrokerStateUnknown(why.clone())),
-            (Presence::Running { .. }, WhatIfScope::Topic(_)) => Ok(config_change(name, limits)),
+            (Presence::Running { .. }, WhatIfScope::Topic(_)) => {
+                Ok(Operation::Live(AdminRequest::Configs { topic: name, set: settings(limits), reset: Vec::new() }))
+            }
             (Presence::Running { .. }, _) => Err(Obstacle::NeedsTopic),
             _ if self.impact.partitions == 0 => Err(Obstacle::EmptyScope),
             _ if self.impact.offline.segments == 0 => Err(Obstacle::NothingToDelete),
             (_, WhatIfScope::Partition(_)) if topics.any(|topic| *topic == name) => Err(Obstacle::AmbiguousName),
             (Presence::Down, scope) => Ok(Operation::CleanUp(CleanupAsk::Shorten(Shorten {
-                names: Vec::from_iter((*scope != WhatIfScope::Host).then_some(name)),
+                names: if *scope == WhatIfScope::Host { Vec::new() } else { self.names() },
                 limits,
                 copies: self.copies,
             }))),
@@ -61,12 +70,8 @@ impl RetentionForm {
     }
 }
 
-fn config_change(topic: String, limits: WhatIf) -> Operation {
+fn settings(limits: WhatIf) -> Vec<(String, String)> {
     let values = [("retention.ms", limits.retention_ms), ("retention.bytes", limits.retention_bytes)];
     let setting = |(key, value): (&str, Option<i64>)| Some((key.to_owned(), value?.to_string()));
-    Operation::Live(AdminRequest::Configs {
-        topic,
-        set: values.into_iter().filter_map(setting).collect(),
-        reset: Vec::new(),
-    })
+    values.into_iter().filter_map(setting).collect()
 }

@@ -6,7 +6,7 @@ use crate::app::retention_pane::no_facts;
 use crate::app::state::segments::{FormRow, FormStatus, RetentionForm, parse_partition};
 use crate::app::state::volumes::Mark;
 use crate::app::state::{Overlay, Pending, RetentionFacts, State, WhatIfEdit};
-use crate::app::update::acts;
+use crate::app::update::{acts, live};
 use crate::app::{Effects, operation, volume_pane};
 use crate::plan::retention::WhatIfScope;
 use crate::plan::volumes::Cause;
@@ -156,6 +156,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
     match (route, &mut view.form) {
         (Some(Ok(act)), Some(form)) => {
             form.status = FormStatus::Planning;
+            let change = matches!(act, operation::Operation::Live(_)).then(|| form.change_request());
             // The map behind the plan stays the one that the form showed.
             if !matches!(form.scope, WhatIfScope::Partition(_)) {
                 view.open = None;
@@ -163,7 +164,10 @@ fn submit(state: &mut State, effects: &mut Effects) {
             view.submitted = view.form.take();
             view.touch();
             state.view.dialogs.origin = state.view.overlays.pop();
-            acts::on_operation(state, act, effects);
+            match change {
+                Some(request) => live::plan_change(state, request, effects),
+                None => acts::on_operation(state, act, effects),
+            }
         }
         (_, Some(form)) => form.status = FormStatus::Refused,
         (_, None) => {}

@@ -31,7 +31,7 @@ pub(crate) async fn plan_request(
             moves::plan(client, partition, *broker, to.as_deref()).await?.into()
         }
         AdminRequest::Quota { client_id, cap } => {
-            quotas::plan(context, client, client_id.as_deref(), *cap).await?.into()
+            return Ok(quotas::plan(context, client, client_id.as_deref(), *cap).await?.into());
         }
         AdminRequest::Cordon { broker, dir, on } => cordon::plan(client, *broker, dir, *on).await?.into(),
         AdminRequest::AbortTransaction { partition, start_offset } => {

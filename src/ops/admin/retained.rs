@@ -1,0 +1,86 @@
+//! Asks the leaders how old a topic's records are, to say how much time and space its limits keep.
+
+use std::collections::BTreeMap;
+
+use super::facts::{sizes, topic_values};
+use super::inherited::resolve_inherited;
+use super::loss::Settings;
+use crate::client::{Client, OffsetResult, OffsetSpec};
+use crate::ops::clock;
+use crate::plan::{BytesByAge, LiveAction, LivePlan, Retained, TopicLimits, share_of};
+use crate::terms::TopicPartition;
+
+const TIME: &str = "retention.ms";
+const SIZE: &str = "retention.bytes";
+/// The ages at which a log is measured. The mean rate alone would hide a recent flood.
+const AGES_MS: [u64; 5] = [60_000, 600_000, 3_600_000, 21_600_000, 86_400_000];
+
+/// Returns what the topic of `plan` keeps, if the plan changes a limit that applies to it.
+pub(super) async fn retained(client: &Client, plan: &LivePlan) -> Option<Retained> {
+    let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
+        return None;
+    };
+    changes.iter().find(|it| it.key == TIME || it.key == SIZE)?;
+    let mut values = topic_values(client, topic).await.ok()?;
+    resolve_inherited(client, &mut values, changes).await;
+    let settings = Settings { values: &values, changes };
+    let before = limits(["cleanup.policy", TIME, SIZE].map(|key| settings.before(key)))?;
+    let after = limits(["cleanup.policy", TIME, SIZE].map(|key| settings.after(key)))?;
+    // Brokers do not report the size of the data in remote storage.
+    let logs = if settings.is_tiered() { Vec::new() } else { measure(client, topic).await.unwrap_or_default() };
+    Some(Retained {
+        topic: topic.clone(),
+        before: before.time_kept(&logs),
+        after: after.time_kept(&logs),
+        bytes: after.space(&logs),
+    })
+}
+
+fn limits([policy, ms, bytes]: [Option<&str>; 3]) -> Option<TopicLimits> {
+    if policy?.split(',').all(|it| it.trim() != "delete") {
+        return Some(TopicLimits { ms: None, bytes: None });
+    }
+    // A negative limit means none.
+    Some(TopicLimits { ms: ms?.trim().parse().ok(), bytes: bytes?.trim().parse().ok() })
+}
+
+/// Measures each partition that has records. Returns `None` unless all leaders answer.
+async fn measure(client: &Client, topic: &str) -> Option<Vec<BytesByAge>> {
+    let metadata = client.metadata(Some(&[topic.to_owned()])).await.ok()?;
+    let (mut logs, mut led) = (Vec::new(), 0);
+    for (leader, partitions) in metadata.by_leader() {
+        led += partitions.len();
+        logs.extend(measure_on(client, leader, &partitions).await?);
+    }
+    (led == metadata.partitions.len()).then_some(logs)
+}
+
+async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition]) -> Option<Vec<BytesByAge>> {
+    let oldest = client.timestamps(leader, OffsetSpec::Since(0), partitions).await.ok()?;
+    let starts = client.offsets(leader, OffsetSpec::LocalLogStart, partitions).await.ok()?;
+    let ends = client.offsets(leader, OffsetSpec::LogEnd, partitions).await.ok()?;
+    let (sizes, now) = (sizes(client, leader).await.ok()?, clock::now().0);
+    let mut firsts = Vec::new();
+    for age in AGES_MS {
+        let since = now.saturating_sub_unsigned(age);
+        if oldest.values().any(|it| it.0 < since) {
+            firsts.push((age, client.offsets(leader, OffsetSpec::Since(since), partitions).await.ok()?));
+        }
+    }
+    let mut logs = Vec::new();
+    for partition in partitions {
+        let end = ends.get(partition)?.ok()??;
+        let records_from = |answers: &BTreeMap<TopicPartition, OffsetResult>| {
+            Some(answers.get(partition)?.ok()?.unwrap_or(end).min(end).0.abs_diff(end.0))
+        };
+        let (records, bytes) = (records_from(&starts)?, *sizes.get(partition)?);
+        if records == 0 || bytes == 0 {
+            continue;
+        }
+        let whole = u64::try_from(now.saturating_sub(oldest.get(partition)?.0)).ok()?;
+        let younger = firsts.iter().filter(|it| it.0 < whole);
+        let younger = younger.map(|(age, first)| Some((*age, share_of(bytes, records_from(first)?, records))));
+        logs.push(younger.chain([Some((whole, bytes))]).collect::<Option<_>>()?);
+    }
+    Some(logs)
+}

@@ -1,0 +1,106 @@
+//! A plan that makes several changes with one confirmation and one undo: of several topics, or of several quota levels.
+
+use serde::{Deserialize, Serialize};
+
+use super::{AdminRequest, LivePlan, QuotaChange};
+use crate::plan::{Class, sha256};
+use crate::terms::command_line::Builder;
+use crate::terms::command_line::grammar::Retention;
+use crate::terms::{CommandLine, shell};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CombinedPlan {
+    /// The change of each topic, or the one change of a client id's quota. Each is saved like a plan of its own.
+    pub(crate) parts: Vec<LivePlan>,
+    /// The changes of the levels that would override that quota.
+    pub(crate) quotas: Vec<QuotaChange>,
+    /// The topics of a restore that have nothing to restore.
+    pub(crate) skipped: Vec<String>,
+}
+
+/// What is saved with each part, so that all are restored together.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Combination {
+    /// The hash of the combined plan.
+    pub(crate) plan: String,
+    pub(crate) topics: Vec<String>,
+    pub(crate) quotas: Vec<QuotaChange>,
+}
+
+impl CombinedPlan {
+    pub(crate) fn hash(&self) -> String {
+        // The plan holds only strings and numbers, so serialization cannot fail.
+        sha256(&serde_json::to_vec(self).unwrap_or_default())
+    }
+
+    pub(crate) fn class(&self) -> Class {
+        self.parts.iter().map(LivePlan::class).max().unwrap_or(Class::A)
+    }
+
+    pub(crate) fn topics(&self) -> Vec<String> {
+        self.parts.iter().filter_map(LivePlan::topic).map(str::to_owned).collect()
+    }
+
+    /// Returns the only part of a plan for quotas.
+    pub(crate) fn quota(&self) -> Option<&LivePlan> {
+        self.parts.first().filter(|it| it.topic().is_none())
+    }
+
+    pub(super) fn meets(&self, requests: &[AdminRequest]) -> bool {
+        let is_met = |request: &AdminRequest| {
+            matches!(request, AdminRequest::Restore { topic } if self.skipped.contains(topic))
+                || self.parts.iter().any(|part| request.is_met_by(part))
+        };
+        requests.len() == self.parts.len() + self.skipped.len() && requests.iter().all(is_met)
+    }
+
+    /// Returns the equivalent commands for Kafka's own tools. `options` are the connection options.
+    pub(crate) fn kafka_command(&self, options: &str) -> String {
+        let quotas = self.quotas.iter().map(|it| {
+            let change = it.bytes_per_s.map_or_else(
+                || "--delete-config producer_byte_rate".to_owned(),
+                |rate| format!("--add-config producer_byte_rate={rate}"),
+            );
+            format!("kafka-configs.sh {options} --alter {} {change}", it.level.kafka_options())
+        });
+        self.parts.iter().map(|it| it.kafka_command(options)).chain(quotas).collect::<Vec<_>>().join(" && ")
+    }
+}
+
+/// Returns the command for the requests of several topics. A value that not all topics get has its topic in front.
+pub(super) fn topics_command(requests: &[AdminRequest]) -> CommandLine {
+    let (mut line, mut configs) = (CommandLine::retention(), Vec::new());
+    for request in requests {
+        if let AdminRequest::Configs { topic, .. } | AdminRequest::Restore { topic } = request {
+            line = line.topic(shell::name_argument(topic));
+        }
+        if let AdminRequest::Configs { topic, set, reset } = request {
+            configs.push((topic, set, reset));
+        }
+    }
+    let Some(&(_, first, reset)) = configs.first() else {
+        return line.restore().build();
+    };
+    let is_shared = |setting: &&(String, String)| configs.iter().all(|it| it.1.contains(setting));
+    line = line.each(first.iter().filter(is_shared), |line, (key, value)| line.set(setting_text(key, value)));
+    for (topic, set, _) in &configs {
+        for (key, value) in set.iter().filter(|it| !is_shared(it)) {
+            line = line.set([topic.as_str(), &setting_text(key, value)].join(":"));
+        }
+    }
+    line.each(reset, Builder::<Retention>::reset).build()
+}
+
+/// Returns `KEY=VALUE` in the largest unit that keeps the value exact.
+fn setting_text(key: &str, value: &str) -> String {
+    let units: &[(u64, &str)] = match key.rsplit('.').next() {
+        Some("ms") => &[(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s")],
+        Some("bytes") => &[(1 << 40, "TiB"), (1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")],
+        _ => &[],
+    };
+    let number = value.parse::<u64>().unwrap_or(0);
+    match units.iter().find(|it| number > 0 && number.is_multiple_of(it.0)) {
+        Some((factor, unit)) => format!("{key}={}{unit}", number / factor),
+        None => format!("{key}={value}"),
+    }
+}

@@ -1,0 +1,145 @@
+//! Which producer quota applies to a client. Kafka takes the first level that has one, even if a later one is lower.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::LiveAction;
+use crate::format::metadata_record::QuotaEntity;
+
+const USER: &str = "user";
+const CLIENT_ID: &str = "client-id";
+
+/// Whom a quota is for: a user, a client id or both. `None` stands for the default.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct QuotaLevel(BTreeMap<String, Option<String>>);
+
+impl QuotaLevel {
+    fn new<'a>(parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> Self {
+        Self(parts.into_iter().map(|(kind, name)| (kind.to_owned(), name.map(str::to_owned))).collect())
+    }
+
+    pub(crate) fn of_client(client_id: Option<&str>) -> Self {
+        Self::new([(CLIENT_ID, client_id)])
+    }
+
+    /// Returns the user before the client id.
+    pub(crate) fn entity(&self) -> QuotaEntity {
+        self.0.clone().into_iter().rev().collect()
+    }
+
+    /// Checks whether all clients of a user draw on one rate.
+    pub(crate) fn is_shared(&self) -> bool {
+        !self.0.contains_key(CLIENT_ID)
+    }
+
+    fn name(&self, kind: &str) -> Option<&str> {
+        self.0.get(kind)?.as_deref()
+    }
+
+    /// Returns the options of `kafka-configs.sh` that select this level.
+    pub(super) fn kafka_options(&self) -> String {
+        let parts = self.entity().into_iter().map(|(kind, name)| {
+            let name = name.map(|it| crate::terms::shell::quote_option("--entity-name", it));
+            let kind = if kind == USER { "users" } else { "clients" };
+            format!("--entity-type {kind} {}", name.as_deref().unwrap_or("--entity-default"))
+        });
+        parts.collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// The change of one level. `None` means that the level has no quota.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct QuotaChange {
+    pub(crate) level: QuotaLevel,
+    pub(crate) bytes_per_s: Option<u64>,
+    pub(crate) before: Option<u64>,
+}
+
+/// All producer quotas of a cluster, in bytes per second on each broker.
+#[derive(Debug, Clone)]
+pub(crate) struct ProducerQuotas(BTreeMap<QuotaLevel, u64>);
+
+impl ProducerQuotas {
+    pub(crate) fn new(all: impl IntoIterator<Item = (QuotaEntity, u64)>) -> Self {
+        Self(all.into_iter().map(|(entity, rate)| (QuotaLevel(entity.into_iter().collect()), rate)).collect())
+    }
+
+    pub(crate) fn get(&self, level: &QuotaLevel) -> Option<u64> {
+        self.0.get(level).copied()
+    }
+
+    pub(crate) fn set(&mut self, level: QuotaLevel, rate: Option<u64>) {
+        match rate {
+            Some(rate) => self.0.insert(level, rate),
+            None => self.0.remove(&level),
+        };
+    }
+
+    /// Makes the change of `act`, and those of the `others` levels.
+    pub(crate) fn apply(&mut self, act: &LiveAction, others: &[QuotaChange]) {
+        if let LiveAction::ProducerQuota { client_id, bytes_per_s, .. } = act {
+            self.set(QuotaLevel::of_client(client_id.as_deref()), *bytes_per_s);
+        }
+        for change in others {
+            self.set(change.level.clone(), change.bytes_per_s);
+        }
+    }
+
+    /// Returns the quota of a producer, in the order of Kafka's `ClientQuotaManager`. `None` is a name without a quota.
+    pub(crate) fn winner(&self, user: Option<&str>, client_id: Option<&str>) -> Option<(&QuotaLevel, u64)> {
+        let users = [Some((USER, user)), Some((USER, None)), None];
+        let clients = [Some((CLIENT_ID, client_id)), Some((CLIENT_ID, None)), None];
+        let mut levels =
+            users.into_iter().flat_map(|user| clients.map(|it| QuotaLevel::new(user.into_iter().chain(it))));
+        levels.find_map(|level| self.0.get_key_value(&level)).map(|(level, rate)| (level, *rate))
+    }
+
+    /// Returns every quota that applies to some producer with this client id, or to any producer without `client_id`.
+    pub(crate) fn applying(&self, client_id: Option<&str>) -> Vec<(&QuotaLevel, u64)> {
+        let all = self.0.iter().map(|(level, rate)| (level, *rate));
+        all.filter(|it| self.winner(it.0.name(USER), client_id.or(it.0.name(CLIENT_ID))) == Some(*it)).collect()
+    }
+
+    /// Returns the highest rate at which any producer may write, or `None` if some have no limit.
+    pub(crate) fn ceiling(&self) -> Option<u64> {
+        self.winner(None, None)?;
+        self.applying(None).into_iter().map(|it| it.1).max()
+    }
+
+    /// Returns the level that limits `client_id` to `rate`, if a higher default for users overrides its own level.
+    pub(crate) fn level_to_lower(&self, client_id: Option<&str>, rate: u64) -> Option<QuotaLevel> {
+        let (level, _) = self.winner(None, client_id).filter(|it| it.0.0.contains_key(USER) && it.1 > rate)?;
+        // Lowering the default itself would slow the other clients too.
+        Some(client_id.map_or_else(|| level.clone(), |id| QuotaLevel::new([(USER, None), (CLIENT_ID, Some(id))])))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_eight_levels_win_in_the_order_of_kafkas_manual() {
+        let (user, client) = ((USER, Some("u")), (CLIENT_ID, Some("c")));
+        let (users, clients) = ((USER, None), (CLIENT_ID, None));
+        let order = [
+            vec![user, client],
+            vec![user, clients],
+            vec![user],
+            vec![users, client],
+            vec![users, clients],
+            vec![users],
+            vec![client],
+            vec![clients],
+        ]
+        .map(QuotaLevel::new);
+        let mut quotas = ProducerQuotas(order.iter().cloned().zip(1..).collect());
+        for ((level, rate), ceiling) in order.into_iter().zip(1..).zip([5, 5, 5, 5, 5, 6, 8, 8]) {
+            assert_eq!(quotas.winner(Some("u"), Some("c")), Some((&level, rate)));
+            assert_eq!(quotas.ceiling(), Some(ceiling));
+            quotas.set(level, None);
+        }
+        assert_eq!(quotas.ceiling(), None);
+    }
+}

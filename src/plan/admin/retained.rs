@@ -1,0 +1,87 @@
+//! Converts between the time that a topic's limits keep and the space that they take.
+
+use serde::{Deserialize, Serialize};
+
+/// How far back a topic's records reach.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "by", content = "ms", rename_all = "snake_case")]
+pub(crate) enum TimeKept {
+    TimeLimit(u64),
+    /// An estimate, for the partition that reaches the size limit soonest.
+    SizeLimit(u64),
+    Unlimited,
+    Unknown,
+}
+
+/// What a topic keeps before a change and after it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Retained {
+    pub(crate) topic: String,
+    pub(crate) before: TimeKept,
+    pub(crate) after: TimeKept,
+    /// The estimated size of one replica of all partitions under the new limits.
+    pub(crate) bytes: Option<u64>,
+}
+
+/// A topic's `retention.ms` and `retention.bytes`. `None` is no limit.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TopicLimits {
+    pub(crate) ms: Option<u64>,
+    pub(crate) bytes: Option<u64>,
+}
+
+/// How many bytes of a partition are younger than each of some ages in ms. The last pair is for the whole log.
+pub(crate) type BytesByAge = Vec<(u64, u64)>;
+
+impl TopicLimits {
+    /// `logs` is empty if the ages of the records are unknown.
+    pub(crate) fn time_kept(self, logs: &[BytesByAge]) -> TimeKept {
+        let Some(limit) = self.bytes else {
+            return self.ms.map_or(TimeKept::Unlimited, TimeKept::TimeLimit);
+        };
+        let ages = logs.iter().map(|log| interpolate(log.iter().map(|&(age, bytes)| (bytes, age)), limit));
+        match (ages.min(), self.ms) {
+            (None, _) => TimeKept::Unknown,
+            (Some(age), Some(ms)) if ms <= age => TimeKept::TimeLimit(ms),
+            (Some(age), _) => TimeKept::SizeLimit(age),
+        }
+    }
+
+    pub(crate) fn space(self, logs: &[BytesByAge]) -> Option<u64> {
+        let sizes = logs.iter().filter_map(|log| {
+            self.ms.map(|ms| interpolate(log.iter().copied(), ms)).into_iter().chain(self.bytes).min()
+        });
+        sizes.reduce(u64::saturating_add)
+    }
+}
+
+/// Returns the value at `at` of the line from the origin through `points`. After the last one it has their mean slope.
+fn interpolate(points: impl Iterator<Item = (u64, u64)>, at: u64) -> u64 {
+    let mut last = (0, 0);
+    for (x, y) in points {
+        if x > at {
+            return last.1 + share_of(y.saturating_sub(last.1), at - last.0, x - last.0);
+        }
+        last = (x, y);
+    }
+    share_of(last.1, at, last.0)
+}
+
+/// Returns `amount * part / whole` without an overflow.
+pub(crate) fn share_of(amount: u64, part: u64, whole: u64) -> u64 {
+    u64::try_from(u128::from(amount) * u128::from(part) / u128::from(whole.max(1))).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_size_limit_keeps_little_time_of_a_recent_flood() {
+        let logs = [vec![(10, 900), (1000, 1000)], vec![(1000, 100)]];
+        let limits = TopicLimits { ms: Some(2000), bytes: Some(450) };
+        assert_eq!(limits.time_kept(&logs), TimeKept::SizeLimit(5));
+        assert_eq!(limits.space(&logs), Some(650));
+        assert_eq!((limits.time_kept(&[]), limits.space(&[])), (TimeKept::Unknown, None));
+    }
+}

@@ -1,0 +1,162 @@
+//! The review of a plan for several topics, and the time and space that a topic's limits keep.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::quotas;
+use super::report::{change_text, plan_effects};
+use crate::plan::loss::LossAccount;
+use crate::plan::{AdminPlan, Class, CombinedPlan, LiveAction, LivePlan, Retained, TimeKept};
+use crate::present::account::brief;
+use crate::present::confirm::{Confirmation, Phrase};
+use crate::present::plan_line::{PlanLine, Tone, first_few, line};
+use crate::present::text::{bytes, count, plural, topic_list, with_period};
+
+/// The brief review lists this many topics, so that it fits 24 lines with its prompt.
+const MAX_TOPICS: usize = 6;
+
+fn object(plan: &CombinedPlan) -> String {
+    plural(plan.parts.len() as u64, "topic", "topics")
+}
+
+pub(super) fn action_text(plan: &CombinedPlan) -> String {
+    match plan.quota() {
+        Some(_) => audit_text(plan),
+        None if plan.parts.iter().any(LivePlan::can_be_restored) => format!("change the config of {}", object(plan)),
+        None => format!("restore the previous config of {}", object(plan)),
+    }
+}
+
+/// Returns a plan with all of its old and new values in one line.
+pub(crate) fn audit_text(plan: &CombinedPlan) -> String {
+    let parts = plan.parts.iter().map(LivePlan::description);
+    parts.chain(plan.quotas.iter().map(quotas::change_text)).collect::<Vec<_>>().join("; ")
+}
+
+pub(super) fn confirmation(plan: &CombinedPlan, loss: &LossAccount) -> Confirmation {
+    let is_known = plan.parts.iter().all(|it| it.loss.bytes.is_some());
+    let size = if is_known { bytes(loss.entries.iter().map(|it| it.bytes).sum()) } else { "unknown loss".to_owned() };
+    let phrase = match plan.class() {
+        Class::A => Phrase::Yes,
+        Class::B => Phrase::Exactly(object(plan)),
+        Class::C => Phrase::Exactly(format!("{} {size}", object(plan))),
+    };
+    Confirmation::new(None, phrase)
+}
+
+/// Rounds to a tenth of the largest unit that fits twice.
+fn span_text(ms: u64) -> String {
+    let mut units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min")].into_iter();
+    let (unit, name) = units.find(|it| ms >= 2 * it.0 || ms == it.0).unwrap_or((1000, "s"));
+    let tenths = ms.saturating_add(unit / 20) / (unit / 10);
+    match tenths % 10 {
+        0 => format!("{} {name}", count(tenths / 10)),
+        rest => format!("{}.{rest} {name}", count(tenths / 10)),
+    }
+}
+
+fn times_text(retained: &Retained) -> String {
+    let times = [retained.before, retained.after].map(|it| match it {
+        TimeKept::TimeLimit(ms) => span_text(ms),
+        TimeKept::SizeLimit(ms) => format!("about {}", span_text(ms)),
+        TimeKept::Unlimited => "for ever".to_owned(),
+        TimeKept::Unknown => "unknown".to_owned(),
+    });
+    times.join(" → ")
+}
+
+/// Says how much time and space the only topic of a plan keeps, if it has a limit.
+pub(super) fn keeps_line(plan: &AdminPlan) -> Option<PlanLine> {
+    let retained = plan.retained.first().filter(|it| it.after != TimeKept::Unlimited)?;
+    let space = match retained.bytes {
+        Some(size) => format!(", in about {} per replica.", bytes(size)),
+        None => ". The write rate is unknown.".to_owned(),
+    };
+    Some(line("Keeps", Tone::Plain, times_text(retained) + &space))
+}
+
+/// Returns a heading, and a row for each topic.
+pub(super) fn table(plan: &AdminPlan) -> Vec<PlanLine> {
+    let unknown = || "unknown".to_owned();
+    let rows = plan.parts().iter().map(|part| {
+        let retained = plan.retained.iter().find(|it| part.topic() == Some(it.topic.as_str()));
+        let groups = match groups(part).as_slice() {
+            [] if part.groups_unasked.is_empty() => "none".to_owned(),
+            [] => unknown(),
+            all => all.len().to_string(),
+        };
+        [
+            part.object(),
+            retained.map_or_else(|| "-".to_owned(), times_text),
+            retained.and_then(|it| it.bytes).map_or_else(|| "-".to_owned(), bytes),
+            part.loss.records.map_or_else(unknown, count),
+            groups,
+        ]
+    });
+    let heading = ["NAME", "KEEPS", "TAKES", "RECORDS LOST", "GROUPS"].map(str::to_owned);
+    let rows: Vec<_> = std::iter::once(heading).chain(rows).collect();
+    let width = |column: usize| rows.iter().filter_map(|it| it.get(column)).map(|it| it.chars().count()).max();
+    let [first, second, third, fourth] = [0, 1, 2, 3].map(|column| width(column).unwrap_or(0));
+    let lines = rows.iter().enumerate().map(|(index, [cell, keeps, takes, lost, groups])| {
+        let text = format!("{cell:first$}  {keeps:second$}  {takes:>third$}  {lost:>fourth$}  {groups}");
+        line(if index == 0 { "Topics" } else { "" }, Tone::Plain, text)
+    });
+    lines.collect()
+}
+
+fn groups(part: &LivePlan) -> Vec<&str> {
+    part.groups.iter().map(|it| it.group.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Lists each of the `texts` of the parts once, and names its topics unless it holds for all.
+fn merged(plan: &CombinedPlan, texts: impl Fn(&LivePlan) -> Vec<(&'static str, String)>) -> Vec<PlanLine> {
+    let mut all: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for part in &plan.parts {
+        for text in texts(part) {
+            all.entry(text).or_default().extend(part.topic());
+        }
+    }
+    let lines = all.into_iter().map(|((label, text), topics)| {
+        let is_common = topics.len() == plan.parts.len();
+        line(label, Tone::Plain, if is_common { text } else { format!("For {}: {text}", topic_list(topics)) })
+    });
+    lines.collect()
+}
+
+pub(super) fn changes(plan: &CombinedPlan) -> Vec<PlanLine> {
+    merged(plan, |it| vec![("Changes", change_text(it))])
+}
+
+fn skipped_line(plan: &CombinedPlan) -> Option<PlanLine> {
+    let names = topic_list(plan.skipped.iter().map(String::as_str));
+    (!plan.skipped.is_empty()).then(|| line("Note", Tone::Warn, format!("There is nothing to restore for {names}.")))
+}
+
+pub(super) fn effects(plan: &CombinedPlan) -> Vec<PlanLine> {
+    merged(plan, plan_effects).into_iter().chain(skipped_line(plan)).collect()
+}
+
+pub(super) fn warnings(plan: &CombinedPlan) -> Vec<PlanLine> {
+    let notes = merged(plan, |part| super::warnings(part).into_iter().map(|it| ("", it)).collect());
+    notes.into_iter().chain(skipped_line(plan)).map(|it| line("", Tone::Warn, it.text)).collect()
+}
+
+pub(super) fn brief_effect(plan: &AdminPlan, combined: &CombinedPlan) -> Vec<PlanLine> {
+    let mut effect = table(plan);
+    if combined.parts.len() > MAX_TOPICS {
+        effect.truncate(MAX_TOPICS);
+        effect.push(line("", Tone::Plain, format!("The details list all {}.", object(combined))));
+    }
+    let is_in_table = |part: &LivePlan| matches!(&part.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(|it| it.key == "retention.ms"));
+    let first = |lines: Vec<PlanLine>, tone| {
+        let sentences: Vec<_> = lines.iter().map(|it| with_period(&it.text)).collect();
+        lines.first().map(|it| line(it.label, tone, first_few(&sentences, 1)))
+    };
+    if plan.retained.len() < combined.parts.len() || !combined.parts.iter().all(is_in_table) {
+        effect.extend(first(changes(combined), Tone::Plain));
+    }
+    effect.extend(brief::lines(&plan.loss, "Afterwards"));
+    let mirrors =
+        merged(combined, |it| super::mirror_risks(&it.mirrors).into_iter().map(|it| ("Mirrors", it)).collect());
+    effect.extend(first(mirrors, Tone::Danger));
+    effect
+}

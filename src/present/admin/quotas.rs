@@ -1,0 +1,41 @@
+//! The text about the levels of producer quotas.
+
+use crate::plan::{ProducerQuotas, QuotaChange, QuotaLevel};
+use crate::present::text::{rate, topic_list};
+
+fn level_text(level: &QuotaLevel) -> String {
+    let parts = level.entity().into_iter().map(|(kind, name)| match name {
+        Some(name) => format!("{kind} {}", name.escape_debug()),
+        None => format!("the default {kind}"),
+    });
+    parts.collect::<Vec<_>>().join(" with ")
+}
+
+pub(super) fn change_text(change: &QuotaChange) -> String {
+    let [old, new] = [change.before, change.bytes_per_s].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
+    format!("the quota of {}: {old} → {new}", level_text(&change.level))
+}
+
+pub(crate) fn change_note(change: &QuotaChange) -> String {
+    let shared = if change.level.is_shared() { " All clients of one user share that rate." } else { "" };
+    format!("A user quota overrides a client id's, so the plan also changes {}.{shared}", change_text(change))
+}
+
+/// Names the quotas that give some of these producers another rate than `limit`, the highest first.
+pub(crate) fn others_text(quotas: &ProducerQuotas, client_id: Option<&str>, limit: Option<u64>) -> Option<String> {
+    let others = quotas.applying(client_id).into_iter().filter(|it| Some(it.1) != limit);
+    let others: std::collections::BTreeSet<_> = others.map(|(level, other)| (other, level)).collect();
+    let names: Vec<_> = others.iter().rev().map(|it| format!("{} ({})", level_text(it.1), rate(it.0))).collect();
+    let verb = if limit.is_some() { "overrides it for" } else { "still limits" };
+    (!names.is_empty()).then(|| format!("another quota {verb} {}", topic_list(names.iter().map(String::as_str))))
+}
+
+/// Returns the result of a change. `quotas` are those afterwards, if they could be read.
+pub(crate) fn result_text(quotas: Option<&ProducerQuotas>, client_id: Option<&str>, limit: Option<u64>) -> String {
+    let done = if limit.is_some() { "the quota is set" } else { "the quota is removed" };
+    match quotas.map(|it| others_text(it, client_id, limit)) {
+        None => format!("{done}, but it is unknown whether another quota applies"),
+        Some(Some(others)) => format!("{done}, but {others}"),
+        Some(None) => limit.map_or(done, |_| "the brokers now enforce the quota").to_owned(),
+    }
+}
