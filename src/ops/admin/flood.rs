@@ -26,11 +26,7 @@ pub(crate) async fn is_slowed(client: &Client, inflow: &Inflow) -> bool {
 
 /// Returns the step that sets a quota, unless one is in effect, it may miss the flood, or the gate refuses it.
 pub(crate) async fn slow_producers(context: &Context, client: &Client, inflow: &Inflow) -> Option<NextStep> {
-    let quotas = producer_quotas(client).await.ok()?;
-    let default = quotas.winner(None, None);
-    // Kafka does not report who writes, so a producer with a high quota of its own may be the one that floods.
-    let may_escape = quotas.applying(None).into_iter().any(|it| Some(it) != default && !inflow.is_slowed_by(it.1));
-    if may_escape || default.is_some_and(|it| inflow.is_slowed_by(it.1)) {
+    if !producer_quotas(client).await.ok()?.lacks_only_a_default(|quota| inflow.is_slowed_by(quota)) {
         return None;
     }
     let request = inflow.quota();

@@ -33,6 +33,7 @@ pub(super) async fn retained(client: &Client, plan: &LivePlan) -> Option<Retaine
         before: before.time_kept(&logs),
         after: after.time_kept(&logs),
         bytes: after.space(&logs),
+        history_ms: logs.iter().flatten().map(|it| it.0).max(),
     })
 }
 

@@ -107,6 +107,15 @@ impl ProducerQuotas {
         self.applying(None).into_iter().map(|it| it.1).max()
     }
 
+    /// Checks whether a low default is missing, and would give every producer a low quota.
+    ///
+    /// Kafka does not report who writes, so a producer with a high quota of its own may be the one that floods.
+    pub(crate) fn lacks_only_a_default(&self, is_low: impl Fn(u64) -> bool) -> bool {
+        let default = self.winner(None, None);
+        default.is_none_or(|it| !is_low(it.1))
+            && self.applying(None).into_iter().all(|it| Some(it) == default || is_low(it.1))
+    }
+
     /// Returns the level that limits `client_id` to `rate`, if a higher default for users overrides its own level.
     pub(crate) fn level_to_lower(&self, client_id: Option<&str>, rate: u64) -> Option<QuotaLevel> {
         let (level, _) = self.winner(None, client_id).filter(|it| it.0.0.contains_key(USER) && it.1 > rate)?;
@@ -118,6 +127,22 @@ impl ProducerQuotas {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_default_is_due_only_if_it_reaches_every_fast_producer() {
+        for (levels, is_due) in [
+            (vec![], true),
+            (vec![(CLIENT_ID, None, 1)], false),
+            (vec![(CLIENT_ID, None, 1), (USER, None, 9)], true),
+            (vec![(CLIENT_ID, Some("c"), 9), (USER, None, 9)], true),
+            (vec![(USER, None, 1)], false),
+            (vec![(USER, Some("u"), 9)], false),
+            (vec![(USER, Some("u"), 1)], true),
+        ] {
+            let quotas = ProducerQuotas(levels.iter().map(|it| (QuotaLevel::new([(it.0, it.1)]), it.2)).collect());
+            assert_eq!(quotas.lacks_only_a_default(|rate| rate < 5), is_due, "{levels:?}");
+        }
+    }
 
     #[test]
     fn the_eight_levels_win_in_the_order_of_kafkas_manual() {

@@ -21,6 +21,16 @@ pub(crate) struct Retained {
     pub(crate) after: TimeKept,
     /// The estimated size of one replica of all partitions under the new limits.
     pub(crate) bytes: Option<u64>,
+    /// The age of the oldest record, which is the history that the estimates rest on.
+    pub(crate) history_ms: Option<u64>,
+}
+
+impl Retained {
+    /// Checks whether the estimates look ahead too far for their history.
+    pub(crate) fn is_rough(&self) -> bool {
+        const MAX_FACTOR: u64 = 20;
+        matches!(self.after, TimeKept::TimeLimit(ms) | TimeKept::SizeLimit(ms) if self.history_ms.is_some_and(|it| it < ms / MAX_FACTOR))
+    }
 }
 
 /// A topic's `retention.ms` and `retention.bytes`. `None` is no limit.

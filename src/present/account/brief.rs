@@ -9,7 +9,18 @@ use crate::present::plan_line::{PlanLine, Tone, line};
 pub(crate) fn lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = cause_lines(account);
     lines.extend(common_copies(account).map_or_else(|| copies_lines(account), |it| vec![it]));
-    lines.extend(offline_lines(account));
+    lines.extend(consequences(account, when));
+    lines
+}
+
+/// Like [`lines`], with one total in place of the partitions, for a change to the running cluster.
+pub(crate) fn total_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
+    let total = (!account.entries.is_empty()).then(|| line("Deletes", Tone::Danger, result_text(account)));
+    total.into_iter().chain(consequences(account, when)).collect()
+}
+
+fn consequences(account: &LossAccount, when: &str) -> Vec<PlanLine> {
+    let mut lines = offline_lines(account);
     lines.extend(groups_line(account).filter(|it| it.tone != Tone::Plain));
     lines.extend(caveat_lines(account, when));
     lines

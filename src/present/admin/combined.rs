@@ -68,6 +68,10 @@ fn times_text(retained: &Retained) -> String {
 pub(super) fn keeps_line(plan: &AdminPlan) -> Option<PlanLine> {
     let retained = plan.retained.first().filter(|it| it.after != TimeKept::Unlimited)?;
     let space = match retained.bytes {
+        Some(size) if retained.is_rough() => {
+            let history = span_text(retained.history_ms.unwrap_or(0));
+            format!(", in about {} per replica if the rate of the last {history} holds.", bytes(size))
+        }
         Some(size) => format!(", in about {} per replica.", bytes(size)),
         None => ". The write rate is unknown.".to_owned(),
     };
@@ -79,6 +83,7 @@ pub(super) fn table(plan: &AdminPlan) -> Vec<PlanLine> {
     let unknown = || "unknown".to_owned();
     let rows = plan.parts().iter().map(|part| {
         let retained = plan.retained.iter().find(|it| part.topic() == Some(it.topic.as_str()));
+        let mark = if retained.is_some_and(Retained::is_rough) { "*" } else { "" };
         let groups = match groups(part).as_slice() {
             [] if part.groups_unasked.is_empty() => "none".to_owned(),
             [] => unknown(),
@@ -87,7 +92,7 @@ pub(super) fn table(plan: &AdminPlan) -> Vec<PlanLine> {
         [
             part.object(),
             retained.map_or_else(|| "-".to_owned(), times_text),
-            retained.and_then(|it| it.bytes).map_or_else(|| "-".to_owned(), bytes),
+            retained.and_then(|it| it.bytes).map_or_else(|| "-".to_owned(), bytes) + mark,
             part.loss.records.map_or_else(unknown, count),
             groups,
         ]
@@ -100,7 +105,14 @@ pub(super) fn table(plan: &AdminPlan) -> Vec<PlanLine> {
         let text = format!("{cell:first$}  {keeps:second$}  {takes:>third$}  {lost:>fourth$}  {groups}");
         line(if index == 0 { "Topics" } else { "" }, Tone::Plain, text)
     });
-    lines.collect()
+    lines.chain(footnote(plan)).collect()
+}
+
+fn footnote(plan: &AdminPlan) -> Option<PlanLine> {
+    plan.retained
+        .iter()
+        .any(Retained::is_rough)
+        .then(|| line("", Tone::Plain, "* A rough estimate: the topic has little history."))
 }
 
 fn groups(part: &LivePlan) -> Vec<&str> {
@@ -145,6 +157,7 @@ pub(super) fn brief_effect(plan: &AdminPlan, combined: &CombinedPlan) -> Vec<Pla
     if combined.parts.len() > MAX_TOPICS {
         effect.truncate(MAX_TOPICS);
         effect.push(line("", Tone::Plain, format!("The details list all {}.", object(combined))));
+        effect.extend(footnote(plan));
     }
     let is_in_table = |part: &LivePlan| matches!(&part.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(|it| it.key == "retention.ms"));
     let first = |lines: Vec<PlanLine>, tone| {
@@ -154,7 +167,7 @@ pub(super) fn brief_effect(plan: &AdminPlan, combined: &CombinedPlan) -> Vec<Pla
     if plan.retained.len() < combined.parts.len() || !combined.parts.iter().all(is_in_table) {
         effect.extend(first(changes(combined), Tone::Plain));
     }
-    effect.extend(brief::lines(&plan.loss, "Afterwards"));
+    effect.extend(brief::total_lines(&plan.loss, "Afterwards"));
     let mirrors =
         merged(combined, |it| super::mirror_risks(&it.mirrors).into_iter().map(|it| ("Mirrors", it)).collect());
     effect.extend(first(mirrors, Tone::Danger));

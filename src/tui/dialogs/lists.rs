@@ -91,7 +91,7 @@ pub(super) fn applied_plans(
         let (title, backup) = match change_of(state, item) {
             Some(change) if let parts @ [_, _, ..] = state.made_with(&change.plan) => {
                 let names = text::topic_list(parts.iter().filter_map(LivePlan::topic));
-                (format!("Config of {} topics: {names}", parts.len()), "settings".to_owned())
+                (format!("{} topics: {names}", parts.len()), "settings".to_owned())
             }
             Some(change) => (text::capitalized(&readable_description(&change.plan)), "settings".to_owned()),
             None => (title(item, state), text::bytes(item.bytes)),
@@ -105,10 +105,14 @@ pub(super) fn applied_plans(
         let (hash, when) = (short_hash(&item.plan), text::date_time(item.at, &state.setup.zone));
         let facts = match change_of(state, item) {
             Some(change) => {
+                // The row of several topics has only the hash of one part.
+                let plan = if state.made_with(&change.plan).len() > 1 {
+                    "One plan".to_owned()
+                } else {
+                    format!("Plan {hash}")
+                };
                 let limit = change.plan.topic().map_or("", |_| admin::NOT_RESTORED);
-                format!(
-                    "Plan {hash}, applied to the running cluster on {when}. The undo sets the old values again. {limit}"
-                )
+                format!("{plan}, applied to the running cluster on {when}. The undo sets the old values again. {limit}")
             }
             None => format!("Plan {hash}, applied by {} on {when}. It changed {}.", item.who, partitions(item)),
         };

@@ -26,6 +26,8 @@ import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.quota.ClientQuotaAlteration;
+import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.quota.ClientQuotaFilter;
 import org.apache.kafka.common.errors.OutOfOrderSequenceException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
@@ -341,6 +343,18 @@ public final class AdminShell {
                 admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get()
                     .forEach((entity, values) -> lines.add(entity.entries() + "=" + new TreeMap<>(values)));
                 return String.join(";", lines);
+            }
+            // user-quota RATE: sets the default producer quota of users
+            case "user-quota" -> {
+                ClientQuotaEntity users = new ClientQuotaEntity(java.util.Collections.singletonMap("user", null));
+                ClientQuotaAlteration.Op rate = new ClientQuotaAlteration.Op("producer_byte_rate", Double.valueOf(words[1]));
+                admin.alterClientQuotas(List.of(new ClientQuotaAlteration(users, List.of(rate)))).all().get();
+                return "";
+            }
+            // throttled: whether a broker has recently delayed the producer
+            case "throttled" -> {
+                return String.valueOf(producer.metrics().values().stream().anyMatch(
+                    it -> it.metricName().name().equals("produce-throttle-time-max") && (Double) it.metricValue() > 0));
             }
             default -> throw new IllegalArgumentException(words[0]);
         }

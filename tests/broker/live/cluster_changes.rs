@@ -21,6 +21,7 @@ on_each_release!(
     records_are_deleted_by_size_and_by_time,
     a_log_dir_is_cordoned,
     producers_are_limited,
+    combined_plans_work_and_are_restored,
     a_replica_moves,
     a_followed_move_is_cancelled,
     a_recreated_topic_is_a_different_topic,
@@ -308,6 +309,42 @@ fn producers_are_limited(trio: &mut Trio) {
     trio.krescue(&["quota", "--restore"]).exits(4);
     apply(trio, "quota --client-id loud --restore");
     becomes(trio, "quotas", "");
+    assert_audited(trio, 4);
+}
+
+fn combined_plans_work_and_are_restored(trio: &mut Trio) {
+    let users = "{user=null}={producer_byte_rate=1.0E8}";
+    trio.admin.run("user-quota 100000000");
+    becomes(trio, "quotas", users);
+    trio.admin.run("create weekly 1,2,3");
+    for hours in [156, 12] {
+        trio.admin.run(&format!("produce-at weekly {} 10 100", now_ms() - hours * 3_600_000));
+    }
+    trio.admin.run("commit readers weekly 0 3");
+    trio.admin.run("create clicks 1,2,3 retention.ms=86400000");
+    trio.admin.run("produce clicks 0 100 1000");
+    assert_eq!(trio.admin.run("throttled"), "false");
+    apply(trio, "quota --producer-rate 100KiB/s");
+
+    let shorten = "retention weekly clicks --set weekly:retention.ms=6d clicks:retention.ms=20h";
+    let planned = trio.krescue(&shorten.split(' ').chain(["--json"]).collect::<Vec<_>>()).exits(3);
+    let weekly = &planned.lines[0]["topics"][0];
+    assert_eq!(weekly["lost_records"], 10, "{weekly}");
+    assert_eq!(weekly["groups"][0]["group"], "readers", "{weekly}");
+    assert_eq!(weekly["retained"]["before"]["ms"], 604_800_000, "{weekly}");
+    assert!((1500..3500).contains(&weekly["retained"]["bytes"].as_u64().unwrap()), "{weekly}");
+    apply(trio, shorten);
+    becomes(trio, "config topic weekly retention.ms", "DYNAMIC_TOPIC_CONFIG 518400000");
+    becomes(trio, "config topic clicks retention.ms", "DYNAMIC_TOPIC_CONFIG 72000000");
+    apply(trio, "retention weekly clicks --restore");
+    becomes(trio, "config topic weekly retention.ms", "DEFAULT_CONFIG 604800000");
+    becomes(trio, "config topic clicks retention.ms", "DYNAMIC_TOPIC_CONFIG 86400000");
+
+    // Every broker has the quota by now, because it has the later changes.
+    trio.admin.run("produce clicks 0 2000 1000");
+    assert_eq!(trio.admin.run("throttled"), "true");
+    apply(trio, "quota --restore");
+    becomes(trio, "quotas", users);
     assert_audited(trio, 4);
 }
 

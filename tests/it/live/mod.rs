@@ -6,6 +6,7 @@ macro_rules! fields {
 }
 
 mod cluster_changes;
+mod combined;
 mod controller;
 mod copies;
 pub(crate) mod groups;
@@ -18,5 +19,6 @@ mod released;
 mod replicas;
 mod running;
 pub(crate) mod scripted;
+mod settings;
 mod startup;
 mod text;

@@ -8,10 +8,11 @@ use std::thread;
 use krescue::terms::Uuid;
 
 use super::controller::{self, Controller};
+use super::settings::{self, Settings};
 use crate::support::fixture::{BatchSpec, TOPIC_ID, Tree};
 use crate::support::program::{RunOutput, run};
 
-const LIST_OFFSETS: i16 = 2;
+pub(super) const LIST_OFFSETS: i16 = 2;
 const METADATA: i16 = 3;
 const OFFSET_FETCH: i16 = 9;
 const LIST_GROUPS: i16 = 16;
@@ -19,12 +20,12 @@ const API_VERSIONS: i16 = 18;
 const DELETE_RECORDS: i16 = 21;
 const EPOCH_END: i16 = 23;
 const ACLS: i16 = 29;
-const CONFIGS: i16 = 32;
+pub(super) const CONFIGS: i16 = 32;
 const MOVE: i16 = 34;
-const LOG_DIRS: i16 = 35;
-const ALTER_CONFIGS: i16 = 44;
-const QUOTAS: i16 = 48;
-const ALTER_QUOTAS: i16 = 49;
+pub(super) const LOG_DIRS: i16 = 35;
+pub(super) const ALTER_CONFIGS: i16 = 44;
+pub(super) const QUOTAS: i16 = 48;
+pub(super) const ALTER_QUOTAS: i16 = 49;
 const PARTITIONS: i16 = 75;
 /// The only supported version of each API. All of them use the flexible encoding.
 const SPOKEN: [(i16, i16); 14] = [
@@ -119,6 +120,8 @@ pub(crate) struct Script {
     pub(super) quota: Option<[u8; 8]>,
     /// The `log.retention.hours` of brokers 2 and 3.
     pub(super) retention_hours: [Option<&'static str>; 2],
+    /// With it, the brokers have these topics and quotas.
+    pub(super) several: Option<Settings>,
     ports: [u16; 2],
 }
 
@@ -168,6 +171,7 @@ impl Scripted {
             retention: None,
             settings: Vec::new(),
             quota: None,
+            several: None,
             retention_hours: [None; 2],
             ports,
         }));
@@ -275,6 +279,9 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
 
 impl Script {
     fn answer(&mut self, id: i32, key: i16, request: &[u8]) -> Vec<u8> {
+        if let Some(answer) = settings::answer(self, id, key, request) {
+            return answer;
+        }
         // The relevant fields are at the end of a request, before the empty lists of tagged fields.
         let tail = |len: usize| &request[request.len() - len..];
         let topic_settings = |code| [short(code), vec![0, 2], text("t")].concat();
@@ -384,14 +391,17 @@ impl Script {
 
     fn metadata(&self, named: Option<Vec<String>>) -> Vec<u8> {
         let broker = |(id, port)| fields![int(id), text("127.0.0.1"), int(i32::from(port)), [0]];
+        let others = Vec::from_iter(self.several.iter().flat_map(|it| it.topics.keys().cloned()));
         let visible = Vec::from_iter(self.may_describe_topics.then(|| "t".to_owned()));
-        let topics = named.unwrap_or(visible).into_iter().map(|name| {
+        let topics = named.unwrap_or_else(|| [visible, others.clone()].concat()).into_iter().map(|name| {
             let error = |code| fields![short(code), text(&name), [0; 17], list([]), int(0)];
             if !self.may_describe_topics {
                 error(TOPIC_DENIED)
             } else if name == "t" {
                 self.topic(fields![self.partition(), self.down()])
-            } else if name == "__transaction_state" && self.controller.iter().any(|it| it.coordinator_error.is_some()) {
+            } else if others.contains(&name)
+                || name == "__transaction_state" && self.controller.iter().any(|it| it.coordinator_error.is_some())
+            {
                 let partition = fields![self.partition(), self.down()];
                 fields![short(0), text(&name), [1; 17], list([partition]), int(0)]
             } else {

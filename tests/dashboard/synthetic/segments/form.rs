@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest, Scope};
 use crate::cluster::LogConfig;
-use crate::plan::AdminRequest;
 use crate::plan::cleanup::BackupPlace;
 use crate::plan::retention::WhatIf;
+use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
 use crate::present::facts::Presence;
 use crossterm::event::KeyCode;
@@ -259,7 +259,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
     session.press(KeyCode::Right);
     session.press(KeyCode::Right);
     session.type_keys("\n");
-    session.assert_readable("krescue changes one topic at a time. On Scope, press ← or type its name.");
+    session.assert_readable("krescue changes only named topics. On Scope, press ← or type their names.");
     assert_eq!(session.take_acts(), []);
     session.press(KeyCode::Left);
     session.assert_readable("Changes the topic on all brokers.");
@@ -270,6 +270,24 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
         reset: Vec::new(),
     };
     assert_eq!(session.take_acts(), [AppEffect::PlanChange(change.into())]);
+}
+
+#[test]
+fn a_comma_adds_a_topic_to_the_plan() {
+    let mut session = on_pane();
+    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    session.type_keys("W1d");
+    session.take();
+    session.press(KeyCode::Up);
+    session.type_keys(", cli");
+    session.press(KeyCode::Right);
+    session.type_keys("\n");
+    let changes = ["orders", "clicks"].map(|topic| AdminRequest::Configs {
+        topic: topic.to_owned(),
+        set: vec![("retention.ms".to_owned(), "86400000".to_owned())],
+        reset: Vec::new(),
+    });
+    assert_eq!(session.take_acts(), [AppEffect::PlanChange(ChangeRequest::Topics(changes.into()))]);
 }
 
 #[test]
