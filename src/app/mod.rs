@@ -25,6 +25,7 @@ mod update;
 pub(crate) mod verdict;
 pub(crate) mod verdict_log;
 pub mod volume_pane;
+pub(crate) mod volume_preview;
 
 #[doc(hidden)]
 pub use crate::compat::app::*;

@@ -1,15 +1,17 @@
 //! The text of the Volumes pane, and of the volume problems in the verdict.
 
-use crate::present::pressure::cause_text;
-use crate::present::volumes::{self, FILLING_UP, Load, NEARLY_FULL, UNKNOWN, known};
+use crate::present::pressure::{cause_text, rough_duration};
+use crate::present::volumes::{self, FILLING_UP, NEARLY_FULL, UNKNOWN, known};
 use std::cmp::Reverse;
 use std::path::Path;
 
 use crate::log::{Finding, UsageKind};
-use crate::plan::volumes::{DirProblem, DirState, Growth, GrowthSource, Pressure, SOON_SECONDS, VolumeRow};
+use crate::plan::volumes::{
+    DirProblem, DirState, Forecast, Growth, GrowthSource, Pressure, SOON_SECONDS, VolumeLoad, VolumeRow,
+};
 use crate::terms::{Order, Timestamp};
 
-use super::state::{State, Subject, UsageItem, UsageKey, World};
+use super::state::{State, UsageItem, UsageKey, World};
 use crate::present::facts::Presence;
 use crate::present::text;
 use crate::present::urgency::Urgency;
@@ -98,80 +100,39 @@ pub fn rates(row: &VolumeRow) -> String {
     format!("Growth in the last 10 min: {minutes}. In the last 24 h: {day}.")
 }
 
-/// Returns what is known about the current load of the volume of `row`.
-fn load(state: &State, row: &VolumeRow) -> Option<Load> {
-    if state.shown().presence() == Some(&Presence::Down) {
-        return Some(Load::BrokerStopped);
-    }
-    state.view.volumes.loads.of(row).map(Load::Measured)
-}
-
-/// Returns the causes that the last walk found on the volume of `row`, with the newest space and forecast.
+/// Returns the newest projection for the volume of `row`, with the newest space.
 pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
-    let mut pressure = state.view.volumes.loads.pressure(row)?;
-    if state.shown().presence() != Some(&Presence::Down) && !row.is_exhausted() {
-        pressure.full_in = Projection::of(state, row).map(|it| it.seconds);
-    }
-    Some(pressure)
+    let space = row.facts.space?;
+    // The last writes before a stop say nothing about a log dir that is served again.
+    let is_idle = is_stopped(state.shown()) || row.is_exhausted() || row.state == DirState::Offline;
+    Some(match state.view.volumes.loads.of(row).filter(|it| it.is_served || is_idle) {
+        Some(known) => Pressure { space, ..known.clone() },
+        None => Pressure::of(&VolumeLoad::new(vec![row.facts.dir.clone()], space, state.now)),
+    })
 }
 
-/// When a volume will be full.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Projection {
-    pub(crate) seconds: u64,
-    pub(crate) growth: Growth,
+/// Returns where the volume of `row` is heading, while Kafka writes to it.
+pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a Forecast> {
+    let known = state.view.volumes.loads.of(row).filter(|it| it.is_served && it.bytes_per_s() > 0)?;
+    (!is_stopped(state.shown()) && !row.is_exhausted()).then_some(&*known.forecast)
 }
 
-impl Projection {
-    /// Projects the current load. A recording has no such readings, so its trend is projected.
-    pub(crate) fn of(state: &State, row: &VolumeRow) -> Option<Self> {
-        if state.setup.subject == Subject::Recording {
-            return Self::of_trend(state.shown(), row);
-        }
-        let forecast = load(state, row)?.forecast()?;
-        Some(Self {
-            seconds: forecast.full_in.filter(|_| !row.is_exhausted())?,
-            growth: Growth {
-                bytes_per_s: i64::try_from(forecast.bytes_per_s).unwrap_or(i64::MAX),
-                source: GrowthSource::Samples,
-            },
-        })
-    }
+fn is_stopped(world: &World) -> bool {
+    world.presence() == Some(&Presence::Down)
+}
 
-    /// Returns the volume that is full first.
-    pub(crate) fn soonest(state: &State) -> Option<(Self, &VolumeRow)> {
-        let all = rows(state.shown()).filter_map(|row| Some((Self::of(state, row)?, row)));
-        all.min_by_key(|(projection, _)| projection.seconds)
-    }
+/// Returns how many seconds of the future a chart needs to show the outlook.
+pub(crate) fn future_span(forecast: &Forecast) -> u64 {
+    let needed = forecast.outlook.level().map_or(forecast.view_s, |(_, seconds)| seconds / 2 * 3);
+    let steps = [1, 2, 5, 10, 20, 30, 60, 120, 240, 360, 720, 1_440, 2_880].map(|minutes| minutes * 60);
+    steps.into_iter().find(|it| *it >= needed).unwrap_or(needed.next_multiple_of(86_400))
+}
 
-    /// Projects the most recent of the long-term rates that fills the volume. A stopped broker writes nothing.
-    ///
-    /// An estimate from segments counts writes but not deletions, so it is used only while nothing is measured.
-    fn of_trend(world: &World, row: &VolumeRow) -> Option<Self> {
-        if world.presence() == Some(&Presence::Down) {
-            return None;
-        }
-        let is_measured = |growth: &Growth| growth.source == GrowthSource::Samples;
-        let has_measurement = row.growth.iter().flatten().any(is_measured);
-        let project = |(seconds, growth): (Option<u64>, Option<Growth>)| {
-            Some(Self {
-                seconds: seconds.filter(|_| !row.is_exhausted())?,
-                growth: growth.filter(|it| is_measured(it) || !has_measurement)?,
-            })
-        };
-        row.full_in.into_iter().zip(row.growth).find_map(project)
-    }
-
-    /// Returns the time left, with "about" before an estimate.
-    pub(crate) fn time(self) -> String {
-        match self.growth.source {
-            GrowthSource::Samples => text::duration(self.seconds),
-            GrowthSource::Segments => format!("about {}", span(self.seconds)),
-        }
-    }
-
-    pub(crate) fn is_soon(self) -> bool {
-        self.seconds <= SOON_SECONDS
+pub(crate) fn outlook_urgency(forecast: &Forecast) -> Urgency {
+    match forecast.outlook.full_in() {
+        Some(..=SOON_SECONDS) => Urgency::Danger,
+        _ if forecast.percent(forecast.final_usage()) >= NEARLY_FULL => Urgency::Work,
+        _ => Urgency::Fine,
     }
 }
 
@@ -277,7 +238,7 @@ pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
     let contents = volumes::contents(row).into_iter();
     lines.extend(contents.map(|(size, what)| format!("On disk: {}, {what}.", text::bytes(size))));
     lines.push(format!("Other files on the volume: {}.", known(row.foreign)));
-    lines.extend(volumes::growth(row, load(state, row)));
+    lines.extend(volumes::growth(row, state.view.volumes.loads.of(row), is_stopped(state.shown())));
     let cause = pressure(state, row).map(|it| cause_text(&it));
     lines.extend(cause.filter(|it| !it.is_empty()));
     if row.sparse_indexes() > 0 {
@@ -329,8 +290,11 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
         let name = label(world, &row.facts.dir);
         return Some((Urgency::Danger, format!("{name} is {}", condition(row).1)));
     }
-    if let Some((projection, row)) = Projection::soonest(state).filter(|it| it.0.is_soon()) {
-        let text = format!("{} is full in {}", volume_label(world, row), projection.time());
+    let filling = rows(world).filter_map(|row| Some((forecast(state, row)?.outlook.full_in()?, row)));
+    let soonest = filling.min_by_key(|it| it.0).filter(|it| it.0 <= HORIZON_SECONDS);
+    let full_text = |(seconds, row)| format!("{} is full in {}", volume_label(world, row), rough_duration(seconds));
+    if let Some((seconds @ ..=SOON_SECONDS, row)) = soonest {
+        let text = full_text((seconds, row));
         let is_nearly_full = used_percent(row) >= Some(NEARLY_FULL);
         return Some((if is_nearly_full { Urgency::Danger } else { Urgency::Work }, text));
     }
@@ -349,16 +313,8 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
     if percent >= NEARLY_FULL {
         return Some((Urgency::Danger, usage));
     }
-    let trends = rows(world).filter_map(|row| Some((volumes::long_term(row)?, row)));
-    let trend = trends.min_by_key(|(seconds, _)| *seconds);
-    let is_stopped = world.presence() == Some(&Presence::Down);
-    let trend = trend.filter(|(seconds, _)| *seconds <= HORIZON_SECONDS && !is_stopped);
-    let trend = trend.map(|(seconds, row)| {
-        let name = volume_label(world, row);
-        format!("24 h trend: {name} is full in {}", span(seconds))
-    });
     let urgency = (percent >= FILLING_UP).then_some(Urgency::Work);
-    Some((urgency.unwrap_or(Urgency::Fine), trend.unwrap_or(usage)))
+    Some((urgency.unwrap_or(Urgency::Fine), soonest.map_or(usage, full_text)))
 }
 
 /// Returns the worst problem of the volumes: a failed log dir, a full volume, or one that will be full soon.
@@ -404,19 +360,14 @@ pub fn full(world: &World) -> Option<(Urgency, String)> {
 
 /// Returns which volume will be full within a day at the rate of the last 10 minutes.
 fn filling(world: &World) -> Option<(Urgency, String)> {
-    let trends = rows(world).filter_map(|row| Some((Projection::of_trend(world, row)?, row)));
-    let (projection, row) = trends.min_by_key(|(projection, _)| projection.seconds)?;
-    let is_current = row.full_in[0] == Some(projection.seconds);
-    (is_current && projection.is_soon()).then(|| {
-        let text = format!(
-            "{} will be full in {} ({} free, {})",
-            volume_label(world, row),
-            span(projection.seconds),
-            free(row),
-            hourly(projection.growth)
-        );
-        (Urgency::Work, text)
-    })
+    let is_measured = |growth: &Growth| growth.source == GrowthSource::Samples;
+    let trends = rows(world).filter(|_| !is_stopped(world)).filter_map(|row| {
+        let growth = row.growth[0].filter(|it| is_measured(it) || !row.growth[1].iter().any(is_measured))?;
+        Some((row.full_in[0].filter(|it| *it <= SOON_SECONDS)?, growth, row))
+    });
+    let (seconds, growth, row) = trends.min_by_key(|it| it.0)?;
+    let name = volume_label(world, row);
+    Some((Urgency::Work, format!("{name} will be full in {} ({} free, {})", span(seconds), free(row), hourly(growth))))
 }
 
 /// Returns the free share of the fullest volume: `24% free on the fullest volume`.

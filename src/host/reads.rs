@@ -35,7 +35,7 @@ pub(super) struct DiskReads {
     substitute: OnceLock<Option<TopicSettings>>,
     all_commits: OnceLock<GroupCommits>,
     recent_commits: OnceLock<GroupCommits>,
-    pressures: OnceLock<Vec<Pressure>>,
+
     config_edits: OnceLock<ConfigEdits>,
 }
 
@@ -59,6 +59,7 @@ pub(super) type ClusterAnswer = Result<Option<Arc<ClusterEvidence>>, Box<Finding
 pub(super) struct Answers {
     pub(super) cluster: OnceLock<ClusterAnswer>,
     pub(super) listeners: OnceLock<Vec<PortFacts>>,
+    pressures: OnceLock<Vec<Pressure>>,
     /// These facts list every file, so they are kept only while they are in use.
     pub(super) startup: Mutex<Weak<StartupFacts>>,
 }
@@ -123,7 +124,7 @@ impl Host {
 
     /// Returns the state of the volumes, which `read` finds on the first call.
     pub(crate) fn remembered_pressures(&self, read: impl FnOnce() -> Vec<Pressure>) -> Vec<Pressure> {
-        self.reads.pressures.get_or_init(read).clone()
+        self.answers.pressures.get_or_init(read).clone()
     }
 
     /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may

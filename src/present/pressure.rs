@@ -1,11 +1,44 @@
 //! Says how long a volume lasts, and what fills it.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use super::text::{bytes, percent, rate};
+use crate::plan::volumes::{Cause, Forecast, Outlook, Pressure, Share, VolumeRow};
 
-use super::text::{bytes, duration, percent, rate};
-use super::volumes::Load;
-use crate::plan::volumes::{Cause, Pressure, Share, VolumeRow};
+/// Formats a projected time no more exactly than it is known: `5 h`.
+pub(crate) fn rough_duration(seconds: u64) -> String {
+    let nearest = |unit: u64| seconds.saturating_add(unit / 2) / unit;
+    match seconds {
+        0..60 => "under a minute".to_owned(),
+        60..1_200 => format!("{} min", seconds / 60),
+        1_200..6_000 => format!("{} min", nearest(300) * 5),
+        6_000..151_200 => format!("{} h", nearest(3_600)),
+        151_200..2_592_000 => format!("{} d", nearest(86_400)),
+        _ => format!("{} d", nearest(864_000) * 10),
+    }
+}
+
+/// Returns where a volume is heading: `levels off at 78% in 2 d`, or `full in 5 h`.
+pub(crate) fn outlook_text(forecast: &Forecast) -> String {
+    let reaches = |verb, bytes, seconds| format!("{verb} {}% in {}", forecast.percent(bytes), rough_duration(seconds));
+    match forecast.outlook {
+        Outlook::Full { seconds } => format!("full in {}", rough_duration(seconds)),
+        Outlook::LevelsOff { bytes, seconds } => reaches("levels off at", bytes, seconds),
+        Outlook::Grows { bytes, seconds } if forecast.percent(bytes) == forecast.percent(forecast.used) => {
+            format!("still at {}% in {}", forecast.percent(bytes), rough_duration(seconds))
+        }
+        Outlook::Grows { bytes, seconds } => reaches("grows to", bytes, seconds),
+        Outlook::Steady { bytes } => format!("stays at {}%", forecast.percent(bytes)),
+    }
+}
+
+/// Returns the name of an outlook in JSON, which is a contract.
+pub(crate) fn outlook_name(outlook: Outlook) -> &'static str {
+    match outlook {
+        Outlook::Full { .. } => "full",
+        Outlook::LevelsOff { .. } => "levels_off",
+        Outlook::Grows { .. } => "grows",
+        Outlook::Steady { .. } => "steady",
+    }
+}
 
 /// Returns the state of a volume that is being written, and its cause. `name` begins the first sentence.
 pub(crate) fn filling_text(name: &str, pressure: &Pressure) -> String {
@@ -14,8 +47,8 @@ pub(crate) fn filling_text(name: &str, pressure: &Pressure) -> String {
 
 /// Returns the first sentence of [`filling_text`].
 pub(crate) fn filling_state(name: &str, pressure: &Pressure) -> String {
-    match pressure.time_left().filter(|it| *it > 0) {
-        Some(left) => format!("{name} will be full in {} at the current rate.", duration(left)),
+    match pressure.time_left().filter(|it| *it > 0 && pressure.is_served) {
+        Some(left) => format!("{name} will be full in {} at the current rate.", rough_duration(left)),
         None => level_text(name, pressure),
     }
 }
@@ -26,17 +59,15 @@ pub(crate) fn filled_text(pressure: &Pressure) -> String {
 }
 
 /// Returns the answer of `volumes` about the worst volume, unless all have room and keep it.
-pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure], loads: &BTreeMap<PathBuf, Load>) -> Option<String> {
+pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure]) -> Option<String> {
     if let Some(dir) = rows.iter().find(|it| it.is_exhausted()).map(|it| &it.facts.dir) {
         let state = format!("The volume of {} is full.", dir.display());
         return Some(with_cause(&state, volumes.iter().find(|it| it.holds(dir))?));
     }
-    let current = volumes.iter().map(|it| Pressure {
-        full_in: it.dirs.first().and_then(|dir| loads.get(dir)?.forecast()?.full_in),
-        ..it.clone()
-    });
-    let worst = current.filter(|it| it.is_tight() || it.excess_limits.is_some()).min_by_key(Pressure::rank)?;
-    Some(filling_text(&volume_name(&worst), &worst))
+    let is_notable =
+        |it: &&Pressure| it.is_nearly_full() || it.is_served && it.is_tight() || it.excess_limits.is_some();
+    let worst = volumes.iter().filter(is_notable).min_by_key(|it| it.rank())?;
+    Some(filling_text(&volume_name(worst), worst))
 }
 
 fn volume_name(pressure: &Pressure) -> String {
@@ -56,7 +87,7 @@ pub(crate) fn with_cause(sentence: &str, pressure: &Pressure) -> String {
 /// Returns what takes most of the space and what grows, in sentences. It is empty if neither is known.
 pub(crate) fn cause_text(pressure: &Pressure) -> String {
     let (fastest, used) = (pressure.fastest(), pressure.space.used());
-    let is_notable = |it: &&Share| fastest.is_none_or(|fast| fast != *it && it.bytes > 2 * fast.bytes);
+    let is_notable = |it: &&Share| fastest.is_none_or(|fast| fast.bytes > 0 && it.bytes > 2 * fast.bytes);
     let part = |it: &Share| percent(it.bytes.min(used), used).unwrap_or(0);
     let largest = pressure.largest().filter(is_notable).map(|it| {
         let (subject, s) = subject(&it.cause);
@@ -64,9 +95,12 @@ pub(crate) fn cause_text(pressure: &Pressure) -> String {
     });
     let fastest = fastest.map(|it| {
         let ((subject, s), rate) = (subject(&it.cause), rate(it.bytes_per_s));
-        if it.cause.is_copy() {
-            format!("{subject} need{s} {} more and will not fit.", bytes(pressure.incoming))
-        } else if largest.is_some() {
+        if let count @ 2.. = pressure.ordinary_growth().len() {
+            format!("No single topic is the cause: {count} grow faster than retention deletes.")
+        } else if it.cause.is_copy() {
+            let end = if pressure.incoming > pressure.space.free { " and will not fit" } else { "" };
+            format!("{subject} need{s} {} more{end}.", bytes(pressure.incoming))
+        } else if largest.is_some() || it.bytes == 0 {
             format!("{subject} grow{s} by {rate}.")
         } else {
             format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", part(it))
@@ -93,6 +127,8 @@ fn subject(cause: &Cause) -> (String, &'static str) {
         Cause::CatchUp => ("Replicas that are catching up".to_owned(), ""),
         Cause::Move => ("A move between log dirs".to_owned(), "s"),
         Cause::StaleFiles => ("Kafka's stale files".to_owned(), ""),
+        Cause::File(path) => (format!("Outside of Kafka's files, {}", path.display()), "s"),
+        Cause::Unexplained => ("Unexplained usage".to_owned(), "s"),
         Cause::OtherFiles => ("Files that are not Kafka's".to_owned(), ""),
     }
 }
@@ -105,6 +141,7 @@ pub(crate) fn cause_fields(cause: &Cause) -> (&'static str, Option<String>) {
         Cause::CatchUp => ("catch_up", None),
         Cause::Move => ("move", None),
         Cause::StaleFiles => ("stale_files", None),
-        Cause::OtherFiles => ("other_files", None),
+        Cause::OtherFiles | Cause::File(_) => ("other_files", None),
+        Cause::Unexplained => ("unexplained", None),
     }
 }

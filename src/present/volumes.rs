@@ -5,29 +5,14 @@ use serde::{Deserialize, Serialize};
 use crate::log::UsageKind;
 use crate::observe::cluster::{BrokerVolume, DirState};
 pub(crate) use crate::plan::volumes::NEARLY_FULL;
-use crate::plan::volumes::{Forecast, GrowthSource, MAX_FORECAST_S, VolumeReport, VolumeRow};
+use crate::plan::volumes::{GrowthSource, Pressure, VolumeReport, VolumeRow};
 use crate::present::cleanup::summary::usage_text;
+use crate::present::pressure::outlook_text;
 use crate::present::text;
 use crate::terms::Timestamp;
 
 /// From this usage on, in percent, a volume is drawn as a warning.
 pub(crate) const FILLING_UP: u64 = 80;
-
-/// What is known about the current load of a volume.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Load {
-    BrokerStopped,
-    Measured(Forecast),
-}
-
-impl Load {
-    pub(crate) fn forecast(self) -> Option<Forecast> {
-        match self {
-            Self::BrokerStopped => None,
-            Self::Measured(forecast) => Some(forecast),
-        }
-    }
-}
 
 /// The result of a walk over the log dirs, which may still be under way.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -94,20 +79,14 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
     kinds.map(|(kind, usage)| (usage.allocated, describe(kind, usage.files))).collect()
 }
 
-/// Returns the forecast of a volume and its long-term trend, a sentence each.
-pub(crate) fn growth(row: &VolumeRow, load: Option<Load>) -> Vec<String> {
-    let now = load.filter(|_| !row.is_exhausted()).map(|load| match load {
-        Load::BrokerStopped => "Now: the broker is stopped, so there is no forecast.".to_owned(),
-        Load::Measured(Forecast { bytes_per_s: 0, .. }) => "Now: not growing.".to_owned(),
-        Load::Measured(forecast) => {
-            let outlook = forecast.full_in.map_or_else(
-                || "That is not expected to fill it".to_owned(),
-                |seconds| format!("At this rate it is full in {}", text::duration(seconds)),
-            );
-            let rate = text::rate(forecast.bytes_per_s);
-            format!("Now: {rate} is written to the volume. {outlook}.")
-        }
+/// Returns the forecast of a volume and its past trend, a sentence each.
+pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: bool) -> Vec<String> {
+    let current = pressure.filter(|it| it.is_served).map(|it| match it.bytes_per_s() {
+        0 => "Now: not growing.".to_owned(),
+        rate => format!("Now: {} is written to the volume. Outlook: {}.", text::rate(rate), outlook_text(&it.forecast)),
     });
+    let stopped = is_stopped.then(|| "Now: the broker is stopped, so there is no forecast.".to_owned());
+    let now = stopped.or(current).filter(|_| !row.is_exhausted());
     let rates = row.growth.iter().zip(["10 min", "24 h"]);
     let rates = rates.map(|(growth, window)| match growth {
         Some(growth) => {
@@ -121,20 +100,9 @@ pub(crate) fn growth(row: &VolumeRow, load: Option<Load>) -> Vec<String> {
     let mut known = row.growth.iter().flatten();
     let is_estimate = known.any(|it| it.source == GrowthSource::Segments && it.bytes_per_s > 0);
     let caveat = "The trend is estimated from file times and does not count deletions.";
-    let long_term = long_term(row).filter(|_| load != Some(Load::BrokerStopped));
-    let long_term = long_term.map(|seconds| {
-        let left = text::duration(seconds);
-        format!("If the last 24 h repeat, the volume is full in {left}.")
-    });
     let caveat = is_estimate.then(|| caveat.to_owned());
-    let sentences = [now, Some(trend), caveat, long_term];
+    let sentences = [now, Some(trend), caveat];
     sentences.into_iter().flatten().collect()
-}
-
-/// Returns the seconds until the volume is full at the net growth of the last 24 hours, if that was measured.
-pub(crate) fn long_term(row: &VolumeRow) -> Option<u64> {
-    let is_measured = row.growth[1]?.source == GrowthSource::Samples;
-    row.full_in[1].filter(|seconds| is_measured && (1..MAX_FORECAST_S).contains(seconds))
 }
 
 /// Returns what is rarely needed about a log dir, a sentence each.

@@ -138,6 +138,7 @@ pub(super) fn on_report(
         let rules = RuleResults { problems: problems.cloned().collect(), ..RuleResults::default() };
         on_rules(state, Arc::new(rules), effects);
     }
+    state.view.volumes.loads.on_pressures(&report.pressure);
     state.world.logs.on_report(report, advice);
     forms::on_advised(state, effects);
 }

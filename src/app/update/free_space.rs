@@ -120,10 +120,7 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
 
 /// Takes the facts of the volume. With the ways of a running broker, no offer follows.
 pub(super) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
-    let step = match state.world.logs.advice().and_then(|it| it.step.change()) {
-        Some(ChangeRequest::Live(request)) => Some(request.clone()),
-        _ => None,
-    };
+    let step = state.world.logs.advice().and_then(|it| it.step.change()).cloned();
     let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir) else {
         return;
     };
@@ -344,7 +341,14 @@ fn submit(state: &mut State, effects: &mut Effects) {
         let request = live.selected().find_map(LiveWay::request);
         if let Some(request) = request {
             state.view.dialogs.origin = state.view.overlays.pop();
-            return acts::on_operation(state, Operation::Live(request), effects);
+            return match request {
+                ChangeRequest::Live(request) => acts::on_operation(state, Operation::Live(request), effects),
+                several => super::live::plan_change(state, several, effects),
+            };
+        }
+        if live.selected().any(|it| it.fit().is_some()) {
+            dialog.error = Some("The selected topics cannot make the volume fit. Select more of them.".to_owned());
+            return;
         }
         offered = Some(target.unwrap_or(0));
     }

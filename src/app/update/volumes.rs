@@ -61,9 +61,9 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
         PaneId::Volumes => WALK_MS,
         _ => BACKGROUND_WALK_MS,
     };
-    if has_changed_much(state) || state.view.volumes.loads.needs_walk {
+    if let Some(pause) = has_changed_much(state).then_some(0).or(state.view.volumes.loads.renewal_pause()) {
         let took = state.view.volumes.polling.walk_ms;
-        walk_ms = took.saturating_mul(PAUSE_PER_WALK).clamp(RECOUNT_MS, walk_ms);
+        walk_ms = took.saturating_mul(PAUSE_PER_WALK).max(pause.cast_signed() * 1000).clamp(RECOUNT_MS, walk_ms);
     }
     let view = &mut state.view.volumes;
     // The time is cleared until the answer arrives, so that a hanging disk does not collect threads.
@@ -97,6 +97,9 @@ pub(super) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, Strin
             if is_done || !known.is_some_and(|known| known.report.is_whole()) {
                 let used = |row: &VolumeRow| Some((row.facts.dir.clone(), row.facts.space?.used()));
                 state.view.volumes.counted = facts.report.rows.iter().filter_map(used).collect();
+                if state.setup.subject == Subject::Recording {
+                    state.view.volumes.loads.note_recorded(&facts.report);
+                }
                 state.world.volumes = Some(facts);
                 state.view.volumes.touch();
                 super::sample::join_volumes(state);

@@ -202,7 +202,7 @@ fn filling(known: Known<'_>, applies: fn(&Pressure) -> bool) -> Option<HealthCau
 }
 
 fn soon_full(known: Known<'_>) -> Option<HealthCause> {
-    filling(known, |it| it.full_in.is_some_and(|left| left <= 3_600))
+    filling(known, Pressure::is_soon_full)
 }
 
 /// Returns the first diagnosis with this `harm`. An outage ranks as a risk beside a filling volume.

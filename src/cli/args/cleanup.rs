@@ -80,6 +80,12 @@ pub(in crate::cli) struct CleanupChoiceArgs {
     /// With --free, delete valid records of this topic only
     #[arg(long, value_name = "TOPIC", value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with = "lossless")]
     from_topic: Option<String>,
+    /// With --free, delete no valid record of these topics
+    #[arg(long, value_name = "TOPIC,..", value_delimiter = ',', value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with = "from_topic")]
+    except_topic: Vec<String>,
+    /// With --free on a running broker, shorten these topics too, although they are compacted, internal or kept for ever
+    #[arg(long, value_name = "TOPIC,..", value_delimiter = ',', value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with_all = ["from_topic", "lossless"])]
+    also_topic: Vec<String>,
     /// Select this row of the list that --free prints; can be repeated
     #[arg(
         long,
@@ -106,7 +112,12 @@ impl CleanupChoiceArgs {
     }
 
     pub(in crate::cli) fn choices(&self) -> Choices {
+        let (added, left_out) = (
+            self.also_topic.iter().map(|it| (it.clone(), true)),
+            self.except_topic.iter().map(|it| (it.clone(), false)),
+        );
         Choices {
+            topics: added.chain(left_out).collect(),
             also: self.also.iter().copied().collect(),
             is_lossless: self.lossless,
             rows: self.select.clone(),

@@ -17,7 +17,7 @@ use crate::ops::listing::metadata_lines;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
-use crate::ops::volumes::pressure::{Examine, loads, read_pressures};
+use crate::ops::volumes::pressure::{Examine, read_pressures};
 use crate::ops::volumes::usage;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};
@@ -36,8 +36,8 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     let mut walk = Walk::new(context, volumes);
     walk.run(host.disk(), |_| ControlFlow::Continue(()));
     let report = walk.report(u64::from(args.full_at));
-    let pressures = read_pressures(context, &host, Examine::Always);
-    let loads = loads(context, &host, &pressures, report.full_at);
+    let pressures = read_pressures(context, &host, Examine::UntilDecided);
+    let is_stopped = host.presence.is_down();
     let run = host.run_line(context, "volumes", Reading::Structure);
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
     let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));
@@ -49,9 +49,8 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
         let mut json = JsonReport::new(out);
         json.run(&run)?;
         for (row, found) in &findings {
-            let forecast = loads.get(&row.facts.dir).and_then(|it| it.forecast());
             let pressure = pressures.iter().find(|it| it.holds(&row.facts.dir));
-            json.line(&Line::Volume(Box::new(VolumeLine::of(row, forecast, pressure))))?;
+            json.line(&Line::Volume(Box::new(VolumeLine::of(row, pressure, report.full_at, is_stopped))))?;
             for finding in found {
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }
@@ -67,12 +66,11 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     for line in metadata_lines(&host) {
         output::detail(out, format!("Metadata: {line}"))?;
     }
-    write_volumes(out, &findings, &loads, &pressures)?;
+    write_volumes(out, &findings, &pressures, is_stopped)?;
     if let Some(next) = next {
         write_next_step(out, &next)?;
         return Ok(exit);
     }
-    let is_stopped = host.presence.is_down();
     write_next(out, &report, is_stopped, &planning_options(context))?;
     Ok(exit)
 }

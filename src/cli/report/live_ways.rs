@@ -12,6 +12,7 @@ use crate::ops::Context;
 use crate::ops::cleanup::way_command;
 use crate::plan::Class;
 use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
+use crate::plan::volumes::Fit;
 use crate::present::cleanup::live;
 use crate::present::text::{bytes, capitalized, plural, sentence};
 
@@ -30,6 +31,33 @@ pub(crate) struct LiveWayLine<'a> {
     brokers: &'a [i32],
     best: bool,
     command: Vec<String>,
+    #[serde(flatten)]
+    fit: Option<FitFields<'a>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FitFields<'a> {
+    level_percent: u64,
+    needed_size: u64,
+    topics: Vec<FitTopicFields<'a>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FitTopicFields<'a> {
+    topic: &'a str,
+    kept_seconds: u64,
+    new_seconds: Option<u64>,
+}
+
+impl<'a> FitFields<'a> {
+    fn of(fit: &'a Fit) -> Self {
+        let topics = fit.topics.iter().map(|it| FitTopicFields {
+            topic: &it.name,
+            kept_seconds: it.before,
+            new_seconds: it.after,
+        });
+        Self { level_percent: fit.percent, needed_size: fit.needed_size, topics: topics.collect() }
+    }
 }
 
 fn kind(way: &LiveWay) -> &'static str {
@@ -38,6 +66,7 @@ fn kind(way: &LiveWay) -> &'static str {
         LiveStep::Balance { .. } | LiveStep::Move { .. } => "move",
         LiveStep::LocalRetention { .. } => "local_retention",
         LiveStep::Roll { .. } => "roll",
+        LiveStep::Fit(_) => "fit",
         LiveStep::Retention { .. } => "retention",
         LiveStep::DeleteRecords { .. } => "delete_records",
     }
@@ -45,7 +74,7 @@ fn kind(way: &LiveWay) -> &'static str {
 
 pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
     let mut report = JsonReport::new(out);
-    for (at, way) in list.ways.iter().enumerate() {
+    for (at, way) in list.ways.iter().enumerate().filter(|it| has_command(it.1)) {
         report.line(&Line::LiveWay(LiveWayLine {
             what: kind(way),
             text: live::what(way),
@@ -55,10 +84,26 @@ pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays
             within_ms: way.within_ms,
             brokers: &way.brokers,
             best: list.best == Some(at),
+            fit: way.fit().map(FitFields::of),
             command: way_command(context, &list.dir, way).arguments(),
         }))?;
     }
     Ok(())
+}
+
+fn has_command(way: &LiveWay) -> bool {
+    way.fit().is_none() || way.request().is_some()
+}
+
+fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
+    let mut table = output::Table::without_headings(&[output::Align::Left; 2]).indented(4);
+    for topic in &fit.topics {
+        table.row(vec![topic.name.clone(), live::fit_topic_text(topic)]);
+    }
+    table.write(out)?;
+    let level = fit.shortened().next().map(|_| format!("The volume then levels off at {}%. ", fit.percent));
+    let choice = "Choose the topics with --except-topic and --also-topic.";
+    output::paragraph(out, 4, format!("{}{} {choice}", level.unwrap_or_default(), live::needed_size_text(fit)))
 }
 
 /// Writes the rows, each with its command. Returns how many are hidden.
@@ -84,6 +129,12 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays
             let (what, risk) = (sentence(&live::what(way)), risk_style(class).paint(capitalized(risk)));
             writeln!(out)?;
             output::paragraph(out, 2, what)?;
+            if let Some(fit) = way.fit() {
+                write_fit(out, fit)?;
+            }
+            if !has_command(way) {
+                return Ok(());
+            }
             let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
             output::paragraph(out, 4, format!("{risk}. Frees {size} {when}. Affects {brokers}."))?;
             let command = way_command(context, &list.dir, way);

@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use crate::log::UsageKind;
 use crate::ops::volumes::growable::growable;
-use crate::plan::volumes::{DirProblem, DirState, Forecast, GrowthSource, Pressure, VolumeRow};
-use crate::present::pressure::cause_fields;
+use crate::plan::volumes::{Cause, DirProblem, DirState, Forecast, GrowthSource, Pressure, VolumeRow};
+use crate::present::pressure::{cause_fields, outlook_name};
 use crate::terms::Timestamp;
 
 /// A log dir and its volume; all sizes in bytes.
@@ -70,12 +70,43 @@ pub(crate) struct VolumeLine {
     /// What grows fastest on a volume that is filling, or else takes the most of one that is nearly full.
     pub(crate) filled_by: Option<&'static str>,
     pub(crate) filled_by_topic: Option<String>,
+    filled_by_path: Option<String>,
     /// The sum of `retention.bytes` over the volume's replicas, if it exceeds `total`.
     pub(crate) excess_limits: Option<u64>,
+    projection: Option<ProjectionFields>,
+}
+
+/// Where the volume is heading while Kafka serves it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct ProjectionFields {
+    outlook: &'static str,
+    full_in_seconds: Option<u64>,
+    level_bytes: Option<u64>,
+    level_percent: Option<u64>,
+    level_in_seconds: Option<u64>,
+    /// How far the outlook reaches, and the used bytes by then.
+    horizon_seconds: u64,
+    horizon_bytes: u64,
+}
+
+impl ProjectionFields {
+    fn of(forecast: &Forecast) -> Self {
+        let (level_bytes, level_in_seconds) = forecast.outlook.level().unzip();
+        Self {
+            outlook: outlook_name(forecast.outlook),
+            full_in_seconds: forecast.outlook.full_in(),
+            level_bytes,
+            level_percent: level_bytes.map(|it| forecast.percent(it)),
+            level_in_seconds,
+            horizon_seconds: forecast.view_s,
+            horizon_bytes: forecast.final_usage(),
+        }
+    }
 }
 
 impl VolumeLine {
-    pub(crate) fn of(row: &VolumeRow, forecast: Option<Forecast>, pressure: Option<&Pressure>) -> Self {
+    pub(crate) fn of(row: &VolumeRow, pressure: Option<&Pressure>, full_at: u64, is_stopped: bool) -> Self {
+        let served = pressure.filter(|it| it.is_served);
         let tight = pressure.filter(|it| it.is_tight());
         let share = tight.and_then(|it| it.fastest().or_else(|| it.largest()));
         let (filled_by, topic) = share.map(|it| cause_fields(&it.cause)).unzip();
@@ -118,8 +149,9 @@ impl VolumeLine {
             dirs: facts.usage.logs.len() as u64,
             segments: facts.usage.logs.iter().map(|log| log.segments).sum(),
             imbalance_percent: row.imbalance,
-            rate_now: forecast.map(|it| it.bytes_per_s),
-            full_in_s: forecast.and_then(|it| it.full_in),
+            rate_now: pressure.filter(|_| !is_stopped).map(|_| served.map_or(0, Pressure::bytes_per_s)),
+            full_in_s: served.and_then(|it| it.forecast.proved.lasts(it.space.free_below(full_at))),
+            projection: served.map(|it| ProjectionFields::of(&it.forecast)),
             rate_10m: rates[0],
             rate_24h: rates[1],
             rate_10m_source: sources[0],
@@ -130,6 +162,8 @@ impl VolumeLine {
             growable: growable(row),
             filled_by,
             filled_by_topic: topic.flatten(),
+            filled_by_path: share
+                .and_then(|it| if let Cause::File(path) = &it.cause { Some(path.display().to_string()) } else { None }),
             excess_limits: pressure.and_then(|it| it.excess_limits),
         }
     }

@@ -1,8 +1,6 @@
 //! The text of `volumes`.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
-use std::path::PathBuf;
 
 use super::{Report as _, TextReport};
 use crate::cli::output::{self, Align, Style, Table};
@@ -11,7 +9,7 @@ use crate::plan::balance::is_uneven;
 use crate::plan::volumes::{DirState, Pressure, VolumeReport, VolumeRow};
 use crate::present::pressure::worst_text;
 use crate::present::text::{bytes, plural};
-use crate::present::volumes::{Load, NEARLY_FULL};
+use crate::present::volumes::NEARLY_FULL;
 use crate::present::{cleanup, volumes};
 use crate::terms::{CommandLine, GlobalOptions};
 
@@ -22,14 +20,14 @@ const SUGGESTED_SHARE_DIVISOR: u64 = 20;
 pub(crate) fn write_volumes(
     out: &mut dyn Write,
     dirs: &[(&VolumeRow, Vec<Finding>)],
-    loads: &BTreeMap<PathBuf, Load>,
     pressures: &[Pressure],
+    is_stopped: bool,
 ) -> io::Result<()> {
     let worst = |findings: &[Finding]| findings.iter().map(|finding| finding.severity).max();
     let rows: Vec<&VolumeRow> = dirs.iter().map(|(row, _)| *row).collect();
     let troubled = dirs.iter().filter(|(_, findings)| worst(findings) > Some(Severity::Routine));
     let troubled: Vec<&VolumeRow> = troubled.map(|(row, _)| *row).collect();
-    let filling = worst_text(&rows, pressures, loads);
+    let filling = worst_text(&rows, pressures);
     let style = match dirs.iter().filter_map(|(_, findings)| worst(findings)).max() {
         None | Some(Severity::Routine) if filling.is_some() => Style::Warning,
         None | Some(Severity::Routine) => Style::Good,
@@ -46,7 +44,7 @@ pub(crate) fn write_volumes(
     write_overview(out, &rows)?;
     let mut hidden = 0;
     for (row, findings) in dirs {
-        write_contents(out, row, loads.get(&row.facts.dir).copied())?;
+        write_contents(out, row, pressures.iter().find(|it| it.holds(&row.facts.dir)), is_stopped)?;
         for finding in findings {
             if finding.severity > Severity::Routine || is_nearly_full(row) || output::verbose() {
                 let mut finding = finding.clone();
@@ -100,7 +98,12 @@ fn write_overview(out: &mut dyn Write, rows: &[&VolumeRow]) -> io::Result<()> {
     table.write(out)
 }
 
-fn write_contents(out: &mut dyn Write, row: &VolumeRow, load: Option<Load>) -> io::Result<()> {
+fn write_contents(
+    out: &mut dyn Write,
+    row: &VolumeRow,
+    pressure: Option<&Pressure>,
+    is_stopped: bool,
+) -> io::Result<()> {
     let facts = &row.facts;
     let mount = facts.fs_type.as_ref().zip(facts.mount_point.as_ref());
     let mount = mount.map(|(fs, path)| format!(" ({fs}, mounted on {})", path.display()));
@@ -122,7 +125,7 @@ fn write_contents(out: &mut dyn Write, row: &VolumeRow, load: Option<Load>) -> i
         output::paragraph(out, 2, output::warning(text))?;
     }
     if has_own_volume {
-        output::paragraph(out, 2, output::lines(volumes::growth(row, load)))?;
+        output::paragraph(out, 2, output::lines(volumes::growth(row, pressure, is_stopped)))?;
     }
     for sentence in volumes::details(row) {
         output::detail(out, format!("  {sentence}"))?;

@@ -8,6 +8,7 @@ use crate::ops::Context;
 use crate::ops::admin::next_step::change_step;
 use crate::plan::AdminRequest;
 use crate::plan::cleanup::Inflow;
+use crate::present::cleanup::live::kept_remark;
 use crate::present::text::bytes;
 
 const SLOW_PRODUCERS: &str = "slow_producers";
@@ -55,7 +56,10 @@ pub(crate) async fn limit_topic(context: &Context, client: &Client, inflow: &Inf
         reset: Vec::new(),
     };
     trial(context, client, &request).await?;
-    let action =
-        format!("limit each partition of {topic} to {}, beyond which Kafka deletes its oldest records", bytes(limit));
+    let action = format!(
+        "limit each partition of {topic} to {}{}, beyond which Kafka deletes its oldest records",
+        bytes(limit),
+        kept_remark(inflow.seconds_in(limit))
+    );
     Some(change_step(context, &action, request, LIMIT_TOPIC))
 }

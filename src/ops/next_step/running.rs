@@ -16,16 +16,18 @@ use crate::ops::cleanup::{files_request, is_served, live_ways, was_cleaned_up, w
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::repeated_options;
-use crate::ops::volumes::pressure::{pressure_on, pressures};
+use crate::ops::volumes::pressure::pressures;
 use crate::plan::ChangeRequest;
-use crate::plan::cleanup::{Inflow, LiveStep, LiveWays};
+use crate::plan::cleanup::{Inflow, LiveStep, LiveWay, LiveWays};
 use crate::plan::preflight::ProblemKind;
-use crate::plan::volumes::{Cause, Pressure};
+use crate::plan::volumes::Cause;
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
 use crate::present::findings::code_name;
-use crate::present::text::sentence;
+use crate::present::text::{bytes, sentence};
 use crate::terms::CommandLine;
+
+const MAKE_IT_FIT: &str = "make_it_fit";
 
 impl Advisor<'_> {
     /// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
@@ -81,18 +83,16 @@ impl Advisor<'_> {
         first
     }
 
-    /// Returns the step for the served volume of `dir`: a quota if time is short, then the best row, then a size limit.
+    /// Returns the step for the served volume of `dir`: the best row, or else a size limit. A quota can come first.
     fn relieve(&mut self, dir: &Path) -> Proposal {
         let (context, host) = (&self.context, self.host);
         let ways = match live_ways(context, host, dir, None) {
             Ok(ways) => ways,
             Err(error) => return Proposal::outside(&error),
         };
-        let filling = pressure_on(context, host, dir).filter(is_filled_by_producers);
+        let filling = Some(&ways.pressure).filter(|it| it.fastest().is_some_and(|it| it.cause.topic().is_some()));
         let on_cluster = filling.and_then(|pressure| {
-            let inflow = &Inflow::of(&pressure).among(&pressures(context, host));
-            let quota = needs_quota(&pressure, &ways)
-                .then(|| self.ask(async |client| slow_producers(context, client, inflow).await));
+            let inflow = &Inflow::of(pressure).among(&pressures(context, host));
             // While there is time, a limit is proposed only if it deletes nothing yet on any broker. The time that a
             // quota or a cleanup of the topic buys does not count, because neither ends the growth.
             let limit = async |client: &Client| {
@@ -104,11 +104,20 @@ impl Advisor<'_> {
                 (is_due || trial(context, client, request).await?.live()?.loss.records == Some(0)).then_some(found)
             };
             let is_calm = ways.best.is_none() && ways.pending == 0;
-            quota.flatten().or_else(|| is_calm.then(|| self.ask(limit)).flatten())
+            let limit = is_calm.then(|| self.ask(limit)).flatten();
+            let has_limit = limit.is_some() || ways.best_way().is_some_and(LiveWay::is_limit);
+            let quota = needs_quota(&ways, has_limit)
+                .then(|| self.ask(async |client| slow_producers(context, client, inflow).await));
+            quota.flatten().or(limit)
         });
         let found = on_cluster.map(Proposal::from).or_else(|| self.for_ways(&ways));
         found.unwrap_or_else(|| {
-            no_space(format!("Enlarge the volume, or choose what to free: {}", self.list_command(&ways)))
+            let size = ways.ways.iter().find_map(LiveWay::fit).map(|it| format!(" to {}", bytes(it.needed_size)));
+            let first = match ways.pressure.fastest().map(|it| &it.cause) {
+                Some(Cause::File(path)) => format!("Stop what writes to {}", path.display()),
+                _ => format!("Enlarge the volume{}", size.unwrap_or_default()),
+            };
+            no_space(format!("{first}, or choose what to free: {}", self.list_command(&ways)))
         })
     }
 
@@ -135,10 +144,9 @@ impl Advisor<'_> {
             let text = format!("Wait. {pending} Then check again: {}", CommandLine::status().with(&options));
             return Some(NextStep::outside(Some(NextStep::FREEING_SPACE), text).into());
         };
-        let filling = pressure_on(&self.context, self.host, &ways.dir).filter(|it| it.fastest().is_some());
-        // A size limit also ends the growth.
-        let is_limit = matches!(way.action, LiveStep::Retention { .. } | LiveStep::LocalRetention { .. });
-        let lasts = filling.filter(|_| !is_limit).and_then(|it| lasts_text(&Inflow::of(&it), ways.pending + way.freed));
+        let inflow = (ways.pressure.fastest().is_some() && !way.is_limit()).then(|| Inflow::of(&ways.pressure));
+        let files = if way.loses_records() { 0 } else { way.freed };
+        let lasts = inflow.and_then(|it| lasts_text(&it.without_files(files), way.freed - files));
         let action = live::action(way) + &lasts.map(|it| format!(" and {it}")).unwrap_or_default();
         if let LiveStep::Files(files) = &way.action {
             let mut proposal = self.propose(files_request(&ways.dir, files), &action, None)?;
@@ -161,7 +169,7 @@ impl Advisor<'_> {
             let what = sentence(&live::what(way));
             return Some(no_space(format!("{what} krescue cannot plan that yet. This shows why: {command}")));
         }
-        let code = code_name(FindingCode::NoSpace);
+        let code = way.fit().map_or_else(|| code_name(FindingCode::NoSpace), |_| MAKE_IT_FIT.to_owned());
         Some(change_step(context, &action, request, &code).into())
     }
 
@@ -181,18 +189,15 @@ fn no_space(text: String) -> Proposal {
     NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into()
 }
 
-fn is_filled_by_producers(pressure: &Pressure) -> bool {
-    pressure.fastest().is_some_and(|it| matches!(it.cause, Cause::Topic(_) | Cause::DeadCleaner(_)))
-}
-
-/// Checks whether the freed space would come too late or not last. Deleting a file is faster than setting a quota.
-fn needs_quota(pressure: &Pressure, ways: &LiveWays) -> bool {
+/// Checks whether the remedy would come too late, or is no limit and would not last. Deleting a file is faster than
+/// setting a quota.
+fn needs_quota(ways: &LiveWays, has_limit: bool) -> bool {
+    let pressure = &ways.pressure;
     let (inflow, best) = (Inflow::of(pressure), ways.best_way());
     if best.is_some_and(|it| it.request().is_none() && (it.is_harmless() || inflow.topic().is_none())) {
         return false;
     }
-    let delay_ms = best.and_then(|it| it.within_ms).unwrap_or(ways.pending_ms);
-    let is_late = pressure.full_in.is_some_and(|it| it <= delay_ms / 1000 * 2);
-
-    is_late || pressure.is_soon_full() && inflow.is_short(ways.pending + best.map_or(0, |it| it.freed))
+    let delay_s = best.and_then(|it| it.within_ms).map_or(pressure.projection.delay_s(), |ms| ms / 1000);
+    let is_late = pressure.full_in().is_some_and(|it| it <= delay_s.saturating_mul(2));
+    is_late || !has_limit && pressure.is_soon_full() && inflow.is_short(ways.pending + best.map_or(0, |it| it.freed))
 }

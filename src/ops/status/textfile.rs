@@ -6,6 +6,7 @@ use super::StatusReport;
 use super::crash_cost::crash_costs;
 use crate::disk::files;
 use crate::host::Host;
+use crate::ops::volumes::pressure::pressures;
 use crate::ops::{Context, ErrorCode, OpError};
 
 use crate::present::status::prometheus::{Subject, metrics};
@@ -27,6 +28,7 @@ pub(crate) fn write_metrics(context: &Context, host: &Host, report: &StatusRepor
         cluster_id: host.identity.cluster_id.as_deref(),
         presence: host.presence.summary(),
         now: context.now,
+        volumes: pressures(context, host),
         crash_costs: crash_costs(context, host, &report.facts),
     };
     let text = metrics(&report.status, &subject);

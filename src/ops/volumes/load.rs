@@ -1,52 +1,37 @@
-//! Lists the replicas of each volume, and measures how fast they grow.
+//! Lists the replicas of each volume, with the sizes and times of their segments.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use crate::disk::{DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
 use crate::format::time_index;
 use crate::host::Host;
 use crate::log::UsageKind;
-use crate::ops::clock;
-use crate::plan::volumes::BURST_PERIOD_S;
-use crate::plan::volumes::{Cause, LoadMeter, MIN_MEASURED_MS, Pressure, ReplicaLoad, SegmentTimes, SpaceFacts};
+use crate::plan::volumes::{Cause, MIN_WRITING_MS, RecordTimes, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
-/// The number of intervals. One that holds a retention pass is left out of the volume's rate.
-const INTERVALS: u32 = 6;
-/// A served replica without a write for this many ms does not grow.
-const IDLE_MS: u64 = 10_000;
-/// A quota can pause a client for this many ms after one large request.
-const THROTTLED_IDLE_MS: u64 = 300_000;
-/// Any other replica was growing if it was written this many ms before the last write to its volume.
-const STOPPED_IDLE_MS: u64 = 600_000;
-/// A segment that was written this many ms after its newest record is a copy of old records.
-const CATCH_UP_LAG_MS: i64 = 600_000;
 /// Kafka writes its high watermarks this often by default, in ms.
 const CHECKPOINT_MS: i64 = 5_000;
-/// Slower growth outside the segments is noise from indexes, checkpoints and the metadata log, in bytes per second.
-const MIN_OTHER_RATE: u64 = 16 << 10;
+/// Kafka has forgotten a deleted or temporary file that has not changed for this many ms.
+const FORGOTTEN_MS: i64 = 660_000;
+/// A file system that allocates this many bytes more than a segment has will take them back.
+const MIN_PREALLOCATED: u64 = 64 << 10;
 
-/// Where a replica's files are.
-pub(super) struct ReplicaDir {
-    path: PathBuf,
-    mtime_ns: i64,
+/// What is needed to read the size of a partition dir again.
+struct ReplicaDir {
+    kind: UsageKind,
+    stat: FileStat,
+    /// The name and the state of the newest `.log`.
+    active: Option<(String, FileStat)>,
     /// `None` for a stale dir and for the metadata log.
-    pub(super) partition: Option<TopicPartition>,
+    partition: Option<TopicPartition>,
 }
 
-/// A volume with its replicas. `places` and `replicas` have the same order.
-pub(super) struct VolumeLoad {
-    dirs: Vec<PathBuf>,
-    space: SpaceFacts,
-    pub(super) is_served: bool,
-    pub(super) places: Vec<ReplicaDir>,
-    pub(super) replicas: Vec<ReplicaLoad>,
-    other_rate: Option<u64>,
-    /// The bytes per second to which krescue has limited each producer.
-    quota: Option<u64>,
+/// A volume with its replicas. `dirs` has the same order as those.
+pub(super) struct ListedVolume {
+    pub(super) load: VolumeLoad,
+    dirs: Vec<ReplicaDir>,
 }
 
 /// Returns the size and the free space of the volume of `dir`.
@@ -61,9 +46,8 @@ pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
     })
 }
 
-impl VolumeLoad {
-    /// Lists the log dirs, and estimates the rates from the times of the segments.
-    pub(super) fn list(host: &Host, now: Timestamp, quota: Option<u64>) -> Vec<Self> {
+impl ListedVolume {
+    pub(super) fn all(host: &Host, now: Timestamp, quota: Option<u64>) -> Vec<Self> {
         let mut by_volume: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
         for dir in &host.log_dirs {
             if let Ok(volume) = Volume::of(dir) {
@@ -72,20 +56,16 @@ impl VolumeLoad {
         }
         let presence = &host.presence;
         let of = |dirs: Vec<PathBuf>| {
-            let mut volume = Self {
-                space: space_of(dirs.first()?)?,
+            let load = VolumeLoad {
                 is_served: !presence.is_down() && dirs.iter().any(|it| !presence.is_offline(it)),
-                dirs: dirs.clone(),
-                places: Vec::new(),
-                replicas: Vec::new(),
-                other_rate: Some(0),
                 quota,
+                replicas: Some(Vec::new()),
+                ..VolumeLoad::new(dirs.clone(), space_of(dirs.first()?)?, now)
             };
+            let mut volume = Self { load, dirs: Vec::new() };
             if dirs.iter().any(|dir| volume.add_dir(host.disk(), dir).is_err()) {
-                // The unread part may be the cause, so none is named.
-                (volume.places, volume.replicas, volume.other_rate) = (Vec::new(), Vec::new(), None);
+                volume.load.replicas = None;
             }
-            volume.estimate(host.disk(), now);
             Some(volume)
         };
         by_volume.into_values().filter_map(of).collect()
@@ -97,8 +77,8 @@ impl VolumeLoad {
             it.stat.kind == EntryKind::Dir && (it.stat.device == device || pool_of(&dir.join(&it.name)) == pool_of(dir))
         };
         let entries = disk.list(dir)?;
-        let checkpoint = entries.iter().find(|it| !self.is_served && it.name == HIGH_WATERMARK_CHECKPOINT);
-        let stop = checkpoint.map(|it| Timestamp(modified(it).0.saturating_add(CHECKPOINT_MS)));
+        let checkpoint = entries.iter().find(|it| !self.load.is_served && it.name == HIGH_WATERMARK_CHECKPOINT);
+        let checkpoint = checkpoint.map(|it| modified(&it.stat));
         for entry in entries.into_iter().filter(is_here) {
             let (name, path) = (DirName::parse(&entry.name), dir.join(&entry.name));
             let kind = UsageKind::of_dir(&name);
@@ -113,252 +93,132 @@ impl VolumeLoad {
                 listed => listed?,
             };
             let partition = partition.filter(|_| kind != UsageKind::Metadata);
-            let mut replica = replica_of(cause, kind, &files);
-            replica.segments.retain(|_| partition.is_some());
-            let place = ReplicaDir { path, mtime_ns: entry.stat.mtime_ns, partition };
-            if let Some(stop) = stop {
-                place.date_before_repairs(disk, &mut replica, stop);
+            let mut place = ReplicaDir { kind, stat: entry.stat, active: None, partition };
+            let mut replica = ReplicaLoad::new(path, cause);
+            place.count(&mut replica, &files, self.load.now);
+            if let Some(checkpoint) = checkpoint {
+                date_before_repairs(&mut replica, checkpoint);
             }
-            self.replicas.push(replica);
-            self.places.push(place);
+            self.load.replicas.get_or_insert_default().push(replica);
+            self.dirs.push(place);
         }
         Ok(())
     }
 
-    fn estimate(&mut self, disk: &dyn Storage, now: Timestamp) {
-        let (until, idle_ms) = match self.replicas.iter().filter_map(ReplicaLoad::written_at).max() {
-            Some(last) if !self.is_served => (last, STOPPED_IDLE_MS),
-            _ => (now, self.quota.map_or(IDLE_MS, |_| THROTTLED_IDLE_MS)),
-        };
-        for (place, replica) in self.places.iter().zip(&mut self.replicas) {
-            replica.until = until.max(replica.written_at().unwrap_or(until));
-            // Many quiet logs have only an active segment, so those are read only in an emergency.
-            if self.is_served && (self.quota.is_some() || replica.segments.len() > 1) {
-                place.date_remainder(disk, replica, idle_ms);
-            }
-            replica.bytes_per_s = replica.recent_rate(idle_ms).unwrap_or(0);
-        }
+    /// Returns the current and the future replicas of the topics.
+    pub(super) fn replicas(&mut self) -> impl Iterator<Item = (&TopicPartition, &mut ReplicaLoad)> {
+        let all = self.dirs.iter().zip(self.load.replicas_mut());
+        all.filter_map(|(dir, replica)| Some((dir.partition.as_ref()?, replica)))
     }
 
-    /// Dates what replicas fetched in their last catch-up by its records, so that only the producers' writes are growth.
-    pub(super) fn date_catch_ups(&mut self, disk: &dyn Storage, is_behind: impl Fn(&TopicPartition) -> bool) {
-        let all = self.places.iter().zip(&mut self.replicas);
-        for (place, replica) in all.filter(|it| it.0.partition.as_ref().is_some_and(&is_behind)) {
-            let mut copies = 0;
-            // The time index of the active segment is preallocated, so its end says nothing.
-            for segment in replica.segments.iter_mut().rev().skip(1) {
-                let limit = segment.written_at.0.saturating_sub(CATCH_UP_LAG_MS);
-                let Some(at) = place
-                    .record_times(disk, segment.base_offset)
-                    .map(|it| it.1)
-                    .filter(|it| (1..limit).contains(&it.0))
-                else {
-                    break;
-                };
-                segment.written_at = at;
-                copies += 1;
-            }
-            if copies > 0 {
-                replica.segments.pop();
-                replica.begun = None;
-                replica.bytes_per_s = replica.recent_rate(u64::MAX).unwrap_or(0).min(replica.bytes_per_s);
+    /// Reads the sizes and the free space again. A dir is listed only if its entries have changed.
+    pub(super) fn refresh(&mut self, now: Timestamp) {
+        for (dir, replica) in self.dirs.iter_mut().zip(self.load.replicas_mut()) {
+            if dir.refresh(replica, now).is_err_and(|it| it.is_not_found()) && !replica.path.exists() {
+                dir.count(replica, &[], now);
             }
         }
-    }
-
-    pub(super) fn pressure(&self) -> Pressure {
-        Pressure {
-            is_throttled: self.quota.is_some(),
-            ..Pressure::of(self.dirs.clone(), self.space, &self.replicas, self.other_rate)
-        }
-    }
-
-    fn tails(&self) -> Vec<Option<u64>> {
-        let replicas = self.places.iter().zip(&self.replicas);
-        replicas.map(|(place, it)| place.bytes_from(it.segments.last()?.base_offset)).collect()
-    }
-
-    /// Takes the rates from the tails at the start and in the middle of a watch. `total` is the rate of the whole volume.
-    ///
-    /// Only steady writes replace the estimate. A quota makes them come in rare bursts, so it bounds the estimate,
-    /// and the watch can only raise that.
-    fn set_rates(&mut self, earlier: &[Vec<Option<u64>>], elapsed: Duration, total: u64) {
-        let [start, middle] = earlier else { return };
-        let ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX).max(1);
-        let tails = start.iter().zip(middle).zip(self.tails());
-        let halves = tails
-            .map(|((start, middle), end)| Some(((*middle)?.checked_sub((*start)?)?, end?.checked_sub((*middle)?)?)));
-        let halves: Vec<(u64, u64)> = halves.map(Option::unwrap_or_default).collect();
-        let mut by_cause: BTreeMap<Cause, [u64; 3]> = BTreeMap::new();
-        for (replica, grown) in self.replicas.iter_mut().zip(&halves) {
-            replica.bytes_per_s = replica.bytes_per_s.max((grown.0 + grown.1) / BURST_PERIOD_S);
-            let [first, second, estimate] = by_cause.entry(replica.cause.clone()).or_default();
-            *first += grown.0;
-            *second += grown.1;
-            *estimate += replica.bytes_per_s;
-        }
-        for (replica, grown) in self.replicas.iter_mut().zip(&halves) {
-            let [first, second, estimate] = by_cause.get(&replica.cause).copied().unwrap_or_default();
-            let quota = self.quota.filter(|_| !replica.cause.is_copy());
-            if let Some(quota) = quota.filter(|it| *it < estimate) {
-                replica.bytes_per_s = replica.bytes_per_s.saturating_mul(quota) / estimate;
-            }
-            if first.min(second) > first.max(second) / 4 {
-                let least = quota.map_or(0, |_| replica.bytes_per_s);
-                replica.bytes_per_s = least.max((grown.0 + grown.1).saturating_mul(1000) / ms);
-            }
-        }
-        // A file system allocates ahead of the writes, so only a clear excess counts.
-        let kafka = halves.iter().map(|it| it.0 + it.1).sum::<u64>().saturating_mul(1000) / ms;
-        let other = total.saturating_sub(kafka);
-        if other > kafka.max(MIN_OTHER_RATE) && !self.places.iter().any(ReplicaDir::is_being_cleaned) {
-            self.other_rate = self.other_rate.map(|_| other);
-        }
+        self.load.space = self.load.dirs.first().and_then(|dir| space_of(dir)).unwrap_or(self.load.space);
+        self.load.now = now;
     }
 }
 
 impl ReplicaDir {
-    /// Returns the current size of the segments from `base_offset` on. The dir is listed only if its entries have changed.
-    fn bytes_from(&self, base_offset: i64) -> Option<u64> {
-        if RealStorage.stat(&self.path).ok()?.mtime_ns == self.mtime_ns {
-            let active = self.path.join(format!("{base_offset:020}.log"));
-            return Some(written(&RealStorage.stat(&active).ok()?));
-        }
-        let files = RealStorage.list(&self.path).ok()?;
-        let later = files.iter().filter_map(segment_of).filter(|it| it.base_offset >= base_offset);
-        Some(later.map(|it| it.bytes).sum())
-    }
-
-    /// Restores the times that a cleanup or a recovery has changed since the broker's `stop`.
-    fn date_before_repairs(&self, disk: &dyn Storage, replica: &mut ReplicaLoad, stop: Timestamp) {
-        // The stop is only known to within one checkpoint, so it gives no rate for files that were written faster.
-        let checkpoint = Timestamp(stop.0 - CHECKPOINT_MS);
-        let oldest = replica.begun.or(replica.segments.first().map(|it| it.written_at));
-        let latest =
-            if oldest.is_some_and(|it| checkpoint.0.saturating_sub(it.0) < CHECKPOINT_MS) { checkpoint } else { stop };
-        // Trimming a torn tail is no write of a producer.
-        let mut newest = replica.segments.iter_mut().rev().filter(|it| it.bytes > 0);
-        if let Some(last) = newest.next()
-            && newest.next().is_none_or(|it| it.written_at <= latest)
-        {
-            last.written_at = last.written_at.min(latest);
-        }
-        // A recovery deletes the snapshot that showed when the oldest remaining segment began.
-        if let [first, _, ..] = *replica.segments.as_slice()
-            && first.base_offset > 0
-            && stop.0.abs_diff(first.written_at.0) <= STOPPED_IDLE_MS
-            && let Some((oldest, newest)) = self.record_times(disk, first.base_offset)
-            && oldest < newest
-        {
-            let begun = first.written_at.0.saturating_sub_unsigned(newest.0.abs_diff(oldest.0));
-            replica.begun = replica.begun.max(Some(Timestamp(begun)));
-        }
-    }
-
-    /// Dates what a cleanup has left by its records. A startup deletes the snapshot that showed when it began, which
-    /// would spread its bytes over the whole life of the partition.
-    fn date_remainder(&self, disk: &dyn Storage, replica: &mut ReplicaLoad, idle_ms: u64) {
-        let Some(first) = replica.recent_remainder(idle_ms) else {
-            return;
-        };
-        let Some((oldest, newest)) = self.record_times(disk, first.base_offset) else {
-            return;
-        };
-        let is_active = replica.segments.len() == 1;
-        let newest = if is_active { first.written_at } else { newest };
-        let lag = first.written_at.0.saturating_sub(newest.0);
-        if (1..newest.0).contains(&oldest.0) && lag <= CATCH_UP_LAG_MS {
-            let (begun, rate) = (replica.begun, replica.recent_rate(idle_ms));
-            replica.begun = Some(Timestamp(oldest.0.saturating_add(lag)));
-            if replica.recent_rate(idle_ms) < rate {
-                replica.begun = begun;
+    /// Sets the sizes and the times of `replica` from its `files`.
+    fn count(&mut self, replica: &mut ReplicaLoad, files: &[Listed], now: Timestamp) {
+        (replica.bytes, replica.stale_bytes, replica.returning) = (0, 0, 0);
+        let is_recent = |stat: &FileStat| now.0.saturating_sub(stat.changed_ns / 1_000_000) < FORGOTTEN_MS;
+        let (mut logs, mut starts) = (Vec::new(), Vec::new());
+        for file in files {
+            let (name, stat) = (PartitionFile::parse(&file.name), &file.stat);
+            let kind = self.kind.of_file(&name);
+            match kind {
+                UsageKind::Foreign => {}
+                _ if kind == self.kind => replica.bytes += stat.allocated,
+                _ => replica.stale_bytes += stat.allocated,
+            }
+            replica.returning += match kind {
+                UsageKind::DeleteDirs if is_recent(&self.stat) => stat.allocated,
+                UsageKind::DeletedFiles | UsageKind::CleanedFiles if is_recent(stat) => stat.allocated,
+                _ if name.is_log() => preallocated(stat),
+                _ => 0,
+            };
+            // Kafka writes a snapshot when it begins a segment, and `partition.metadata` before the first one.
+            match name {
+                PartitionFile::Segment { offset, kind: FileKind::Log } => logs.push((offset.0, file)),
+                PartitionFile::Segment { offset, kind: FileKind::Snapshot } => {
+                    starts.push((Some(offset.0), modified(stat)))
+                }
+                PartitionFile::PartitionMetadata => starts.push((None, modified(stat))),
+                _ => {}
             }
         }
+        logs.order_by_key(|it| it.0);
+        self.active = logs.last().map(|(_, file)| (file.name.clone(), file.stat));
+        logs.retain(|_| self.partition.is_some());
+        replica.segments = logs.iter().map(|(base_offset, file)| segment(*base_offset, &file.stat)).collect();
+        replica.begun = replica.segments.first().and_then(|first| {
+            let own = starts.iter().filter(|it| it.0.is_none_or(|offset| offset == first.base_offset));
+            own.map(|it| it.1).filter(|at| *at < first.written_at).max()
+        });
     }
 
-    /// Reads the first and the last entry of a time index. The last one of an active segment is empty.
-    fn record_times(&self, disk: &dyn Storage, base_offset: i64) -> Option<(Timestamp, Timestamp)> {
-        let path = self.path.join(format!("{base_offset:020}.timeindex"));
-        let last = disk.stat(&path).ok()?.len.checked_sub(time_index::ENTRY_LEN as u64)?;
-        let file = disk.open(&path).ok()?;
-        let read = |position| {
-            let mut entry = [0; time_index::ENTRY_LEN];
-            file.fill(&mut entry, position).ok()?;
-            time_index::decode(&entry).next().map(|it| it.timestamp)
-        };
-        read(0).zip(read(last))
-    }
-
-    fn is_being_cleaned(&self) -> bool {
-        let names = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
-        let mut files = names.map(|it| PartitionFile::parse(&it.file_name().to_string_lossy()));
-        files.any(|it| matches!(it, PartitionFile::Cleaned { .. }))
-    }
-}
-
-/// Watches the served volumes for a few seconds, and replaces the estimated rates.
-pub(super) fn watch(volumes: &mut [VolumeLoad]) {
-    let begun = Instant::now();
-    let served = volumes.iter_mut().filter(|it| it.is_served);
-    let mut watched: Vec<_> = served.map(|it| (vec![it.tails()], LoadMeter::default(), it)).collect();
-    let pause = Duration::from_millis(MIN_MEASURED_MS.unsigned_abs() + 100) / INTERVALS;
-    for round in 0..=INTERVALS {
-        std::thread::sleep(if round == 0 { Duration::ZERO } else { pause });
-        for (tails, meter, volume) in &mut watched {
-            if round == INTERVALS / 2 {
-                tails.push(volume.tails());
-            }
-            if let Some(space) = volume.dirs.first().and_then(|dir| space_of(dir)) {
-                meter.note(clock::now(), space.used());
+    fn refresh(&mut self, replica: &mut ReplicaLoad, now: Timestamp) -> Result<(), DiskError> {
+        let stat = RealStorage.stat(&replica.path)?;
+        // The cleaner's files grow without a change of the entries.
+        if stat.mtime_ns != self.stat.mtime_ns || replica.stale_bytes > 0 {
+            self.stat = stat;
+            let files = RealStorage.list(&replica.path)?;
+            self.count(replica, &files, now);
+        } else if let Some((name, known)) = &mut self.active {
+            let old = std::mem::replace(known, RealStorage.stat(&replica.path.join(name))?);
+            replica.bytes = (replica.bytes + known.allocated).saturating_sub(old.allocated);
+            replica.returning = (replica.returning + preallocated(known)).saturating_sub(preallocated(&old));
+            if let Some(last) = replica.segments.last_mut() {
+                *last = segment(last.base_offset, known);
             }
         }
-    }
-    let elapsed = begun.elapsed();
-    for (before, meter, volume) in watched {
-        let total = meter.forecast(volume.space.free, Vec::new);
-        volume.set_rates(&before, elapsed, total.map_or(0, |it| it.bytes_per_s));
+        Ok(())
     }
 }
 
-/// A preallocated segment is longer than what was written to it.
-fn written(stat: &FileStat) -> u64 {
-    stat.len.min(stat.allocated)
-}
-
-fn modified(file: &Listed) -> Timestamp {
-    Timestamp(file.stat.mtime_ns.div_euclid(1_000_000))
-}
-
-fn segment_of(file: &Listed) -> Option<SegmentTimes> {
-    match PartitionFile::parse(&file.name) {
-        PartitionFile::Segment { offset, kind: FileKind::Log } => {
-            Some(SegmentTimes { base_offset: offset.0, bytes: written(&file.stat), written_at: modified(file) })
-        }
-        _ => None,
+/// Restores the time of the last write, if a recovery has trimmed the log since the broker's last `checkpoint`.
+fn date_before_repairs(replica: &mut ReplicaLoad, checkpoint: Timestamp) {
+    // The stop is only known to within one checkpoint, so it gives no rate for files that were written faster.
+    let oldest = replica.begun.or(replica.segments.first().map(|it| it.written_at));
+    let has_rate = oldest.is_some_and(|it| it.0.saturating_add_unsigned(MIN_WRITING_MS) <= checkpoint.0);
+    let stop = Timestamp(checkpoint.0.saturating_add(if has_rate { CHECKPOINT_MS } else { 0 }));
+    let mut newest = replica.segments.iter_mut().rev().filter(|it| it.bytes > 0);
+    if let Some(last) = newest.next()
+        && newest.next().is_none_or(|it| it.written_at <= stop)
+    {
+        last.written_at = last.written_at.min(stop);
     }
 }
 
-fn replica_of(cause: Cause, kind: UsageKind, files: &[Listed]) -> ReplicaLoad {
-    let mut replica = ReplicaLoad::new(cause);
-    replica.segments = files.iter().filter_map(segment_of).collect();
-    replica.segments.order_by_key(|it| it.base_offset);
-    let first = replica.segments.first().copied();
-    for file in files {
-        let name = PartitionFile::parse(&file.name);
-        match kind.of_file(&name) {
-            UsageKind::Foreign => {}
-            of_file if of_file == kind => replica.bytes += file.stat.allocated,
-            _ => replica.stale_bytes += file.stat.allocated,
-        }
-        // Kafka writes a snapshot when it begins a segment, and `partition.metadata` before the first one.
-        let precedes = |first: SegmentTimes| match name {
-            PartitionFile::Segment { offset, kind: FileKind::Snapshot } => offset.0 == first.base_offset,
-            PartitionFile::PartitionMetadata => true,
-            _ => false,
-        };
-        if first.is_some_and(|it| precedes(it) && modified(file) < it.written_at) {
-            replica.begun = replica.begun.max(Some(modified(file)));
-        }
-    }
-    replica
+/// Reads the first and the last entry of a time index.
+pub(super) fn record_times(replica: &ReplicaLoad, base_offset: i64) -> Option<RecordTimes> {
+    let path = replica.path.join(format!("{base_offset:020}.timeindex"));
+    let stat = RealStorage.stat(&path).ok().filter(|it| it.kind == EntryKind::File)?;
+    let last = stat.len.checked_sub(time_index::ENTRY_LEN as u64)?;
+    let file = RealStorage.open(&path).ok()?;
+    let read = |position| {
+        let mut entry = [0; time_index::ENTRY_LEN];
+        file.fill(&mut entry, position).ok()?;
+        time_index::decode(&entry).next().map(|it| it.timestamp).filter(|it| it.0 > 0)
+    };
+    Some(RecordTimes { oldest: read(0)?, newest: read(last) })
+}
+
+fn preallocated(stat: &FileStat) -> u64 {
+    stat.allocated.saturating_sub(stat.len.saturating_add(MIN_PREALLOCATED))
+}
+
+fn modified(stat: &FileStat) -> Timestamp {
+    Timestamp(stat.mtime_ns.div_euclid(1_000_000))
+}
+
+/// With `log.preallocate`, a segment is longer than what was written to it.
+fn segment(base_offset: i64, stat: &FileStat) -> SegmentTimes {
+    SegmentTimes { base_offset, bytes: stat.len.min(stat.allocated), written_at: modified(stat) }
 }

@@ -2,7 +2,9 @@
 
 pub(crate) mod cluster;
 pub(crate) mod growable;
+mod leaders;
 pub(crate) mod load;
 pub(crate) mod pressure;
 pub(crate) mod usage;
 pub(crate) mod walk;
+mod watch;

@@ -1,6 +1,6 @@
 //! Turns the growth of a volume into decisions: how much to free, from which topic, and how long that lasts.
 
-use crate::plan::volumes::{Cause, Pressure};
+use crate::plan::volumes::{Cause, Curve, Pressure};
 use crate::plan::{AdminRequest, QuotaLimit};
 
 /// A cleanup makes room for this many seconds of growth.
@@ -20,6 +20,8 @@ pub(crate) struct Inflow {
     /// The bytes that a startup and its catch-up write before any new record.
     pub(crate) startup: u64,
     pub(crate) bytes_per_second: u64,
+    /// The future of the volume if all rates go on. A promise must not count on their end.
+    pub(crate) curve: Curve,
     pub(crate) flood: Option<Flood>,
     /// The size that a partition of the flooding topic can have on the tightest volume of the broker.
     pub(crate) least_share: Option<u64>,
@@ -35,24 +37,25 @@ pub(crate) struct Flood {
     pub(crate) bytes: u64,
     /// The number of its partitions on the volume.
     pub(crate) partitions: u64,
-    pub(crate) is_growing: bool,
+    pub(crate) bytes_per_second: u64,
 }
 
 impl Inflow {
     pub(crate) fn of(pressure: &Pressure) -> Self {
-        let other = pressure.shares.iter().find(|it| it.cause == Cause::OtherFiles);
+        let topics = pressure.shares.iter().filter(|it| it.cause.topic().is_some());
         Self {
             total: pressure.space.used().saturating_add(pressure.space.free),
             free: pressure.space.free,
             startup: 0,
-            bytes_per_second: pressure.bytes_per_s.saturating_sub(other.map_or(0, |it| it.bytes_per_s)),
+            bytes_per_second: topics.map(|it| it.bytes_per_s).sum(),
+            curve: pressure.forecast.sustained.clone(),
             growers: pressure.growers(),
             least_share: None,
             flood: pressure.flood().map(|(topic, share)| Flood {
                 topic: topic.to_owned(),
                 bytes: share.bytes,
                 partitions: share.partitions,
-                is_growing: share.bytes_per_s > 0,
+                bytes_per_second: share.bytes_per_s,
             }),
         }
     }
@@ -70,9 +73,7 @@ impl Inflow {
 
     /// Returns the bytes to free so that the volume has room for an hour.
     pub(crate) fn wanted(&self) -> u64 {
-        let hour = self.bytes_per_second.saturating_mul(GOAL_SECONDS);
-        let room = hour.saturating_add(self.startup).min(self.total);
-        room.saturating_sub(self.free)
+        self.curve.shortage(self.free, self.startup, GOAL_SECONDS).min(self.total.saturating_sub(self.free))
     }
 
     /// Returns how much to free if `most` is possible. If even that is short, the hour is one of slowed producers.
@@ -82,10 +83,22 @@ impl Inflow {
         self.wanted().min(most).min(limit)
     }
 
-    /// Returns the seconds until the volume is full once it has gained `freed` bytes, or `None` if it does not grow.
+    /// Returns the seconds until the volume is full once it has gained `freed` bytes, or `None` if it does not fill.
+    /// They count as the oldest records, which is the worst case: the topic then grows back to its limits.
     pub(crate) fn lasts(&self, freed: u64) -> Option<u64> {
         let room = self.free.saturating_add(freed).saturating_sub(self.startup);
-        room.checked_div(self.bytes_per_second)
+        self.curve.without_oldest(freed).lasts(room)
+    }
+
+    /// Returns the same after `bytes` were freed for good, as by deleting a file that is not Kafka's.
+    pub(crate) fn without_files(&self, bytes: u64) -> Self {
+        Self { free: self.free.saturating_add(bytes), ..self.clone() }
+    }
+
+    /// Returns the seconds of the flood that a partition holds in `bytes`.
+    pub(crate) fn seconds_in(&self, bytes: u64) -> Option<u64> {
+        let flood = self.flood.as_ref()?;
+        bytes.saturating_mul(flood.partitions).checked_div(flood.bytes_per_second)
     }
 
     /// Checks whether the producers must slow down, because `freed` bytes are soon used up.
@@ -105,7 +118,7 @@ impl Inflow {
 
     /// Returns that topic if it was still being written to.
     pub(crate) fn growing_topic(&self) -> Option<&str> {
-        self.topic().filter(|_| self.flood.iter().any(|it| it.is_growing))
+        self.topic().filter(|_| self.flood.iter().any(|it| it.bytes_per_second > 0))
     }
 
     /// Returns the rate at which one client needs an hour for the reserve, or for the free space if that is more.
@@ -166,9 +179,15 @@ mod tests {
             free: 50 * GIB,
             startup: 0,
             bytes_per_second: 128 * MIB,
+            curve: Curve::steady(128 * MIB),
             growers: Vec::new(),
             least_share: None,
-            flood: Some(Flood { topic: "bulk".to_owned(), bytes: 800 * GIB, partitions: 10, is_growing: true }),
+            flood: Some(Flood {
+                topic: "bulk".to_owned(),
+                bytes: 800 * GIB,
+                partitions: 10,
+                bytes_per_second: 128 * MIB,
+            }),
         }
     }
 
@@ -194,9 +213,9 @@ mod tests {
     fn a_volume_refills_only_if_it_lasts_less_than_an_hour() {
         let fills = |free, startup| Inflow { free, startup, ..flooded() }.fills_within_goal();
         // An hour at 128 MiB/s takes 450 GiB.
-        assert!(fills(450 * GIB - 1, 0));
+        assert!(fills(449 * GIB, 0));
         assert!(!fills(450 * GIB, 0));
-        assert!(fills(450 * GIB, 1));
+        assert!(fills(450 * GIB, GIB));
         assert!(!Inflow::default().fills_within_goal());
     }
 
@@ -207,12 +226,15 @@ mod tests {
 
     #[test]
     fn the_size_limit_fits_the_tightest_volume() {
-        use crate::plan::volumes::{ReplicaLoad, SpaceFacts};
+        use crate::plan::volumes::{ReplicaLoad, SpaceFacts, VolumeLoad};
         let space =
             SpaceFacts { total: 100 * GIB, free: 30 * GIB, free_root: 30 * GIB, inodes: None, free_inodes: None };
-        let mut replica = ReplicaLoad::new(Cause::Topic("bulk".to_owned()));
+        let mut replica = ReplicaLoad::new("bulk-0".into(), Cause::Topic("bulk".to_owned()));
         replica.bytes = 20 * GIB;
-        let other = Pressure::of(Vec::new(), space, &[replica], Some(0));
+        let other = Pressure::of(&VolumeLoad {
+            replicas: Some(vec![replica]),
+            ..VolumeLoad::new(Vec::new(), space, crate::terms::Timestamp(0))
+        });
         assert_eq!(flooded().among(&[other]).retention_bytes(GIB), Some(24 * GIB));
     }
 }

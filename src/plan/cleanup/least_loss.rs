@@ -10,6 +10,7 @@ use super::{
     CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, MoveDestination, StaleFiles, StaleProof,
 };
 use crate::log::UsageKind;
+use crate::plan::volumes::TopicChoices;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// Everything that can be selected.
@@ -34,9 +35,16 @@ pub(crate) struct Choices {
     pub(crate) rows: Vec<RowName>,
     /// The only topic whose valid records are selected for the amount.
     pub(crate) topic: Option<String>,
+    /// The topics that keep their valid records, and those that may be shortened although they are protected.
+    pub(crate) topics: TopicChoices,
 }
 
 impl Choices {
+    /// Checks whether the operator has kept the valid records of `topic` out of the selection.
+    pub(crate) fn spares(&self, topic: &str) -> bool {
+        self.topic.as_ref().is_some_and(|only| only != topic) || self.topics.get(topic) == Some(&false)
+    }
+
     /// Returns the choices that allow every automatic way.
     pub(crate) fn all(is_lossless: bool) -> Self {
         Self { also: Also::ALL.into(), is_lossless, ..Self::default() }
@@ -558,7 +566,8 @@ mod tests {
         volume.others.inflow = Inflow {
             total: 100,
             bytes_per_second: 1,
-            flood: Some(Flood { topic: "bulk".to_owned(), bytes: 30, partitions: 1, is_growing: true }),
+            curve: crate::plan::volumes::Curve::steady(1),
+            flood: Some(Flood { topic: "bulk".to_owned(), bytes: 30, partitions: 1, bytes_per_second: 1 }),
             ..Inflow::default()
         };
         for (needed, more, rows) in [(5, 5, "bulk-0:2"), (50, 5, "bulk-0:3"), (5, 0, "bulk-0:1")] {

@@ -6,7 +6,10 @@ use super::{Way, WayAction};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::retention::{RetainedLog, is_internal};
-use crate::plan::{AdminRequest, RecordsTo};
+#[cfg(feature = "tui")]
+use crate::plan::volumes::Change;
+use crate::plan::volumes::{Fit, Pressure};
+use crate::plan::{AdminRequest, ChangeRequest, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 
 /// The `segment.ms` that makes Kafka roll the active segments of a topic.
@@ -36,10 +39,14 @@ pub(crate) enum LiveStep {
     Roll {
         topic: String,
     },
+    /// Shortens `retention.ms` of the large topics by the same share.
+    Fit(Fit),
     /// Sets `retention.bytes`.
     Retention {
         topic: String,
         bytes: u64,
+        /// The seconds of records that this keeps, if that is known.
+        kept_s: Option<u64>,
     },
     DeleteRecords {
         partition: TopicPartition,
@@ -60,9 +67,10 @@ pub(crate) struct LiveWay {
 }
 
 /// Everything that frees one volume.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LiveWays {
     pub(crate) dir: PathBuf,
+    pub(crate) pressure: Pressure,
     /// The bytes that the rows are sized for.
     pub(crate) target: u64,
     /// The rows, least loss first.
@@ -87,34 +95,67 @@ impl LiveWays {
 
 impl LiveWay {
     /// Returns its request to the cluster. Files have none, because a cleanup deletes them.
-    pub(crate) fn request(&self) -> Option<AdminRequest> {
+    pub(crate) fn request(&self) -> Option<ChangeRequest> {
         let set = |topic, key: &str, value| AdminRequest::Configs {
             topic,
             set: vec![(key.to_owned(), value)],
             reset: Vec::new(),
         };
-        Some(match self.action.clone() {
+        let request = match self.action.clone() {
             LiveStep::Files(_) => return None,
+            LiveStep::Fit(fit) => {
+                let limit = |seconds: u64| vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
+                let topics: Vec<_> =
+                    fit.shortened().map(|(topic, seconds)| (topic.name.clone(), limit(seconds))).collect();
+                return (!topics.is_empty()).then(|| ChangeRequest::topic_configs(topics));
+            }
             LiveStep::Balance { broker, .. } => AdminRequest::Balance { broker, tolerance: DEFAULT_TOLERANCE },
             LiveStep::Move { partition, broker, to } => {
                 AdminRequest::Move { partition, broker, to: Some(to.display().to_string()) }
             }
             LiveStep::LocalRetention { topic, bytes } => set(topic, "local.retention.bytes", bytes.to_string()),
             LiveStep::Roll { topic } => set(topic, "segment.ms", ROLL_MS.to_string()),
-            LiveStep::Retention { topic, bytes } => set(topic, "retention.bytes", bytes.to_string()),
+            LiveStep::Retention { topic, bytes, .. } => set(topic, "retention.bytes", bytes.to_string()),
             LiveStep::DeleteRecords { partition, before } => {
                 AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) }
             }
-        })
+        };
+        Some(request.into())
+    }
+
+    /// Adds its effect on the volume to `change`.
+    #[cfg(feature = "tui")]
+    pub(crate) fn added_to(&self, mut change: Change) -> Change {
+        match &self.action {
+            LiveStep::Fit(fit) => change.limits.extend(fit.change().limits),
+            LiveStep::Retention { topic, bytes, .. } | LiveStep::LocalRetention { topic, bytes } => {
+                change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
+            }
+            LiveStep::Roll { .. } | LiveStep::DeleteRecords { .. } => change.records += self.freed,
+            LiveStep::Files(_) | LiveStep::Balance { .. } => change.files += self.freed,
+            LiveStep::Move { partition, .. } => {
+                (change.files, change.moved) = (change.files + self.freed, Some(partition.to_string()));
+            }
+        }
+        change
+    }
+
+    /// Checks whether it also ends the growth.
+    pub(crate) fn is_limit(&self) -> bool {
+        matches!(self.action, LiveStep::Fit(_) | LiveStep::Retention { .. } | LiveStep::LocalRetention { .. })
+    }
+
+    pub(crate) fn fit(&self) -> Option<&Fit> {
+        if let LiveStep::Fit(fit) = &self.action { Some(fit) } else { None }
     }
 
     pub(crate) fn loses_records(&self) -> bool {
-        matches!(self.action, LiveStep::Retention { .. } | LiveStep::DeleteRecords { .. })
+        matches!(self.action, LiveStep::Fit(_) | LiveStep::Retention { .. } | LiveStep::DeleteRecords { .. })
     }
 
     pub(crate) fn topic(&self) -> Option<&str> {
         match &self.action {
-            LiveStep::Files(_) | LiveStep::Balance { .. } => None,
+            LiveStep::Files(_) | LiveStep::Balance { .. } | LiveStep::Fit(_) => None,
             LiveStep::Move { partition, .. } | LiveStep::DeleteRecords { partition, .. } => Some(&partition.topic),
             LiveStep::LocalRetention { topic, .. } | LiveStep::Roll { topic } | LiveStep::Retention { topic, .. } => {
                 Some(topic)

@@ -8,11 +8,9 @@ use super::live::{LiveStep, LiveWay, LiveWays, ROLL_MS, freed_by_roll};
 use super::{Choices, Inflow, Way, can_shorten, freeable};
 use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad};
 use crate::plan::retention::{HostRetention, LogRole, RetainedLog, StaleSegmentKind, WhatIf, plan_retention};
-use crate::plan::volumes::{Cause, NEARLY_FULL, Pressure, SpaceFacts};
+use crate::plan::volumes::{GOAL_PERCENT, NEARLY_FULL, Pressure, SpaceFacts};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
-/// The proposed amount brings a volume down to this usage, in percent.
-const GOAL_PERCENT: u64 = 80;
 /// Moves fill their destination up to this usage, in percent.
 const DESTINATION_PERCENT: u64 = 85;
 /// A row is worth a step if it frees one part in this many of the volume.
@@ -50,13 +48,6 @@ struct TopicLogs<'a> {
     logs: Vec<&'a RetainedLog>,
 }
 
-impl Pressure {
-    /// Checks whether the volume is full within an hour.
-    pub(crate) fn is_soon_full(&self) -> bool {
-        self.full_in.is_some_and(|it| it <= HOUR_SECONDS)
-    }
-}
-
 impl ServedVolume<'_> {
     /// Returns the rows for the `asked` bytes. Without an amount, it proposes one.
     pub(crate) fn ways(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> LiveWays {
@@ -77,15 +68,17 @@ impl ServedVolume<'_> {
         // A move whose destination fills within the hour is listed, but taken only for an amount that was asked for.
         let may_move = asked.is_some() || !lasting.is_empty();
         ways.extend(if lasting.is_empty() { self.moves(&topics, amount, 0) } else { lasting });
-        let mut add = |row: &dyn Fn(&TopicLogs<'_>) -> Option<LiveWay>| {
-            ways.extend(topics.iter().filter_map(row).take(MAX_TOPICS));
+        let rows = |row: &dyn Fn(&TopicLogs<'_>) -> Option<LiveWay>| -> Vec<LiveWay> {
+            topics.iter().filter_map(row).take(MAX_TOPICS).collect()
         };
-        add(&|it| self.local_retention(it, amount));
-        add(&|it| self.roll(it, amount, inflow.topic() == Some(it.name)));
-        add(&|it| self.retention(it, amount, asked.is_none().then_some(&inflow)));
-        add(&|it| self.deleted_records(it, amount));
-        let is_named = |it: &LiveWay| choices.topic.is_none() || it.topic() == source;
-        ways.retain(|it| !it.loses_records() || !choices.is_lossless && is_named(it));
+        ways.extend(rows(&|it| self.local_retention(it, amount)));
+        ways.extend(rows(&|it| self.roll(it, amount, inflow.topic() == Some(it.name))));
+        let has_culprit = source.is_some_and(|it| !choices.spares(it));
+        ways.extend((!has_culprit).then(|| self.fit(choices, asked)).flatten());
+        ways.extend(rows(&|it| self.retention(it, amount, asked.is_none().then_some(&inflow))));
+        ways.extend(rows(&|it| self.deleted_records(it, amount)));
+        let is_spared = |it: &LiveWay| choices.is_lossless || it.topic().is_some_and(|topic| choices.spares(topic));
+        ways.retain(|it| !(it.loses_records() && is_spared(it)));
 
         let missing = needed.saturating_sub(pending);
         let waits = pending >= least || (1..=pending).contains(&needed);
@@ -93,8 +86,7 @@ impl ServedVolume<'_> {
         let find = |test: &dyn Fn(&LiveWay) -> bool| ways.iter().position(test);
         let is_move = |it: &LiveWay| matches!(it.action, LiveStep::Move { .. } | LiveStep::Balance { .. });
         // A deletion does not end the growth, so it is taken only for an amount that the operator has asked for.
-        let is_allowed =
-            |it: &LiveWay| it.loses_records() && (asked.is_some() || matches!(it.action, LiveStep::Retention { .. }));
+        let is_allowed = |it: &LiveWay| it.loses_records() && source.is_some() && (asked.is_some() || it.is_limit());
         let is_roll = |it: &LiveWay| matches!(it.action, LiveStep::Roll { .. });
         let costly = || {
             find(&|it| it.may_be_needed() && it.freed >= missing.min(space.total / QUESTION_DIVISOR))
@@ -103,6 +95,12 @@ impl ServedVolume<'_> {
         };
         let best = find(&|it| it.is_harmless() && it.freed >= worth && (may_move || !is_move(it)))
             .or_else(|| costly().filter(|_| !waits));
+        // The projection has counted what Kafka is already deleting, but not the moves. Topics do not pay for other growth.
+        let is_ordinary = self.pressure.fastest().is_none_or(|it| it.cause.topic().is_some());
+        let may_fit = self.pressure.is_tight() && is_ordinary && leaving.is_empty();
+        let best = best
+            .filter(|_| missing > 0)
+            .or_else(|| find(&|it| may_fit && it.fit().is_some() && it.request().is_some()));
         let rolling = topics.iter().find(|of| {
             let logs = of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS);
             logs.filter_map(|it| freed_by_roll(it, true)).sum::<u64>() >= worth.max(MIB)
@@ -112,7 +110,8 @@ impl ServedVolume<'_> {
             warnings: Vec::new(),
             dir: dir.to_owned(),
             target,
-            best: best.filter(|_| missing > 0),
+            best,
+            pressure: self.pressure.clone(),
             ways,
             pending: if waits { pending } else { 0 },
             pending_ms,
@@ -199,14 +198,27 @@ impl ServedVolume<'_> {
         self.limited(of, bytes, LiveStep::LocalRetention { topic, bytes })
     }
 
+    /// Returns the row that makes the volume fit. It has no request while the chosen topics are not enough.
+    fn fit(&self, choices: &Choices, asked: Option<u64>) -> Option<LiveWay> {
+        let projection = &self.pressure.projection;
+        let fit = projection.fit(&choices.topics, asked)?;
+        let brokers: BTreeSet<i32> = fit.topics.iter().flat_map(|it| (self.holders)(&it.name, None)).collect();
+        Some(LiveWay {
+            freed: projection.deleted_by(&fit.change()),
+            action: LiveStep::Fit(fit),
+            within_ms: Some(projection.delay_s().saturating_mul(1000)),
+            brokers: brokers.into_iter().collect(),
+        })
+    }
+
     /// With `inflow`, the topic that floods the volume gets the limit with which it fits for good.
     fn retention(&self, of: &TopicLogs<'_>, amount: u64, inflow: Option<&Inflow>) -> Option<LiveWay> {
         let log = of.logs.first().filter(|it| can_shorten(it, &self.pressure.dirs))?;
         let segment = u64::try_from(log.config.segment_bytes.value).unwrap_or(0);
         let lasting = inflow.filter(|it| it.topic() == Some(of.name)).and_then(|it| it.retention_bytes(segment));
         let bytes = lasting.unwrap_or_else(|| self.limit_for(&of.logs, amount));
-        let topic = of.name.to_owned();
-        self.limited(of, bytes, LiveStep::Retention { topic, bytes })
+        let (topic, kept_s) = (of.name.to_owned(), self.pressure.projection.seconds_in(of.name, bytes));
+        self.limited(of, bytes, LiveStep::Retention { topic, bytes, kept_s })
     }
 
     /// Returns the deletion of the oldest whole segments of the topic's largest replica.
@@ -245,23 +257,11 @@ impl ServedVolume<'_> {
         })
     }
 
-    /// Returns the bytes that another volume can take, beside the moves to it that have begun and `seconds` of writes.
-    fn room(&self, volume: &Pressure, seconds: u64) -> u64 {
-        let future_logs = self.logs(LogRole::Future).filter(|it| volume.holds(&it.facts.log_dir));
-        let copied: BTreeMap<_, _> = future_logs.map(|it| (&it.facts.topic_partition, it.facts.bytes())).collect();
-        let left = |it: &RetainedLog| Some(it.facts.bytes().saturating_sub(*copied.get(&it.facts.topic_partition)?));
-        let arriving: u64 = self.logs(LogRole::Current).filter_map(left).sum();
-        let growth = volume.full_in.map_or(0, |_| volume.bytes_per_s.saturating_mul(seconds));
-        volume.space.free_below(DESTINATION_PERCENT).saturating_sub(arriving.saturating_add(growth))
-    }
-
-    /// Returns by how much one replica of a topic grows in `seconds`.
+    /// Returns by how much one replica of a topic grows in `seconds`, up to an hour.
     fn growth(&self, topic: &TopicLogs<'_>, seconds: u64) -> u64 {
-        let mut shares =
-            self.pressure.shares.iter().take_while(|it| it.bytes_per_s > 0 && self.pressure.full_in.is_some());
-        let share =
-            shares.find(|it| matches!(&it.cause, Cause::Topic(name) | Cause::DeadCleaner(name) if name == topic.name));
-        share.map_or(0, |it| it.bytes_per_s.saturating_mul(seconds) / topic.logs.len().max(1) as u64)
+        let mut growing = self.pressure.shares.iter().take_while(|it| it.bytes_per_s > 0);
+        let hour = growing.find(|it| it.cause.topic() == Some(topic.name)).map_or(0, |it| it.next_hour);
+        hour / HOUR_SECONDS * seconds / topic.logs.len().max(1) as u64
     }
 
     /// Returns the smallest moves that free `amount`. If there is none, it returns a balance and the largest moves.
@@ -269,7 +269,7 @@ impl ServedVolume<'_> {
     fn moves(&self, topics: &[TopicLogs<'_>], amount: u64, seconds: u64) -> Vec<LiveWay> {
         let others = self.volumes.iter().filter(|it| it.dirs != self.pressure.dirs);
         let rooms =
-            others.filter_map(|it| Some((self.room(it, seconds), self.open_dirs.iter().find(|dir| it.holds(dir))?)));
+            others.filter_map(|it| Some((room_on(it, seconds), self.open_dirs.iter().find(|dir| it.holds(dir))?)));
         let (Some((room, to)), Some(broker)) = (rooms.max(), self.broker) else {
             return Vec::new();
         };
@@ -316,7 +316,7 @@ impl ServedVolume<'_> {
         let moves = Balance::plan(&loads, DEFAULT_TOLERANCE).moves;
         let fits = self.volumes.iter().all(|volume| {
             let arriving = moves.iter().filter(|it| volume.holds(&it.to));
-            arriving.map(|it| need(&it.partition, it.bytes)).sum::<u64>() <= self.room(volume, seconds)
+            arriving.map(|it| need(&it.partition, it.bytes)).sum::<u64>() <= room_on(volume, seconds)
         });
         let leaving = moves.iter().filter(|it| self.pressure.holds(&it.from) && !self.pressure.holds(&it.to));
         let leaving: BTreeSet<_> = leaving.map(|it| &it.partition).collect();
@@ -324,6 +324,14 @@ impl ServedVolume<'_> {
         let logs = logs.filter(|it| leaving.contains(&it.facts.topic_partition));
         fits.then(|| (moves.len() as u64, logs.map(|it| self.unheld(it)).sum()))
     }
+}
+
+/// Returns the bytes that another volume can take, beside the copies that have begun and its next `seconds`.
+fn room_on(volume: &Pressure, seconds: u64) -> u64 {
+    volume
+        .space
+        .free_below(DESTINATION_PERCENT)
+        .saturating_sub(volume.forecast.sustained.need(seconds).max(volume.incoming))
 }
 
 /// Returns the bytes by which a volume is fuller than `percent`.

@@ -145,6 +145,13 @@ impl SpaceFacts {
         self.free_root.saturating_sub(self.free)
     }
 
+    /// Returns the free bytes below `full_at` percent.
+    pub(crate) fn free_below(&self, full_at: u64) -> u64 {
+        let whole = self.used().saturating_add(self.free);
+        let kept = u128::from(whole) * u128::from(100 - full_at.min(100)) / 100;
+        self.free.saturating_sub(u64::try_from(kept).unwrap_or(u64::MAX))
+    }
+
     /// Returns the used percentage of the space that is available to the broker, rounded up as in `df`.
     pub fn used_percent(&self) -> u64 {
         let whole = self.used().saturating_add(self.free);

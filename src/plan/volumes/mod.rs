@@ -2,24 +2,44 @@
 //!
 //! [`VolumeFacts`] holds the measurements, and [`VolumeReport::of`] interprets them. Kafka's usage is counted in
 //! allocated bytes, because preallocated indexes look large but occupy little space.
+//!
+//! The forecast goes from a `VolumeLoad`, through the `Trace` and the `Rate` of each source, to one `Projection`.
 
+mod curve;
 mod facts;
+mod fit;
 mod forecast;
 mod growth;
 mod pressure;
+mod projection;
+mod rate;
 mod replica_load;
 mod report;
+mod samples;
+mod source;
 mod state;
+mod trace;
 
+pub(crate) use curve::Curve;
 pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, VolumeFacts, Written,
 };
-pub(crate) use forecast::{BURST_PERIOD_S, Forecast, LoadMeter, MAX_FORECAST_S, MIN_MEASURED_MS};
+pub(crate) use fit::{Fit, FitTopic, GOAL_PERCENT, Protection, TopicChoices};
+pub(crate) use forecast::{Forecast, Outlook};
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
-pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, SOON_SECONDS, Share};
-pub(crate) use replica_load::{ExpectedDeletion, ReplicaLoad, SizeLimits};
+pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
+pub(crate) use projection::{Change, Projection};
+pub(crate) use replica_load::{MIN_WRITING_MS, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
 pub use report::{VolumeReport, VolumeRow};
+pub(crate) use samples::{FolderSample, VolumeSamples};
 pub use state::DirState;
+pub(crate) use trace::Trace;
+#[cfg(feature = "tui")]
+pub(crate) use {pressure::SOON_SECONDS, samples::Sizes};
 
 #[doc(hidden)]
 pub use crate::compat::plan::volumes::*;
+
+#[cfg(test)]
+#[path = "../../../tests/projection/mod.rs"]
+mod tests;

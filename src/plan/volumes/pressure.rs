@@ -3,10 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use super::forecast::lasts;
-use super::{ExpectedDeletion, Forecast, LoadMeter, ReplicaLoad, SpaceFacts};
-use crate::terms::Order;
+use super::curve::Totals;
+use super::rate::Reach;
+use super::trace::{HOUR, float, whole};
+use super::{Change, Forecast, Projection, SpaceFacts, VolumeLoad};
+use crate::terms::{Order, Timestamp};
 
 /// From this usage on, in percent, a volume is nearly full and drawn in red.
 pub(crate) const NEARLY_FULL: u64 = 90;
@@ -15,8 +18,13 @@ pub(crate) const SOON_SECONDS: u64 = 86_400;
 
 /// One burst can fill a nearly full volume, so it ranks like one that lasts at most this many seconds.
 const NEARLY_FULL_SECONDS: u64 = 900;
-/// A flood takes at least one part in this many of the volume.
+/// A flood takes at least one part in this many of the volume, unless its rate has jumped.
 const MIN_FLOOD_DIVISOR: u64 = 10;
+/// A flood has this share of the volume's growth, which is this much more than its share of the older data.
+const FLOOD_SHARE: f64 = 0.6;
+const DISPROPORTION: f64 = 0.3;
+/// A rate has jumped if it is this many times the usual one.
+const JUMP: f64 = 3.0;
 
 /// Something that takes space on a volume.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,13 +38,24 @@ pub(crate) enum Cause {
     Move,
     /// Kafka's files that belong to no live replica.
     StaleFiles,
+    /// Everything outside of the partition dirs. It has a size, and the next two have its growth.
     OtherFiles,
+    /// A file or a folder that was seen to grow.
+    File(PathBuf),
+    Unexplained,
 }
 
 impl Cause {
     /// Checks whether its writes end by themselves.
     pub(crate) fn is_copy(&self) -> bool {
         matches!(self, Self::CatchUp | Self::Move)
+    }
+
+    pub(crate) fn topic(&self) -> Option<&str> {
+        match self {
+            Self::Topic(name) | Self::DeadCleaner(name) => Some(name),
+            _ => None,
+        }
     }
 }
 
@@ -48,15 +67,29 @@ pub(crate) struct Share {
     pub(crate) bytes_per_s: u64,
     /// The number of its partition dirs on the volume.
     pub(crate) partitions: u64,
-    /// Its growth in the last day and the next hour, beyond what retention deletes.
-    surplus: u64,
-    /// Whether it was written in the last minute, which for a stopped broker ends with the last write to the volume.
-    is_active: bool,
+    /// Its growth after deletions: in the next hour, until the volume is full, and in the last day.
+    pub(crate) next_hour: u64,
+    until_full: u64,
+    last_day: u64,
+    has_jumped: bool,
 }
 
 impl Share {
-    fn new(cause: Cause, bytes: u64, bytes_per_s: u64) -> Self {
-        Self { cause, bytes, bytes_per_s, partitions: 0, surplus: 0, is_active: false }
+    fn new(cause: Cause) -> Self {
+        Self {
+            cause,
+            bytes: 0,
+            bytes_per_s: 0,
+            partitions: 0,
+            next_hour: 0,
+            until_full: 0,
+            last_day: 0,
+            has_jumped: false,
+        }
+    }
+
+    fn growth(&self) -> u64 {
+        self.last_day.saturating_add(self.until_full)
     }
 }
 
@@ -66,89 +99,45 @@ pub(crate) struct Pressure {
     /// The log dirs on the volume.
     pub(crate) dirs: Vec<PathBuf>,
     pub(crate) space: SpaceFacts,
-    /// The recent writes, before deletions and without moves and catch-ups, which end. If Kafka does not serve the
-    /// volume, these are its last writes.
-    pub(crate) bytes_per_s: u64,
-    /// The seconds until the volume is full, counted from the start of a stopped broker. `None` if it does not fill.
-    pub(crate) full_in: Option<u64>,
+    pub(crate) at: Timestamp,
+    /// Whether Kafka writes to it. If not, the rates are those of its last writes, and the times count from a start.
+    pub(crate) is_served: bool,
     /// What is on the volume, fastest first.
-    pub(crate) shares: Vec<Share>,
+    pub(crate) shares: Arc<[Share]>,
     /// The sum of `retention.bytes` over the replicas here, if the volume is smaller than that.
     pub(crate) excess_limits: Option<u64>,
     /// The bytes that moves and catch-ups are known to write still.
     pub(crate) incoming: u64,
-    pub(crate) deletions: Vec<ExpectedDeletion>,
-    /// Whether krescue has set a quota, which can pause the producers for minutes.
-    pub(crate) is_throttled: bool,
+    pub(crate) projection: Arc<Projection>,
+    pub(crate) forecast: Arc<Forecast>,
 }
 
 impl Pressure {
-    /// Sums up the replicas of a volume. `other_rate` is the growth of all other files, or `None` if some replicas are
-    /// missing from the list.
-    pub(crate) fn of(dirs: Vec<PathBuf>, space: SpaceFacts, replicas: &[ReplicaLoad], other_rate: Option<u64>) -> Self {
-        let sum = |part: fn(&ReplicaLoad) -> u64| replicas.iter().map(part).fold(0, u64::saturating_add);
-        let mut by_cause = BTreeMap::new();
-        let stale = Share::new(Cause::StaleFiles, sum(|it| it.stale_bytes), 0);
-        by_cause.insert(&Cause::StaleFiles, stale);
-        for replica in replicas {
-            let new = || Share::new(replica.cause.clone(), 0, 0);
-            let share = by_cause.entry(&replica.cause).or_insert_with(new);
-            share.bytes += replica.bytes;
-            share.bytes_per_s += replica.bytes_per_s;
-            share.partitions += 1;
-            share.is_active |= replica.is_active();
-            share.surplus = share.surplus.saturating_add(replica.surplus());
+    pub(crate) fn of(load: &VolumeLoad) -> Self {
+        let projection = Projection::of(load);
+        let forecast = projection.forecast(&Change::default());
+        let limits = load.replicas().filter_map(|it| it.limits?.bytes).fold(0, u64::saturating_add);
+        Self {
+            dirs: load.dirs.clone(),
+            space: load.space,
+            at: load.now,
+            is_served: load.is_served,
+            shares: shares(load, &projection, forecast.outlook.full_in()).into(),
+            excess_limits: (limits > load.space.total).then_some(limits),
+            incoming: load.replicas().map(|it| it.incoming).sum(),
+            projection: Arc::new(projection),
+            forecast: Arc::new(forecast),
         }
-        let other = space.used().saturating_sub(sum(|it| it.bytes + it.stale_bytes));
-        let other = other_rate.map(|rate| Share::new(Cause::OtherFiles, other, rate));
-        let mut shares: Vec<Share> = by_cause.into_values().chain(other).collect();
-        shares.retain(|it| it.bytes > 0);
-        shares.order_by_key(|it| Reverse((it.bytes_per_s, it.bytes)));
-        let lasting = shares.iter().filter(|it| !it.cause.is_copy());
-        let limits = sum(|it| it.limits.and_then(|limits| limits.bytes).unwrap_or(0));
-        let mut pressure = Self {
-            dirs,
-            space,
-            bytes_per_s: lasting.map(|it| it.bytes_per_s).sum(),
-            full_in: None,
-            shares,
-            excess_limits: (limits > space.total).then_some(limits),
-            incoming: sum(|it| it.incoming),
-            deletions: replicas.iter().flat_map(ReplicaLoad::deletions).collect(),
-            is_throttled: false,
-        };
-        pressure.full_in = pressure.forecast(space.free).full_in;
-        pressure
     }
 
-    /// Returns the rate of all writes, and how long `free` bytes last.
-    pub(crate) fn forecast(&self, free: u64) -> Forecast {
-        let bytes_per_s = self.bytes_per_s + self.copy_rate();
-        let without_end = lasts(free, bytes_per_s, self.deletions.clone());
-        let full_in = match free.checked_sub(self.incoming) {
-            // A slow copy has not written all its bytes by the time that the rest is used up.
-            Some(rest) => {
-                lasts(rest, self.bytes_per_s, self.deletions.clone()).map(|it| it.max(without_end.unwrap_or(0)))
-            }
-            None => without_end,
-        };
-        Forecast { bytes_per_s, full_in }
+    /// Returns the rate of all writes, before deletions.
+    pub(crate) fn bytes_per_s(&self) -> u64 {
+        self.shares.iter().map(|it| it.bytes_per_s).sum()
     }
 
-    /// Checks whether `meter` shows no more than a burst of the known writes, and those do not use up `free` soon.
-    pub(crate) fn absorbs(&self, meter: &LoadMeter, free: u64) -> bool {
-        meter.is_burst_of(self.bytes_per_s) && !self.forecast(free).is_soon()
-    }
-
-    /// Checks whether throttled producers fill the volume. A pause in their writes does not disprove that.
-    pub(crate) fn fills_under_quota(&self) -> bool {
-        self.is_throttled && self.time_left().is_some()
-    }
-
-    /// Returns the bytes per second that moves and catch-ups write.
-    pub(crate) fn copy_rate(&self) -> u64 {
-        let copies = self.shares.iter().filter(|it| it.cause.is_copy());
-        copies.map(|it| it.bytes_per_s).sum()
+    /// Returns the seconds until the volume is full, or `None` if it does not fill.
+    pub(crate) fn full_in(&self) -> Option<u64> {
+        self.forecast.outlook.full_in()
     }
 
     pub(crate) fn holds(&self, dir: &Path) -> bool {
@@ -166,7 +155,12 @@ impl Pressure {
 
     /// Returns the seconds until the volume is full, if that is soon.
     pub(crate) fn time_left(&self) -> Option<u64> {
-        self.full_in.filter(|it| *it <= SOON_SECONDS)
+        self.full_in().filter(|it| *it <= SOON_SECONDS)
+    }
+
+    /// Checks whether the volume is full within an hour.
+    pub(crate) fn is_soon_full(&self) -> bool {
+        self.full_in().is_some_and(|it| float(it) <= HOUR)
     }
 
     /// Returns the key that sorts the worst volume first.
@@ -177,56 +171,84 @@ impl Pressure {
 
     /// Returns what takes the most space.
     pub(crate) fn largest(&self) -> Option<&Share> {
-        self.shares.iter().rev().max_by_key(|it| it.bytes)
+        self.shares.iter().rev().filter(|it| it.bytes > 0).max_by_key(|it| it.bytes)
     }
 
-    /// Returns what grows fastest on a volume that is filling. A copy that will fit does not count, and a flood comes
-    /// before busier topics that retention keeps in check.
+    /// Returns what uses up the free space of a volume that is filling. A flood or a dead cleaner comes before a busier
+/// topic whose segments are only deleted later.
     pub(crate) fn fastest(&self) -> Option<&Share> {
         self.time_left()?;
-        let fits = self.incoming <= self.space.free;
-        let is_growing = |it: &&Share| it.bytes_per_s > 0 && !(fits && it.cause.is_copy());
-        let first = self.shares.iter().find(is_growing)?;
-        let flood = self.flood().map(|it| it.1).filter(is_growing);
-        Some(flood.filter(|_| matches!(first.cause, Cause::Topic(_))).unwrap_or(first))
+        let first = self.shares.iter().rev().filter(|it| it.bytes_per_s > 0).max_by_key(|it| it.until_full)?;
+        let is_uncleaned = |it: &&Share| matches!(it.cause, Cause::DeadCleaner(_)) && it.until_full > first.until_full / 4;
+let unbounded = self.flood().map(|it| it.1).filter(|it| it.bytes_per_s > 0).or(self.shares.iter().find(is_uncleaned));
+Some(unbounded.filter(|_| matches!(first.cause, Cause::Topic(_))).unwrap_or(first))
+    }
+
+    /// Returns the topics that fill the volume together, if no single one is the cause.
+    pub(crate) fn ordinary_growth(&self) -> Vec<&Share> {
+        let first = self.fastest().filter(|it| matches!(it.cause, Cause::Topic(_)) && self.flood().is_none());
+        let least = first.map_or(u64::MAX, |it| it.until_full / MIN_FLOOD_DIVISOR);
+        self.shares.iter().filter(|it| matches!(it.cause, Cause::Topic(_)) && it.until_full > least).collect()
     }
 
     /// Returns the topics that have filled the volume, fastest first. Each has grown much, and they hold a quarter of the
     /// used space each, or half of it together.
     pub(crate) fn growers(&self) -> Vec<String> {
         let used = self.space.used();
-        let large = self.shares.iter().filter(|it| it.bytes > used / MIN_FLOOD_DIVISOR);
-        let most = large.clone().map(|it| it.surplus).max().unwrap_or(0);
-        let least = (self.space.total / MIN_FLOOD_DIVISOR).max(most / MIN_FLOOD_DIVISOR);
-        let grown = large.filter(|it| it.surplus > least);
+        let grown = self.shares.iter().filter(|it| it.growth().min(it.bytes) > self.space.total / MIN_FLOOD_DIVISOR);
         let is_joint = grown.clone().map(|it| it.bytes).sum::<u64>() > used / 2;
-        let name = |it: &Share| match &it.cause {
-            Cause::Topic(name) | Cause::DeadCleaner(name) => Some(name.clone()),
-            _ => None,
-        };
-        grown.filter(|it| is_joint || it.bytes > used / 4).filter_map(name).collect()
+        grown.filter(|it| is_joint || it.bytes > used / 4).filter_map(|it| Some(it.cause.topic()?.to_owned())).collect()
     }
 
-    /// Returns the user topic that floods the volume: it has most of the growth, and that is much for this volume.
+    /// Returns the user topic that floods the volume: it has most of the growth, and more than its size explains.
     ///
     /// The growth of the last day counts, so a flood remains the cause after its producers were slowed.
     pub(crate) fn flood(&self) -> Option<(&str, &Share)> {
-        let all = self.shares.iter().map(|it| it.surplus).fold(0, u64::saturating_add);
-        let least = (all / 2).max(self.space.total / MIN_FLOOD_DIVISOR);
-        let ahead = self.shares.iter().find(|it| it.surplus > least);
-        // While the flood pauses, the next hour belongs to small topics, which have not filled the volume.
-        let used = self.space.used();
-        let is_paused = self.is_nearly_full() && ahead.is_none_or(|it| it.bytes < used / MIN_FLOOD_DIVISOR);
-        // A topic whose writes had ended did not fill the volume either, however fast they were.
-        let has_ended = self.is_nearly_full() && ahead.is_some_and(|it| !it.is_active);
-        let filler = self
-            .shares
-            .iter()
-            .find(|it| (is_paused || has_ended && it.is_active) && it.surplus.min(it.bytes) > used / 2);
-        let share = filler.or(ahead)?;
+        let least = self.space.total / MIN_FLOOD_DIVISOR;
+        let part = |share: &Share, of: fn(&Share) -> u64, least: u64| {
+            float(of(share)) / float(self.shares.iter().map(of).fold(0, u64::saturating_add).max(least))
+        };
+        let older = |it: &Share| it.cause.topic().map_or(0, |_| it.bytes.saturating_sub(it.last_day));
+        let jumped = self.shares.iter().filter(|it| it.has_jumped).max_by_key(|it| it.until_full);
+        let jumped = jumped.filter(|it| self.time_left().is_some() && part(it, |it| it.until_full, 1) > FLOOD_SHARE);
+        let grown = self.shares.iter().max_by_key(|it| it.growth()).filter(|it| {
+            let expected = if it.has_jumped { 0.0 } else { part(it, older, least) + DISPROPORTION };
+            it.growth() > least && part(it, Share::growth, 1) > FLOOD_SHARE.max(expected)
+        });
+        // While the flood of a nearly full volume pauses, any small topic can take the rest.
+        let share = if self.is_nearly_full() { grown.or(jumped) } else { jumped.or(grown) }?;
         match &share.cause {
             Cause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),
             _ => None,
         }
     }
+}
+
+fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> Vec<Share> {
+    let stale = Share { bytes: load.replicas().map(|it| it.stale_bytes).sum(), ..Share::new(Cause::StaleFiles) };
+    let mut by_cause = BTreeMap::from([(&Cause::StaleFiles, stale)]);
+    for replica in load.replicas() {
+        let share = by_cause.entry(&replica.cause).or_insert_with(|| Share::new(replica.cause.clone()));
+        share.bytes += replica.bytes;
+        share.partitions += 1;
+    }
+    let end = float(full_in.unwrap_or(SOON_SECONDS).clamp(1, SOON_SECONDS));
+    for source in &projection.sources {
+        let growth = |time, reach| {
+            let mut totals = Totals::at(time);
+            source.add_to(std::slice::from_mut(&mut totals), source.limits, reach, None);
+            whole(totals.growth())
+        };
+        let share = by_cause.entry(&source.cause).or_insert_with(|| Share::new(source.cause.clone()));
+        share.bytes_per_s += whole(source.rate.bytes_per_s);
+        share.next_hour += growth(HOUR, Reach::Sustained);
+        share.until_full += growth(end, Reach::Proved);
+        share.last_day += whole(source.grown);
+        share.has_jumped |= source.rate.sustained() > JUMP * source.rate.usual();
+    }
+    let other = load.replicas.as_ref().map(|_| Share { bytes: load.other_bytes(), ..Share::new(Cause::OtherFiles) });
+    let mut shares: Vec<Share> = by_cause.into_values().chain(other).collect();
+    shares.retain(|it| it.bytes > 0 || it.bytes_per_s > 0);
+    shares.order_by_key(|it| Reverse((it.bytes_per_s, it.bytes)));
+    shares
 }

@@ -1,68 +1,177 @@
-//! Estimates from the sizes and times of its files how fast a replica grows, and when retention slows that.
+//! The facts from which a volume's future is projected: its replicas, their limits, and the growth of other files.
 
-use super::{Cause, SegmentTimes};
-use crate::terms::Timestamp;
+use std::path::PathBuf;
 
-/// A rate is the average of at least this many ms, if the segments reach back so far.
-const RATE_WINDOW_MS: u64 = 60_000;
-/// Files that were all written within this many ms, as by a copy, show no rate.
-const MIN_WRITING_MS: u64 = 5_000;
-/// A measured rate counts toward a flood up to this many times the rate that the segments show.
-const MAX_SPEED_UP: u64 = 4;
-const DAY_MS: u64 = 86_400_000;
-const DEFAULT_SEGMENT_BYTES: u64 = 1 << 30;
-const HOUR_S: u64 = 3_600;
+use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
+use super::{Cause, SegmentTimes, SpaceFacts};
+use crate::terms::{Order, Timestamp};
 
-/// The rate at which retention will delete from one log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ExpectedDeletion {
-    /// The seconds until the first file is gone, at the latest.
-    pub(crate) after_s: u64,
-    pub(crate) bytes_per_s: u64,
-}
+/// Files that were all written within this many ms, as by a restore, show no rate.
+pub(crate) const MIN_WRITING_MS: u64 = 5_000;
+/// A record is not current if its time is this many seconds from that of its file.
+const MAX_LAG: f64 = 600.0;
+/// A copy is dated by about this many of its segments.
+const PROBES: usize = 6;
+/// The search for copies ends after this many replicas in a row without one, or after this many in all.
+const MAX_ORIGINALS: usize = 64;
+const MAX_DATED: usize = 2_000;
+/// Replicas that hold less than one part in this many of the free space cannot fill it soon.
+const NEGLIGIBLE_DIVISOR: u64 = 200;
 
 /// The settings that bound the size of a replica.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "Kafka's own settings")]
 pub(crate) struct SizeLimits {
     pub(crate) ms: Option<u64>,
     pub(crate) bytes: Option<u64>,
+    /// Whether the cleanup policy applies those two limits.
+    pub(crate) deletes: bool,
     pub(crate) is_compacted: bool,
+    pub(crate) is_tiered: bool,
     pub(crate) segment_bytes: u64,
+    pub(crate) segment_ms: u64,
     /// The longest time from reaching a limit to the removal of the file.
     pub(crate) delay_ms: u64,
 }
 
-/// The size and the growth of one partition dir.
+impl SizeLimits {
+    /// Nothing is deleted. The segments and the delay are Kafka's defaults.
+    pub(crate) const NONE: Self = Self {
+        ms: None,
+        bytes: None,
+        deletes: false,
+        is_compacted: false,
+        is_tiered: false,
+        segment_bytes: 1 << 30,
+        segment_ms: 7 * 86_400_000,
+        delay_ms: 360_000,
+    };
+}
+
+/// Whether the writes to a replica are those of the producers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Replication {
+    InSync,
+    CatchingUp,
+    Unknown,
+}
+
+/// The times of the first and the last entry in a segment's time index.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RecordTimes {
+    pub(crate) oldest: Timestamp,
+    /// The index of an active segment is preallocated, so its end is unknown.
+    pub(crate) newest: Option<Timestamp>,
+}
+
+/// One volume at one moment.
+#[derive(Debug, Clone)]
+pub(crate) struct VolumeLoad {
+    pub(crate) dirs: Vec<PathBuf>,
+    pub(crate) space: SpaceFacts,
+    pub(crate) now: Timestamp,
+    pub(crate) is_served: bool,
+    /// The bytes per second to which krescue has limited each producer.
+    pub(crate) quota: Option<u64>,
+    /// `None` if some cannot be listed. The unread part may be the cause, so none is named.
+    pub(crate) replicas: Option<Vec<ReplicaLoad>>,
+    /// The growth outside of Kafka's files.
+    pub(crate) others: Vec<(Cause, Trace)>,
+}
+
+impl VolumeLoad {
+    pub(crate) fn new(dirs: Vec<PathBuf>, space: SpaceFacts, now: Timestamp) -> Self {
+        Self { dirs, space, now, is_served: true, quota: None, replicas: None, others: Vec::new() }
+    }
+
+    pub(crate) fn replicas(&self) -> impl Iterator<Item = &ReplicaLoad> + Clone {
+        self.replicas.iter().flatten()
+    }
+
+    pub(crate) fn replicas_mut(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
+        self.replicas.iter_mut().flatten()
+    }
+
+    /// Returns the bytes in use outside of the partition dirs.
+    pub(super) fn other_bytes(&self) -> u64 {
+        self.space.used().saturating_sub(self.replicas().map(|it| it.bytes + it.stale_bytes).sum())
+    }
+
+    /// Returns the time at which rates are measured: now, or the last write to a volume that Kafka does not serve.
+    pub(crate) fn measured_at(&self) -> Timestamp {
+        let last = self.replicas().filter_map(ReplicaLoad::written_at).max();
+        last.filter(|_| !self.is_served).unwrap_or(self.now)
+    }
+
+    /// Returns the replicas that were written in the last day, those with the most bytes of that day first. There are
+    /// none if they are too small to matter, so that nothing more is read about them.
+    pub(crate) fn busiest(&mut self) -> Vec<&mut ReplicaLoad> {
+        let (at, least) = (self.measured_at(), self.space.free / NEGLIGIBLE_DIVISOR);
+        let recent = |replica: &ReplicaLoad| -> u64 {
+            replica.segments.iter().rev().take_while(|it| age(it.written_at, at) < DAY).map(|it| it.bytes).sum()
+        };
+        let mut all: Vec<_> = self.replicas_mut().map(|it| (recent(it), it)).filter(|it| it.0 > 0).collect();
+        if all.iter().map(|it| it.1.bytes).sum::<u64>() < least {
+            return Vec::new();
+        }
+        all.order_by_key(|it| std::cmp::Reverse(it.0));
+        all.into_iter().map(|it| it.1).collect()
+    }
+
+    /// Dates the busiest replicas by their records. `read` takes a replica and the base offset of one of its segments.
+    pub(crate) fn date_by_records(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
+        let mut originals = 0;
+        for replica in self.busiest().into_iter().filter(|it| !it.is_copying()).take(MAX_DATED) {
+            originals = if replica.date_by_records(&read) == Some(true) { 0 } else { originals + 1 };
+            if originals == MAX_ORIGINALS {
+                break;
+            }
+        }
+    }
+}
+
+/// The size and the history of one partition dir.
 #[derive(Debug, Clone)]
 pub(crate) struct ReplicaLoad {
+    pub(crate) path: PathBuf,
     pub(crate) cause: Cause,
     pub(crate) bytes: u64,
     pub(crate) stale_bytes: u64,
+    /// The part of both that comes back by itself: deleted and temporary files, and preallocated blocks.
+    pub(crate) returning: u64,
     /// The segments in the order of their offsets.
     pub(crate) segments: Vec<SegmentTimes>,
     /// When the first segment was created, if that is known.
     pub(crate) begun: Option<Timestamp>,
-    /// The time from which ages count: now, or the last write to a volume that Kafka does not serve.
-    pub(crate) until: Timestamp,
-    pub(crate) bytes_per_s: u64,
+    /// The sizes at which the active segments were seen, oldest first.
+    pub(crate) samples: Vec<SegmentTimes>,
+    pub(crate) replication: Replication,
     /// The bytes that it has still to copy.
     pub(crate) incoming: u64,
+    /// The growth of the leader's log, if the leader was asked.
+    pub(crate) leader: Option<Trace>,
     /// `None` if the topic's settings are unknown.
     pub(crate) limits: Option<SizeLimits>,
+    /// Whether retention is known not to delete its oldest segment when that is due.
+    pub(crate) is_blocked: bool,
 }
 
 impl ReplicaLoad {
-    pub(crate) fn new(cause: Cause) -> Self {
+    pub(crate) fn new(path: PathBuf, cause: Cause) -> Self {
         Self {
+            path,
             cause,
             bytes: 0,
             stale_bytes: 0,
+            returning: 0,
             segments: Vec::new(),
             begun: None,
-            until: Timestamp::NONE,
-            bytes_per_s: 0,
+            samples: Vec::new(),
+            replication: Replication::Unknown,
             incoming: 0,
-            limits: Some(SizeLimits::default()),
+            leader: None,
+            limits: None,
+            is_blocked: false,
         }
     }
 
@@ -74,132 +183,108 @@ impl ReplicaLoad {
         Some(self.segments.iter().rfind(|it| it.bytes > 0)?.written_at)
     }
 
-    /// Checks whether it was written in the last minute before `until`.
-    pub(super) fn is_active(&self) -> bool {
-        self.written_at().is_some_and(|it| self.age(it) <= RATE_WINDOW_MS)
+    pub(super) fn is_copying(&self) -> bool {
+        self.cause == Cause::Move || self.replication == Replication::CatchingUp
     }
 
-    fn age(&self, at: Timestamp) -> u64 {
-        u64::try_from(self.until.0.saturating_sub(at.0)).unwrap_or(0)
+    /// Checks whether it has lost older segments.
+    pub(super) fn is_trimmed(&self) -> bool {
+        self.segments.first().is_some_and(|it| it.base_offset > 0)
     }
 
-    /// Returns the age of each known moment, newest first, with the bytes that were written after it.
-    fn history(&self) -> impl Iterator<Item = (u64, u64)> {
-        let ends = self.segments.iter().rev().map(|it| (it.written_at, it.bytes));
-        let moments = ends.chain(self.begun.map(|at| (at, 0)));
-        moments.scan(0, |after, (at, bytes)| {
-            *after += bytes;
-            Some((self.age(at), *after - bytes))
-        })
+    /// Checks whether its oldest segment was past a limit two retention checks before `now`.
+    pub(super) fn is_overdue(&self, now: Timestamp) -> bool {
+        let (Some(limits), Some((first, later))) = (self.limits, self.segments.split_first()) else {
+            return false;
+        };
+        let due = now.0.saturating_sub_unsigned(limits.delay_ms.saturating_mul(2));
+        let settled = || later.iter().filter(|it| it.written_at.0 < due).map(|it| it.bytes).sum::<u64>();
+        limits.ms.is_some_and(|ms| first.bytes > 0 && first.written_at.0.saturating_add_unsigned(ms) < due)
+            || limits.bytes.is_some_and(|bytes| settled() > bytes)
     }
 
-    /// Returns the rate of the last writes, unless those ended more than `idle_ms` ago.
-    pub(crate) fn recent_rate(&self, idle_ms: u64) -> Option<u64> {
-        let idle = Some(self.age(self.written_at()?)).filter(|it| *it <= idle_ms)?;
-        let spans = || self.history().map(|(age, bytes)| (age.saturating_sub(idle), bytes));
-        let (ms, bytes) = spans().find(|it| it.0 >= RATE_WINDOW_MS).or_else(|| spans().max())?;
-        (ms >= MIN_WRITING_MS).then(|| scale(bytes, 1000, ms))
-    }
-
-    /// Returns the oldest segment of a log that has lost older ones, if the recent rate depends on when it began.
-    pub(crate) fn recent_remainder(&self, idle_ms: u64) -> Option<SegmentTimes> {
-        let idle = Some(self.age(self.written_at()?)).filter(|it| *it <= idle_ms)?;
-        let first = *self.segments.first()?;
-        let is_recent = self.age(first.written_at).saturating_sub(idle) < RATE_WINDOW_MS;
-        (first.base_offset > 0 && is_recent).then_some(first)
-    }
-
-    /// Returns the bytes of the last `ms`. A segment is assumed to have filled evenly.
-    fn written_within(&self, ms: u64) -> u64 {
-        let mut newer = (0, 0);
-        for (age, bytes) in self.history() {
-            if age > ms {
-                return newer.1 + scale(bytes - newer.1, ms - newer.0, age - newer.0);
+    /// Returns its writes until `until`, by the times of its files and by its samples.
+    pub(super) fn trace(&self, until: Timestamp) -> Trace {
+        let (mut points, mut after) = (Vec::<Point>::new(), 0.0);
+        let mut samples = self.samples.iter().rev().peekable();
+        for (index, segment) in self.segments.iter().enumerate().rev() {
+            let end = age(segment.written_at, until);
+            if segment.bytes > 0 && points.last().is_none_or(|it| it.age < DETAILED_SPAN || index == 0) {
+                points.push(Point { age: end, bytes: after });
             }
-            newer = (age, bytes);
+            after += float(segment.bytes);
+            while let Some(sample) = samples.next_if(|it| it.base_offset >= segment.base_offset) {
+                if sample.base_offset == segment.base_offset && sample.bytes < segment.bytes {
+                    points.push(Point { age: age(sample.written_at, until), bytes: after - float(sample.bytes) });
+                }
+            }
         }
-        self.log_bytes()
+        points.extend(self.begun.map(|at| Point { age: age(at, until), bytes: after }));
+        let trace = Trace::new(points);
+        let least = if self.samples.is_empty() { float(MIN_WRITING_MS) / 1000.0 } else { MIN_PERIOD };
+        if trace.span() - trace.idle() < least { Trace::new([]) } else { trace }
     }
 
-    /// Returns the age of the oldest segment, and the rate in the older half of that time. Retention by time deletes at
-    /// this rate.
-    fn oldest(&self) -> (u64, u64) {
-        let age = self.segments.first().map_or(0, |it| self.age(it.written_at));
-        let bytes = self.after_oldest().saturating_sub(self.written_within(age / 2));
-        (age, scale(bytes, 2000, age))
-    }
-
-    fn after_oldest(&self) -> u64 {
-        self.segments.iter().skip(1).map(|it| it.bytes).sum()
-    }
-
-    /// Returns the limits that are seen to work. A log that is far beyond a limit is blocked, and promises nothing.
-    ///
-    /// Without its settings, a log that has lost its first segment is taken to be at its time limit.
-    fn working_limits(&self) -> SizeLimits {
-        let age = self.oldest().0;
-        let Some(limits) = self.limits else {
-            let is_trimmed = self.segments.first().is_some_and(|it| it.base_offset > 0);
-            return SizeLimits {
-                ms: is_trimmed.then_some(age),
-                segment_bytes: DEFAULT_SEGMENT_BYTES,
-                ..SizeLimits::default()
-            };
+    /// Checks whether it was seen to grow, while in sync, about as fast as the times of its files say. Then its old
+    /// records come from a producer, such as a mirror.
+    fn is_produced(&self) -> bool {
+        let (Some(first), Some(last)) = (self.samples.first(), self.samples.last()) else {
+            return false;
         };
-        let grace_ms = limits.delay_ms.saturating_mul(2);
-        let settled = self.after_oldest().saturating_sub(self.written_within(grace_ms));
-        SizeLimits {
-            ms: limits.ms.filter(|it| age <= it.saturating_add(grace_ms)),
-            bytes: limits.bytes.filter(|it| settled <= *it),
-            ..limits
-        }
+        let (trace, seen) = (self.trace(last.written_at), age(first.written_at, last.written_at));
+        let whole = trace.rate(0.0..trace.span()).max(trace.rate(0.0..trace.span().min(MAX_LAG)));
+        self.replication == Replication::InSync && trace.rate(0.0..seen) > whole / 2.0
     }
 
-    /// Returns the growth of the last day and the next hour, beyond what retention deletes.
-    pub(super) fn surplus(&self) -> u64 {
-        let (limits, (age, old_rate)) = (self.working_limits(), self.oldest());
-        if self.cause.is_copy() || limits.bytes.is_some_and(|it| self.log_bytes() >= it) {
-            return 0;
-        }
-        let is_trimmed = self.segments.first().is_some_and(|it| it.base_offset > 0);
-        let (ms, deleted) = match limits.ms {
-            Some(limit) if is_trimmed && age >= limit / 2 => (DAY_MS.min(age / 2), old_rate),
-            _ => (DAY_MS, 0),
+    /// Finds when its first segment began, and gives copied segments the times of their records. Returns whether it
+    /// has such segments.
+    fn date_by_records(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) -> Option<bool> {
+        let (first, closed) = (*self.segments.first()?, self.segments.len() - 1);
+        let head = read(self, first.base_offset)?;
+        let newest = |index: usize| {
+            let segment = self.segments.get(index)?;
+            let times = if index == 0 { head } else { read(self, segment.base_offset)? };
+            Some((index, times.newest?.min(segment.written_at)))
         };
-        let past = self.written_within(ms).saturating_sub(scale(deleted, ms, 1000));
-        // A burst of a few seconds says little about the next hour, so the segments must bear the rate out.
-        let written = self.recent_rate(u64::MAX).unwrap_or_else(|| scale(past, 1000, RATE_WINDOW_MS));
-        let rate = self.bytes_per_s.min(written.saturating_mul(MAX_SPEED_UP));
-        past.saturating_add(rate.saturating_sub(deleted).saturating_mul(HOUR_S))
-    }
-
-    /// Returns the deletions of the old segments, and those that keep up with the current rate at last.
-    pub(super) fn deletions(&self) -> Vec<ExpectedDeletion> {
-        if self.cause.is_copy() {
-            return Vec::new();
+        let tail = closed.checked_sub(1).and_then(newest);
+        let tail_lag = tail.and_then(|(index, at)| Some(age(at, self.segments.get(index)?.written_at)));
+        let lag = match head.newest.filter(|_| closed > 0) {
+            Some(newest) => age(newest, first.written_at),
+            None => self.begun.map_or(0.0, |begun| age(head.oldest, begun)),
+        };
+        // A copy is written much faster than its records were.
+        let took = age(self.begun.unwrap_or(first.written_at), self.written_at()?);
+        let is_late = tail_lag.is_some_and(|it| it > MAX_LAG);
+        let is_copy = is_late || lag - tail_lag.unwrap_or(0.0) > (took / 4.0).clamp(2.0 * MIN_PERIOD, MAX_LAG);
+        let begun = Some(head.oldest).filter(|it| *it < head.newest.unwrap_or(first.written_at).min(first.written_at));
+        if !is_copy {
+            // A startup deletes the snapshot that showed when the oldest segment began.
+            let shift = head.newest.map_or(0, |it| first.written_at.0.saturating_sub(it.0).max(0));
+            self.begun = self.begun.max(begun.map(|it| Timestamp(it.0.saturating_add(shift))));
+            let is_ahead = head.newest.is_some_and(|it| age(first.written_at, it) > MAX_LAG);
+            self.is_blocked |= is_ahead && self.is_overdue(self.written_at()?);
+            return Some(false);
         }
-        let (limits, (age, old_rate)) = (self.working_limits(), self.oldest());
-        let time_for = |bytes: u64| bytes.saturating_mul(1000).checked_div(self.bytes_per_s);
-        let peak = limits.bytes.map(|it| it.saturating_add(limits.segment_bytes));
-        let by_size = peak.and_then(|it| time_for(it.saturating_sub(self.log_bytes())));
-        let roll = time_for(limits.segment_bytes);
-        let by_time = limits.ms.zip(roll).map(|(ms, roll)| ms.saturating_add(roll));
-        let by_cleaner = roll.filter(|_| limits.is_compacted);
-        let level = [by_size, by_time, by_cleaner].into_iter().flatten().min();
-        let expiry = limits.ms.map(|it| it.saturating_sub(age));
-        let expiry = expiry.filter(|it| level.is_none_or(|level| *it < level));
-        let rest = self.bytes_per_s.saturating_sub(expiry.map_or(0, |_| old_rate));
-        let steps = [(expiry, old_rate), (level, rest)].into_iter().filter(|it| it.1 > 0);
-        let deletions = steps.filter_map(|(ms, bytes_per_s)| {
-            let after_s = ms?.saturating_add(limits.delay_ms).div_ceil(1000);
-            Some(ExpectedDeletion { after_s, bytes_per_s })
-        });
-        deletions.collect()
+        if self.is_produced() && (is_late || closed == 0) {
+            return Some(false);
+        }
+        let earlier = (0..closed.saturating_sub(1)).step_by(closed.div_ceil(PROBES).max(1));
+        let known: Vec<_> = earlier.filter_map(newest).chain(tail).collect();
+        for (&(from, start), &(to, end)) in known.iter().zip(known.iter().skip(1).chain(known.last())) {
+            // Segments that came after the copy have their own times.
+            let is_original = self.segments.get(from).is_some_and(|it| age(start, it.written_at) < MIN_PERIOD);
+            let step = end.0.saturating_sub(start.0) / i64::try_from(to - from).unwrap_or(1).max(1);
+            let keeps_times = is_original && !is_late;
+            for (count, segment) in (0..).zip(self.segments.iter_mut().take(to.max(from + 1)).skip(from)) {
+                if !keeps_times {
+                    segment.written_at = segment.written_at.min(Timestamp(start.0.saturating_add(step * count)));
+                }
+            }
+        }
+        self.begun = begun;
+        if self.replication != Replication::InSync {
+            self.samples.clear();
+        }
+        Some(true)
     }
-}
-
-/// Returns `value * times / over`, or 0 if `over` is 0.
-fn scale(value: u64, times: u64, over: u64) -> u64 {
-    let scaled = (u128::from(value) * u128::from(times)).checked_div(u128::from(over));
-    u64::try_from(scaled.unwrap_or(0)).unwrap_or(u64::MAX)
 }

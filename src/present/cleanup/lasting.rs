@@ -1,7 +1,8 @@
 //! Says how long freed space lasts, and what slows its use.
 
 use crate::plan::cleanup::Inflow;
-use crate::present::text::{bytes, duration};
+use crate::present::pressure::rough_duration;
+use crate::present::text::bytes;
 
 /// Recent growth says nothing about a longer time than this, in seconds.
 const MAX_SECONDS: u64 = 86_400;
@@ -11,7 +12,7 @@ pub(crate) fn lasts_text(inflow: &Inflow, freed: u64) -> Option<String> {
     Some(match inflow.lasts(freed)? {
         0..60 => "lasts less than a minute".to_owned(),
         MAX_SECONDS.. => "lasts more than a day".to_owned(),
-        seconds => format!("lasts about {}", duration(seconds / 60 * 60)),
+        seconds => format!("lasts about {}", rough_duration(seconds)),
     })
 }
 

@@ -3,6 +3,8 @@
 use super::list::Row;
 use crate::plan::Class;
 use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
+use crate::plan::volumes::{Fit, FitTopic, Protection};
+use crate::present::pressure::rough_duration;
 use crate::present::text::{self, duration, plural};
 
 /// Up to this many brokers are named.
@@ -23,13 +25,55 @@ pub(crate) fn what(way: &LiveWay) -> String {
             format!("limit {topic} to {} on disk per partition", text::bytes(*bytes))
         }
         LiveStep::Roll { topic } => format!("roll the active segments of {topic}"),
-        LiveStep::Retention { topic, bytes } => {
-            format!("limit {topic} to {} per partition", text::bytes(*bytes))
+        LiveStep::Fit(fit) => match (fit.shortened().next(), fit.shortened().count()) {
+            (None, _) => "make the volume fit, which needs more of these topics".to_owned(),
+            (Some((topic, seconds)), count) => {
+                let others = plural(count as u64 - 1, "more topic", "more topics");
+                let others = if count > 1 { format!(", and the same share of {others}") } else { String::new() };
+                format!("keep {} of {} instead of {}{others}", kept(seconds), topic.name, kept_before(topic))
+            }
+        },
+        LiveStep::Retention { topic, bytes, kept_s } => {
+            format!("limit {topic} to {} per partition{}", text::bytes(*bytes), kept_remark(*kept_s))
         }
         LiveStep::DeleteRecords { partition, before } => {
             format!("delete {partition} before offset {}", text::offset(*before))
         }
     }
+}
+
+/// Returns how much time a size limit keeps, in brackets after a space.
+pub(crate) fn kept_remark(seconds: Option<u64>) -> String {
+    seconds.map(|it| format!(" ({} of records)", rough_duration(it))).unwrap_or_default()
+}
+
+fn kept(seconds: u64) -> String {
+    match (seconds % 86_400, seconds % 3_600) {
+        (0, _) => plural(seconds / 86_400, "day", "days"),
+        (_, 0) if seconds < 2 * 86_400 => format!("{} h", seconds / 3_600),
+        _ => duration(seconds),
+    }
+}
+
+fn kept_before(topic: &FitTopic) -> String {
+    if topic.protection == Some(Protection::KeptForEver) { "everything".to_owned() } else { kept(topic.before) }
+}
+
+/// Returns what a topic keeps before and after the volume is made to fit.
+pub(crate) fn fit_topic_text(topic: &FitTopic) -> String {
+    match (topic.after, topic.protection) {
+        (Some(seconds), _) => format!("keeps {} instead of {}", kept(seconds), kept_before(topic)),
+        _ if topic.is_chosen => format!("keeps {}", kept_before(topic)),
+        (None, None) => "left out".to_owned(),
+        (None, Some(Protection::Internal)) => "left out (internal)".to_owned(),
+        (None, Some(Protection::Compacted)) => "left out (compacted)".to_owned(),
+        (None, Some(Protection::KeptForEver)) => "left out (no time limit)".to_owned(),
+    }
+}
+
+/// Returns the alternative to shorter limits, as a sentence.
+pub(crate) fn needed_size_text(fit: &Fit) -> String {
+    format!("A volume of {} would need no change.", text::bytes(fit.needed_size))
 }
 
 /// Returns the space that a row frees on this volume.
@@ -53,7 +97,7 @@ pub(crate) fn when(way: &LiveWay) -> String {
 /// Returns the brokers that gain space.
 pub(crate) fn brokers(way: &LiveWay) -> String {
     match way.brokers.as_slice() {
-        [] if way.topic().is_some() => "all replicas".to_owned(),
+        [] if way.topic().is_some() || way.fit().is_some() => "all replicas".to_owned(),
         [] => "this broker".to_owned(),
         [id] => format!("broker {id}"),
         ids if ids.len() > MAX_BROKERS => format!("{} brokers", ids.len()),
@@ -76,6 +120,9 @@ pub(crate) fn risk(way: &LiveWay) -> (&'static str, Class) {
 
 /// Returns a row as the action of a next step.
 pub(crate) fn action(way: &LiveWay) -> String {
+    if let Some(fit) = way.fit() {
+        return format!("{} (a volume of {} would avoid that)", what(way), text::bytes(fit.needed_size));
+    }
     let loss = if way.loses_records() { "deletes its oldest records and " } else { "" };
     format!("{}, which {loss}frees {} {}", what(way), frees(way), when(way))
 }

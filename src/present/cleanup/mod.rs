@@ -273,6 +273,7 @@ pub(crate) fn cleanup_command(request: &CleanupRequest, choices: &Choices) -> Bu
         .when(!kinds.is_empty(), |line| line.also(kinds.join(",")))
         .when(choices.is_lossless, Builder::<Cleanup>::lossless)
         .each(&choices.topic, Builder::<Cleanup>::from_topic)
+        .each(choices.topics.keys().filter(|it| choices.spares(it)), Builder::<Cleanup>::except_topic)
         .each(rows, |line, row| line.select(row.to_string()))
 }
 

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{ShutdownState, Status};
+use crate::plan::volumes::Pressure;
 use crate::present::crash_cost::CrashCost;
 use crate::present::facts::Presence;
 use crate::terms::Timestamp;
@@ -16,6 +17,7 @@ pub(crate) struct Subject<'a> {
     pub(crate) presence: Presence,
     pub(crate) now: Timestamp,
     pub(crate) crash_costs: Vec<CrashCost>,
+    pub(crate) volumes: Vec<Pressure>,
 }
 
 /// Returns the metrics in the Prometheus text format.
@@ -68,6 +70,7 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
     );
     add_saved_scans(&mut gauges, subject);
     add_startup(&mut gauges, status);
+    add_projections(&mut gauges, &subject.volumes);
     gauges.add_labeled(
         "log_dir_unclean",
         "Whether a log dir lacks the clean shutdown marker. It always does while the broker is running.",
@@ -97,6 +100,20 @@ fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
         "The time since the last pass of krescue prescan over a log dir.",
         dirs.map(|(dir, cost)| (dir, cost.saved.map(|it| it.age_seconds(subject.now)))),
     );
+}
+
+fn add_projections(gauges: &mut Gauges, volumes: &[Pressure]) {
+    let mut add = |name, help, value: fn(&Pressure) -> Option<u64>| {
+        let served = volumes.iter().filter(|it| it.is_served);
+        let dirs =
+            served.flat_map(|it| it.dirs.iter().map(move |dir| (label("dir", &dir.to_string_lossy()), value(it))));
+        gauges.add_labeled(name, help, dirs);
+    };
+    add("volume_write_bytes_per_second", "The writes to the volume of a log dir.", |it| Some(it.bytes_per_s()));
+    add("volume_full_in_seconds", "The projected time until the volume is full.", Pressure::full_in);
+    add("volume_level_bytes", "The usage at which the volume levels off.", |it| Some(it.forecast.outlook.level()?.0));
+    add("volume_level_in_seconds", "The time until it reaches that level.", |it| Some(it.forecast.outlook.level()?.1));
+    add("volume_capacity_bytes", "The usage at which the volume is full.", |it| Some(it.forecast.capacity));
 }
 
 fn add_startup(gauges: &mut Gauges, status: &Status) {

@@ -184,6 +184,7 @@ grammar! {
         also "--also" ["backups,moves,replicas"],
         lossless "--lossless",
         from_topic "--from-topic" ["orders"],
+        except_topic "--except-topic" ["audit"],
         select "--select" ["stale:orders-7"],
         while_running "--while-running",
     }

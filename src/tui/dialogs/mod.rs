@@ -2,6 +2,7 @@
 
 mod command;
 mod free_space;
+mod future;
 mod help;
 mod keys;
 mod lists;

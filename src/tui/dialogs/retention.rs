@@ -7,6 +7,7 @@ use ratatui::text::Span;
 use crate::app::retention_pane::form as words;
 use crate::app::state::Field;
 use crate::app::state::segments::{CurrentLimit, FormRow, FormStatus, Obstacle, RetentionForm};
+use crate::app::volume_preview::VolumePreview;
 use crate::app::{Action, State};
 use crate::plan::retention::WhatIfScope;
 use crate::present::cleanup::backup::BackupField;
@@ -45,6 +46,9 @@ pub(super) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
         dialog.body.blank();
     }
     view.add_effect(&mut dialog.body);
+    if let Some(preview) = VolumePreview::of_limits(state) {
+        super::future::add(&mut dialog.body, &preview, screen, theme);
+    }
     let route = form.route(state);
     let (text, style) = match (&form.status, &route) {
         (FormStatus::Failed(cause), _) => (cause.clone(), theme.danger),

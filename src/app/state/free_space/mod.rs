@@ -4,7 +4,7 @@ mod live;
 mod marked;
 mod selection;
 
-pub(crate) use live::LiveList;
+pub(crate) use live::{LiveList, LiveRow};
 
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};
 use std::collections::BTreeMap;

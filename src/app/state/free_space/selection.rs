@@ -83,7 +83,7 @@ impl FreeDialog {
     pub(crate) fn toggle_way(&mut self, at: usize) {
         self.error = None;
         if let Some(live) = &mut self.fields.live {
-            return live.toggle(at);
+            return live.toggle_row(at);
         }
         let Some(way) = self.fields.ways.get(at).cloned() else {
             return;
@@ -158,7 +158,7 @@ impl FreeDialog {
     /// Returns the topic of the row that has the focus.
     pub(crate) fn focused_topic(&self) -> Option<String> {
         match self.fields.focus {
-            FreeFocus::Way(at) => self.fields.live.as_ref()?.all.ways.get(at)?.topic().map(str::to_owned),
+            FreeFocus::Way(at) => self.fields.live.as_ref()?.topic_of(at).map(str::to_owned),
             FreeFocus::Lines => {
                 let line = self.lines.get(self.cursor)?;
                 Some(parse_partition(&line.dir_name).ok()?.topic)
@@ -214,7 +214,7 @@ impl FreeDialog {
     }
 
     pub(crate) fn row_count(&self) -> usize {
-        let live = self.fields.live.as_ref().map_or(0, |it| it.all.ways.len());
+        let live = self.fields.live.as_ref().map_or(0, |it| it.rows().count());
         self.lines.len() + self.fields.ways.len() + live
     }
 }

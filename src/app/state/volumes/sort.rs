@@ -97,7 +97,7 @@ impl VolumeSort {
         let free = |row: &VolumeRow| row.facts.space.map_or(u64::MAX, |space| space.free);
         let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
         let full_in = |row: &VolumeRow| {
-            let seconds = loads.of(row).and_then(|it| it.full_in);
+            let seconds = loads.of(row).filter(|it| it.is_served).and_then(|it| it.forecast.outlook.full_in());
             (!row.is_exhausted(), seconds.unwrap_or(u64::MAX))
         };
         rows.order_by(|(first, a), (second, b)| {

@@ -82,7 +82,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let largest = view.volume_of(index)?.largest.iter().map(|it| it.name.as_str());
     let fastest = fastest.chain(largest).find(|it| !it.starts_with("__"));
     // Only a stopped broker can apply a limit to all topics. Its verdict blames a topic only if the space lasts under an hour.
-    let is_urgent = pressure.is_nearly_full() || pressure.full_in.is_some_and(|it| it < 3_600);
+    let is_urgent = pressure.is_nearly_full() || pressure.is_soon_full();
     let needs_topic = is_urgent || world.presence() != Some(&Presence::Down);
     let growing = pressure.flood().map(|it| it.0).or(fastest);
     growing.filter(|_| needs_topic).map(str::to_owned)

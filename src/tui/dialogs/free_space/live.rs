@@ -5,19 +5,20 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 
 use super::{FIELD_COUNT, OTHER_LINES, Page, risk_style};
-use crate::app::state::free_space::LiveList;
+use crate::app::state::free_space::{LiveList, LiveRow};
 use crate::plan::Class;
 use crate::plan::cleanup::{LiveStep, LiveWay};
-use crate::present::cleanup::live::{brokers, frees, risk, what, when};
+use crate::present::cleanup::live::{brokers, fit_topic_text, frees, needed_size_text, risk, what, when};
 use crate::present::confirm::class_word;
 use crate::present::text::bytes;
+use crate::tui::canvas::cut_middle;
 
 use crate::tui::drawn::Target;
 
 impl Page<'_> {
-    /// Adds the rows around the focus. Each has two lines.
+    /// Adds the rows around the focus. A way has two lines.
     pub(super) fn live_rows(&mut self, list: &LiveList, screen: Rect) {
-        let (theme, all, focused) = (self.theme, &list.all.ways, self.form.focused_row());
+        let (theme, all, focused) = (self.theme, list.rows().collect::<Vec<_>>(), self.form.focused_row());
         self.dialog.body.blank();
         for text in &list.all.warnings {
             self.dialog.body.text(text.clone(), theme.warn);
@@ -31,21 +32,35 @@ impl Page<'_> {
         let first = focused.map_or(0, |it| (it + 2).min(all.len()).saturating_sub(height));
         let header = format!("{:>14}  {:<13}  WHAT", "FREES", "RISK");
         self.dialog.body.text(header, theme.heading());
-        for (at, way) in all.iter().enumerate().skip(first).take(height) {
-            let (has_focus, (risk, class)) = (focused == Some(at), risk(way));
-            let mut start = self.row_start(list.marked.contains(&at), has_focus, way.freed);
-            start.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
-            let indent = Span::raw(" ".repeat(start.iter().map(Span::width).sum()));
-            let target = if has_focus {
-                self.dialog.keep_visible = Some(self.dialog.body.len() + 1);
-                Target::Key(KeyCode::Char(' '))
-            } else {
-                Target::row(FIELD_COUNT + at, self.place())
-            };
-            let body = &mut self.dialog.body;
-            body.hanging(start, vec![Span::raw(what(way))]).clickable(target.clone());
-            let effect = format!("{}, on {}", when(way), brokers(way));
-            body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)]).clickable(target);
+        for (at, row) in all.iter().enumerate().skip(first).take(height) {
+            let has_focus = focused == Some(at);
+            let target =
+                if has_focus { Target::Key(KeyCode::Char(' ')) } else { Target::row(FIELD_COUNT + at, self.place()) };
+            match *row {
+                LiveRow::Way(index, way) => {
+                    let (risk, class) = risk(way);
+                    let mut start = self.row_start(list.marked.contains(&index), has_focus, way.freed);
+                    start.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
+                    let indent = Span::raw(" ".repeat(start.iter().map(Span::width).sum()));
+                    let body = &mut self.dialog.body;
+                    body.hanging(start, vec![Span::raw(what(way))]).clickable(target.clone());
+                    let effect =
+                        way.fit().map_or_else(|| format!("{}, on {}", when(way), brokers(way)), needed_size_text);
+                    body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)]).clickable(target);
+                }
+                LiveRow::Topic(_, topic) => {
+                    let check = Span::styled(
+                        if topic.is_chosen { "[x]" } else { "[ ]" },
+                        if has_focus { theme.selected } else { theme.key },
+                    );
+                    let name = Span::raw(format!(" {:<20} ", cut_middle(&topic.name, 20)));
+                    let start = vec![self.cursor(has_focus), Span::raw("    "), check, name];
+                    self.dialog.body.hanging(start, vec![Span::raw(fit_topic_text(topic))]).clickable(target);
+                }
+            }
+            if has_focus {
+                self.dialog.keep_visible = Some(self.dialog.body.len() - 1);
+            }
         }
         if let hidden @ 1.. = all.len().saturating_sub(height) {
             self.dialog.body.text(format!("  ↑↓ {hidden} more"), theme.text);

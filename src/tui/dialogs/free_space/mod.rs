@@ -26,11 +26,12 @@ use ratatui::text::Span;
 
 use crate::app::state::free_space::{ADD_RECORDS, AfterRead, FreeFocus};
 use crate::app::state::{FreeDialog, FreeStage, State};
+use crate::app::volume_preview::VolumePreview;
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
 use crate::present::cleanup::Note;
 use crate::present::cleanup::backup::obstacle_text;
-use crate::present::cleanup::lasting::lasts_text;
+
 use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::confirm::class_word;
@@ -57,17 +58,23 @@ const ADD_WAY: &str = "Press Space if this is no longer needed here.";
 /// Draws the form over `screen`, or over `tall` if its list needs the room.
 pub(super) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, tall): (Rect, Rect), buf: &mut Buffer) {
     let lines = form.row_count() * if form.fields.live.is_some() { 2 } else { 1 };
-    let fits = lines + usize::from(OTHER_LINES + DETAIL_LINES) <= usize::from(screen.height);
+    let preview = VolumePreview::of_selection(state, form);
+    let preview_lines = preview.as_ref().map_or(0, |_| super::future::height(tall));
+    let fits = lines + usize::from(OTHER_LINES + DETAIL_LINES + preview_lines) <= usize::from(screen.height);
     let screen = if fits { screen } else { tall };
     let mut page = Page { dialog: Dialog::new("Free space", MAX_WIDTH), form, state, theme };
     page.fields();
+    let rest = Rect { height: screen.height.saturating_sub(preview_lines), ..screen };
+    if let Some(preview) = &preview {
+        super::future::add(&mut page.dialog.pinned, preview, tall, theme);
+    }
     page.dialog.badge = form.class().map(|it| Span::styled(class_word(Some(it)), risk_style(it, theme)));
     page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
     if let Some(list) = &form.fields.live {
-        page.live_rows(list, screen);
+        page.live_rows(list, rest);
         page.live_effect(list);
     } else if let Some(offer) = form.offer() {
-        page.rows(screen);
+        page.rows(rest);
         page.notes(offer);
         page.effect(offer);
     } else if form.stage == FreeStage::Looking || form.error.is_none() {
@@ -313,9 +320,6 @@ impl Page<'_> {
             };
             spans.push(Span::styled(text, theme.warn));
         }
-        let inflow = form.fields.candidates.as_ref().map(|it| &it.others.inflow);
-        let lasts = inflow.and_then(|it| lasts_text(it, gain));
-        spans.extend(lasts.map(|it| Span::raw(format!(" The space {it}."))));
         pinned.line(spans);
         if let Some(missing) = missing {
             pinned.text(format!("{missing}."), theme.warn);

@@ -10,7 +10,8 @@ use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Widget as _};
 use super::parts::used_style;
 use crate::app::state::volumes::{History, Measure, Volume};
 use crate::app::volume_pane as words;
-use crate::app::volume_pane::Projection;
+use crate::plan::volumes::Forecast;
+use crate::present::pressure::outlook_text;
 use crate::present::text;
 use crate::tui::kit::{Prose, cells, sparkline, thin_line};
 use crate::tui::theme::Theme;
@@ -49,13 +50,14 @@ pub(super) fn trend(volume: &Volume, width: u16, theme: &Theme) -> Option<Vec<Sp
     (length >= MIN_SPARKLINE_WIDTH).then(|| vec![line, Span::raw(label)])
 }
 
-/// Draws the history under a caption that names its source. A projection continues it as a dotted line.
-pub(super) fn render(volume: &Volume, projection: Option<Projection>, theme: &Theme, area: Rect, buf: &mut Buffer) {
+/// Draws the history under a caption that names its source. The projection continues it as a dotted line, on a time
+/// scale of its own.
+pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let Some(history) = &volume.history else {
         return;
     };
-    let projection = projection.filter(|it| it.is_soon() && history.measure == Measure::Volume);
     let area = caption(history, projection, theme).render(area, buf);
+    let projection = projection.filter(|_| history.measure == Measure::Volume);
     let whole = match history.measure {
         Measure::Volume => capacity(volume),
         Measure::Kafka => history.range().1,
@@ -64,20 +66,24 @@ pub(super) fn render(volume: &Volume, projection: Option<Projection>, theme: &Th
     let point =
         |(step, &bytes): (u32, &u64)| (f64::from(step) / f64::from(steps) - 1.0, f64::from(scaled(bytes, whole)));
     let points: Vec<(f64, f64)> = (0..).zip(&history.points).map(point).collect();
-    let future = projection.map(|it| future(history, it, whole));
-    let (bounds, labels) = value_axis(history, whole, future.map(|(_, end)| end));
-    let future: Vec<(f64, f64)> = future
-        .and_then(|(time, value)| Some([*points.last()?, (time, f64::from(value))]))
-        .map_or_else(Vec::new, Vec::from);
+    let ahead = projection.map(|it| match it.outlook.level() {
+        Some((_, 0)) => history.span_seconds,
+        _ => words::future_span(it),
+    });
+    let usage = projection.zip(ahead).map(|(it, seconds)| it.usage(seconds, area.width)).unwrap_or_default();
+    let (bounds, labels) = value_axis(history, whole, &usage);
+    let future_point =
+        |(step, &bytes): (u32, &u64)| (f64::from(step) / f64::from(area.width), f64::from(scaled(bytes, whole)));
+    let future: Vec<(f64, f64)> = (1..).zip(&usage).map(future_point).collect();
+    let style = projection.map_or(theme.text, |it| theme.urgency(words::outlook_urgency(it)));
     let line = |data, marker, style: Style| {
         let dataset = Dataset::default().graph_type(GraphType::Line);
         dataset.data(data).marker(marker).style(style)
     };
-    let datasets =
-        vec![line(&future, Marker::Dot, theme.danger), line(&points, Marker::Block, used_style(volume, theme))];
+    let datasets = vec![line(&future, Marker::Dot, style), line(&points, Marker::Block, used_style(volume, theme))];
     let span = words::span(history.span_seconds);
     let mut times = vec![format!("{span} ago"), "now".to_owned()];
-    times.extend(projection.map(|_| format!("+{span}")));
+    times.extend(ahead.map(|seconds| format!("+{}", words::span(seconds))));
     let end = if projection.is_some() { 1.0 } else { 0.0 };
     let axis = |bounds, labels: Vec<String>| {
         let labels = labels.into_iter().map(|it| Line::styled(it, Style::reset()));
@@ -90,7 +96,7 @@ pub(super) fn render(volume: &Volume, projection: Option<Projection>, theme: &Th
     thin_line(area, buf);
 }
 
-fn caption(history: &History, projection: Option<Projection>, theme: &Theme) -> Prose {
+fn caption(history: &History, projection: Option<&Forecast>, theme: &Theme) -> Prose {
     let title = match history.measure {
         Measure::Volume => "USED",
         Measure::Kafka => "TOPICS",
@@ -103,8 +109,7 @@ fn caption(history: &History, projection: Option<Projection>, theme: &Theme) -> 
     let mut prose = Prose::default();
     prose.line(vec![Span::styled(title, theme.heading()), Span::raw(format!("  {source}"))]);
     if let Some(projection) = projection {
-        let rate = words::hourly(projection.growth);
-        prose.text(format!("• {rate}"), theme.danger);
+        add_outlook(&mut prose, projection, theme);
     }
     prose
 }
@@ -115,17 +120,13 @@ fn scaled(part: u64, whole: u64) -> u32 {
     u32::try_from(scaled).unwrap_or(FULL_SCALE)
 }
 
-/// Returns the end of the projected line: where the volume is full, or else the edge of the chart.
-fn future(history: &History, projection: Projection, whole: u64) -> (f64, u32) {
-    let seconds = projection.seconds.min(history.span_seconds);
-    let time = f64::from(scaled(seconds, history.span_seconds)) / f64::from(FULL_SCALE);
-    let grown = projection.growth.bytes_per_s.unsigned_abs().saturating_mul(seconds);
-    let current = history.points.last().copied().unwrap_or(0);
-    (time, scaled(current.saturating_add(grown), whole))
+pub(super) fn add_outlook(prose: &mut Prose, forecast: &Forecast, theme: &Theme) {
+    prose.text(format!("• {}", outlook_text(forecast)), theme.urgency(words::outlook_urgency(forecast)));
 }
 
 /// Returns the bounds and labels of the value axis. A volume's axis is in steps of 5%, so that noise stays flat.
-fn value_axis(history: &History, whole: u64, projected: Option<u32>) -> ([f64; 2], Vec<String>) {
+/// With a projection, it ends at the capacity.
+fn value_axis(history: &History, whole: u64, projected: &[u64]) -> ([f64; 2], Vec<String>) {
     const STEP: u32 = FULL_SCALE / 20;
     let (lowest, highest) = history.range();
     if history.measure == Measure::Kafka {
@@ -133,7 +134,8 @@ fn value_axis(history: &History, whole: u64, projected: Option<u32>) -> ([f64; 2
         let bounds = [scaled(bottom, whole), FULL_SCALE].map(f64::from);
         return (bounds, vec![text::bytes(bottom), text::bytes(whole)]);
     }
-    let top = scaled(highest, whole).max(projected.unwrap_or(0));
+    let lowest = projected.iter().copied().fold(lowest, u64::min);
+    let top = if projected.is_empty() { scaled(highest, whole) } else { FULL_SCALE };
     let top = top.next_multiple_of(STEP).max(STEP);
     let bottom = (scaled(lowest, whole) / STEP * STEP).min(top - STEP);
     let labels = [bottom, top].map(|value| format!("{}%", value / 100));

@@ -9,10 +9,10 @@ use ratatui::widgets::{Paragraph, Widget as _};
 use super::{frame, order, parts, split};
 use crate::app::state::volumes::Volume;
 use crate::app::state::{Direction, VolumeColumn};
-use crate::app::volume_pane::Projection;
 use crate::app::{State, volume_pane as words};
 use crate::log::{Finding, Severity};
-use crate::plan::volumes::VolumeRow;
+use crate::plan::volumes::{SOON_SECONDS, VolumeRow};
+use crate::present::pressure::rough_duration;
 use crate::present::text;
 use crate::tui::canvas::cut;
 use crate::tui::kit::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, cells};
@@ -117,10 +117,11 @@ impl<'a> Page<'a> {
             return cells;
         }
         let used = row.facts.space.map(|space| space.used_percent());
-        let full_in = match Projection::of(self.state, row) {
+        let full_in = match words::forecast(self.state, row).and_then(|it| it.outlook.full_in()) {
             _ if row.is_exhausted() => Cell::text("now", theme.danger),
-            Some(it) if it.is_soon() => Cell::text(it.time(), theme.warn),
-            Some(it) => plain(it.time()),
+            Some(..60) => Cell::text("< 1 min", theme.danger),
+            Some(it @ ..=SOON_SECONDS) => Cell::text(rough_duration(it), theme.warn),
+            Some(it) => plain(rough_duration(it)),
             None => plain("-".to_owned()),
         };
         [

@@ -8,8 +8,8 @@ use ratatui::text::{Line, Span};
 
 use super::chart;
 use crate::app::state::volumes::Volume;
-use crate::app::volume_pane::Projection;
 use crate::app::{State, volume_pane as words};
+use crate::plan::volumes::Forecast;
 use crate::present::text;
 use crate::tui::kit::{Cell, Column, DataTable, Prose, Row, Rows, cells, gauge, stacked_bar};
 use crate::tui::theme::Theme;
@@ -152,14 +152,18 @@ pub(super) fn share_cell<'a>(part: u64, whole: u64, theme: &Theme) -> Cell<'a> {
 }
 
 /// Returns when a volume will be full.
-pub(super) fn projection(state: &State, facts: &VolumesFacts, volume: &Volume) -> Option<Projection> {
-    Projection::of(state, volume.dirs(&facts.report).next()?)
+pub(super) fn projection<'a>(state: &'a State, facts: &VolumesFacts, volume: &Volume) -> Option<&'a Forecast> {
+    words::forecast(state, volume.dirs(&facts.report).next()?)
 }
 
 /// Draws the largest topics of a volume, and its history beside them if there is room.
-pub(super) fn pictures(volume: &Volume, projection: Option<Projection>, theme: &Theme, area: Rect, buf: &mut Buffer) {
+pub(super) fn pictures(volume: &Volume, projection: Option<&Forecast>, theme: &Theme, area: Rect, buf: &mut Buffer) {
     if area.width < SIDE_BY_SIDE || area.height < MIN_CHART_HEIGHT || volume.history.is_none() {
-        return largest(volume, theme, area, buf);
+        let mut outlook = Prose::default();
+        if let Some(forecast) = projection {
+            chart::add_outlook(&mut outlook, forecast, theme);
+        }
+        return largest(volume, theme, outlook.render(area, buf), buf);
     }
     let halves = Layout::horizontal([Constraint::Fill(1); 2]).spacing(3);
     let [left, right] = halves.areas(area);

@@ -1,0 +1,154 @@
+//! Asks the leaders how large their logs are and how fast they grow, for replicas that lag or are not served.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::load::ListedVolume;
+use crate::client::{Client, OffsetSpec};
+use crate::cluster::MetadataImage;
+use crate::host::Host;
+use crate::ops::admin::facts::topic_values;
+use crate::ops::cluster::connection::{live_client_with, runtime};
+use crate::ops::{Context, clock};
+use crate::plan::volumes::{Cause, Replication, SizeLimits, Trace};
+use crate::terms::{Timestamp, TopicPartition};
+
+const TIMEOUT: Duration = Duration::from_secs(4);
+/// The seconds over which the growth is asked. A catch-up has no history to compare with, so only a flood counts.
+const CATCH_UP_WINDOWS: [i64; 3] = [120, 60, 15];
+const OUTAGE_WINDOWS: [i64; 4] = [3_600, 300, 60, 15];
+/// A search by time reads from the leader's disk, so only this many replicas of a volume are asked about.
+const MAX_REPLICAS: usize = 200;
+const MAX_TOPICS: usize = 20;
+
+/// The size of a leader's log at each window's start and now, without what it has deleted.
+type LeaderSizes = BTreeMap<TopicPartition, Vec<(Timestamp, u64)>>;
+type ByLeader = BTreeMap<i32, Vec<TopicPartition>>;
+
+/// Marks the replicas of the served volumes that are in sync, and those that are catching up.
+pub(super) fn add_replication(volumes: &mut [ListedVolume], image: &MetadataImage, broker: i32) {
+    let served = volumes.iter_mut().filter(|it| it.load.is_served);
+    for (partition, replica) in served.flat_map(ListedVolume::replicas).filter(|it| it.1.cause != Cause::Move) {
+        replica.replication = match image.partition(partition) {
+            Some(known) if known.isr.contains(&broker) => Replication::InSync,
+            Some(known) if known.leader.is_some() => Replication::CatchingUp,
+            _ => Replication::Unknown,
+        };
+    }
+}
+
+/// A catch-up ends at the size of the leader's log. The leaders are asked only while one is writing.
+pub(super) fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, image: &Arc<MetadataImage>) {
+    let since = Some(Timestamp(volume.load.now.0.saturating_sub(60_000)));
+    if !volume.load.busiest().iter().any(|it| it.replication == Replication::CatchingUp && it.written_at() > since) {
+        return;
+    }
+    let mut wanted = ByLeader::new();
+    for (partition, _) in volume.replicas().filter(|it| it.1.replication == Replication::CatchingUp) {
+        if let Some(leader) = image.partition(partition).and_then(|it| it.leader) {
+            wanted.entry(leader).or_default().push(partition.clone());
+        }
+    }
+    let (candidate, mut sizes) = (host.candidate.clone(), LeaderSizes::new());
+    let ask = || {
+        let client = live_client_with(context, Ok(candidate), Some(Arc::clone(image))).ok()?.client;
+        let requests = async {
+            client.metadata(Some(&[])).await.ok()?;
+            read_sizes(&client, &wanted, &CATCH_UP_WINDOWS, &mut sizes).await;
+            Some(())
+        };
+        runtime().ok()?.block_on(async { tokio::time::timeout(TIMEOUT, requests).await.ok()? })
+    };
+    // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
+    let _ = std::thread::scope(|scope| scope.spawn(ask).join());
+    for (partition, replica) in volume.replicas().filter(|it| it.1.replication == Replication::CatchingUp) {
+        if let Some(sizes) = sizes.get(partition) {
+            replica.incoming = sizes.last().map_or(0, |it| it.1).saturating_sub(replica.log_bytes());
+            replica.leader = Some(Trace::of_sizes(sizes));
+        }
+    }
+}
+
+/// Gives the busiest replicas of a volume that is not served the rates and the limits that the cluster has now.
+pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Host) {
+    let busiest: BTreeSet<_> = volume.load.busiest().iter().take(MAX_REPLICAS).map(|it| it.path.clone()).collect();
+    let Some(cluster) = busiest.first().and_then(|_| host.cluster()) else { return };
+    let mut topics: Vec<String> = Vec::new();
+    for topic in volume.load.busiest().iter().filter_map(|it| it.cause.topic()) {
+        if topics.len() < MAX_TOPICS && topics.iter().all(|it| it != topic) {
+            topics.push(topic.to_owned());
+        }
+    }
+    let mut wanted = ByLeader::new();
+    for (partition, _) in volume.replicas().filter(|it| busiest.contains(&it.1.path)) {
+        if let Some(copy) = cluster.leaders.get(partition) {
+            wanted.entry(copy.leader).or_default().push(partition.clone());
+        }
+    }
+    let answer = cluster.ask_again(context, |client| async move {
+        let (mut sizes, mut settings) = (LeaderSizes::new(), BTreeMap::new());
+        let requests = async {
+            for topic in topics {
+                settings.extend(topic_values(&client, &topic).await.ok().map(|values| (topic, values)));
+            }
+            read_sizes(&client, &wanted, &OUTAGE_WINDOWS, &mut sizes).await;
+        };
+        // Without an answer, the last writes and the metadata on this host count.
+        let _ = tokio::time::timeout(TIMEOUT, requests).await;
+        (sizes, settings)
+    });
+    let ((sizes, settings), stop) = (answer.unwrap_or_default(), volume.load.measured_at());
+    for (partition, replica) in volume.replicas() {
+        // A leader that has had no write since the stop may only be waiting for this replica.
+        let has_grown = |sizes: &&Vec<(Timestamp, u64)>| {
+            sizes.iter().any(|(at, size)| *at > stop && sizes.last().is_some_and(|now| now.1 > *size))
+        };
+        replica.leader = sizes.get(partition).filter(has_grown).map(|it| Trace::of_sizes(it));
+        let number = |key: &str| settings.get(&partition.topic)?.get(key)?.value.as_deref()?.parse::<i64>().ok();
+        let limit = |key: &str, old: Option<u64>| number(key).map_or(old, |it| u64::try_from(it).ok());
+        if let Some(old) = replica.limits.as_mut().filter(|it| it.deletes && !it.is_tiered) {
+            let segment_bytes = limit("segment.bytes", None).unwrap_or(old.segment_bytes);
+            *old = SizeLimits {
+                ms: limit("retention.ms", old.ms),
+                bytes: limit("retention.bytes", old.bytes),
+                segment_bytes,
+                ..*old
+            };
+        }
+    }
+}
+
+/// Adds the answer of each leader to `sizes`. Its records are taken to be equally large.
+async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: &mut LeaderSizes) {
+    for (&leader, partitions) in wanted {
+        let (now, dirs) = (clock::now(), client.log_dirs_with(leader, Some(partitions)).await.unwrap_or_default());
+        let logs = dirs.into_iter().flat_map(|it| it.replicas).filter(|it| !it.is_future);
+        let mut logs: Vec<_> = logs.filter(|it| partitions.contains(&it.partition)).collect();
+        sizes.extend(logs.iter().map(|it| (it.partition.clone(), vec![(now, it.bytes)])));
+        logs.sort_unstable_by_key(|it| std::cmp::Reverse(it.bytes));
+        logs.truncate(MAX_REPLICAS);
+        let largest: Vec<_> = logs.iter().map(|it| it.partition.clone()).collect();
+        let times: Vec<Timestamp> = windows.iter().map(|seconds| Timestamp(now.0 - seconds * 1000)).collect();
+        let mut answers = Vec::new();
+        for spec in [OffsetSpec::LocalLogStart, OffsetSpec::LogEnd]
+            .into_iter()
+            .chain(times.iter().map(|at| OffsetSpec::Since(at.0)))
+        {
+            answers.push(client.offsets(leader, spec, &largest).await.unwrap_or_default());
+        }
+        for log in logs {
+            let offsets: Option<Vec<_>> =
+                answers.iter().map(|it| it.get(&log.partition)?.as_ref().ok().copied()).collect();
+            let Some([Some(start), Some(end), since @ ..]) = offsets.as_deref() else { continue };
+            let count = |to: i64| u128::from(to.min(end.0).max(start.0).abs_diff(start.0));
+            let size = |to: i64| u64::try_from(u128::from(log.bytes) * count(to) / count(end.0).max(1)).unwrap_or(0);
+            let earlier = times.iter().zip(since).map(|(at, offset)| (*at, size(offset.unwrap_or(*end).0)));
+            let mut all: Vec<_> = earlier.chain([(now, log.bytes)]).collect();
+            // A window that is longer than the log says nothing about the time before it.
+            let outside = all.iter().take_while(|it| it.1 == 0).count();
+            all.drain(..outside.min(windows.len() - 1));
+            sizes.insert(log.partition, all);
+        }
+    }
+}

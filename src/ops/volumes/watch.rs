@@ -1,0 +1,119 @@
+//! Samples the volumes of a running broker, and finds the other files that grow on them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use super::load::ListedVolume;
+use crate::disk::{Volume, other_files};
+use crate::ops::clock;
+use crate::plan::volumes::{FolderSample, Pressure, VolumeLoad, VolumeSamples};
+use crate::terms::Timestamp;
+
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Writes that would fill a volume within this many seconds are watched until they raise the alarm or end.
+const URGENT_SECONDS: u64 = 600;
+const MAX_WATCH: Duration = Duration::from_secs(35);
+/// A file is being written if it changed in the last this many ms.
+const WRITING_MS: i64 = 60_000;
+/// A search for growing files can cost 50,000 `stat` calls, so two are at least this far apart.
+const SEARCH_PAUSE: Duration = Duration::from_secs(20);
+const MAX_FOLDERS: usize = 8;
+const MAX_FOLDER_ENTRIES: usize = 10_000;
+
+#[derive(Default)]
+struct Watched {
+    samples: VolumeSamples,
+    searched_at: Option<Instant>,
+}
+
+/// What this process has seen of each volume, by its log dirs. The dashboard's threads open hosts of their own, and
+/// must still judge by one history.
+static SEEN: Mutex<BTreeMap<Vec<PathBuf>, Arc<Mutex<Watched>>>> = Mutex::new(BTreeMap::new());
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Checks whether this process has sampled the volume before.
+pub(super) fn has_history(load: &VolumeLoad) -> bool {
+    lock(&SEEN).contains_key(&load.dirs)
+}
+
+/// Samples the served volumes until their rates are known. Without a recent sample, that takes 3 seconds.
+pub(super) fn watch(volumes: &mut [ListedVolume]) {
+    sample_while(volumes, |_, is_current| !is_current);
+}
+
+/// Works like [`watch`], and goes on while writes that have just begun may be a flood.
+pub(super) fn watch_until_decided(volumes: &mut [ListedVolume]) {
+    let is_undecided = |it: Pressure| {
+        !it.is_soon_full() && it.projection.lasts_under_new_writes().is_some_and(|left| left < URGENT_SECONDS)
+    };
+    sample_while(volumes, |load, is_current| !is_current || is_undecided(Pressure::of(load)));
+}
+
+fn sample_while(volumes: &mut [ListedVolume], goes_on: impl Fn(&VolumeLoad, bool) -> bool) {
+    let begun = Instant::now();
+    loop {
+        let mut is_done = true;
+        for volume in volumes.iter_mut().filter(|it| it.load.is_served && it.load.replicas.is_some()) {
+            let is_current = sample(volume);
+            is_done &= !goes_on(&volume.load, is_current);
+        }
+        if is_done || begun.elapsed() > MAX_WATCH {
+            return;
+        }
+        std::thread::sleep(INTERVAL);
+    }
+}
+
+/// Takes one sample. Returns whether the samples now show the current rates.
+fn sample(volume: &mut ListedVolume) -> bool {
+    let watched = Arc::clone(lock(&SEEN).entry(volume.load.dirs.clone()).or_default());
+    let mut watched = lock(&watched);
+    let mut dirs: BTreeSet<PathBuf> = watched.samples.folders().map(Path::to_owned).collect();
+    if watched.samples.has_unnamed_growth(volume.load.space.free)
+        && watched.searched_at.is_none_or(|at| at.elapsed() >= SEARCH_PAUSE)
+    {
+        dirs.extend(written_folders(&volume.load.dirs));
+        watched.searched_at = Some(Instant::now());
+    }
+    let now = clock::now();
+    volume.refresh(now);
+    let folders: Vec<FolderSample> = dirs.into_iter().filter_map(|dir| folder_sample(dir, now)).collect();
+    watched.samples.note(&mut volume.load, &folders);
+    watched.samples.is_current(now)
+}
+
+/// Returns the folders of the largest files that are being written on the volume of `log_dirs`.
+fn written_folders(log_dirs: &[PathBuf]) -> Vec<PathBuf> {
+    let Some(Ok(volume)) = log_dirs.first().map(|dir| Volume::of(dir)) else {
+        return Vec::new();
+    };
+    let real: Vec<PathBuf> = log_dirs.iter().filter_map(|it| it.canonicalize().ok()).collect();
+    let since = clock::now().0 - WRITING_MS;
+    let written = other_files(&volume.mount_point, &real, &[]).into_iter().filter(|it| it.modified.0 >= since);
+    written.map(|it| it.dir).take(MAX_FOLDERS).collect()
+}
+
+/// Measures the files of a folder together, so that a rotation is no growth. Returns `None` if none is being written.
+fn folder_sample(dir: PathBuf, now: Timestamp) -> Option<FolderSample> {
+    let entries = std::fs::read_dir(&dir).ok()?.flatten().take(MAX_FOLDER_ENTRIES);
+    let files = entries.filter_map(|it| Some((it.path(), it.metadata().ok().filter(std::fs::Metadata::is_file)?)));
+    let files: Vec<_> = files.collect();
+    let size = |it: &std::fs::Metadata| it.len().min(it.blocks().saturating_mul(512));
+    let written = files.iter().filter(|it| it.1.mtime().saturating_mul(1000) >= now.0 - WRITING_MS);
+    let (file, metadata) = written.max_by_key(|it| size(&it.1))?;
+    let created =
+        metadata.created().ok().and_then(|at| i64::try_from(at.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok());
+    Some(FolderSample {
+        dir,
+        bytes: files.iter().map(|it| size(&it.1)).sum(),
+        file: file.clone(),
+        file_bytes: size(metadata),
+        created: created.map(Timestamp),
+    })
+}

@@ -1,0 +1,163 @@
+//! Makes a volume fit: shortens the retention of its large topics by the same share, until it levels off with room.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::rate::Reach;
+use super::source::Source;
+use super::trace::{DAY, HOUR, float, whole};
+use super::{Cause, Change, Projection};
+use crate::plan::retention::WhatIf;
+use crate::terms::Order;
+
+/// The volume should level off at this usage, in percent, or else at the second.
+pub(crate) const GOAL_PERCENT: u64 = 80;
+const FALLBACK_PERCENT: u64 = 87;
+/// A topic is large if it has one part in this many of the largest one.
+const LARGE_DIVISOR: u64 = 20;
+/// The topics keep at least this share of their bytes. Otherwise they are not what fills the volume.
+const MIN_KEPT: f64 = 0.25;
+const MIN_SHARE: f64 = 0.000_1;
+/// A new limit is at least ten of one of these units, in seconds.
+const UNITS: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
+
+/// The topics that the operator has added (`true`) or left out (`false`).
+pub(crate) type TopicChoices = BTreeMap<String, bool>;
+
+/// Why a topic is shortened only if the operator chooses it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Protection {
+    Internal,
+    Compacted,
+    KeptForEver,
+}
+
+/// A large topic to which `retention.ms` applies.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FitTopic {
+    pub(crate) name: String,
+    /// The seconds that it keeps now. Without a limit, that is the age of its oldest record.
+    pub(crate) before: u64,
+    /// The new limit in seconds, if it gets one.
+    pub(crate) after: Option<u64>,
+    pub(crate) is_chosen: bool,
+    pub(crate) protection: Option<Protection>,
+    bytes: u64,
+    /// The size at which it levels off.
+    level: u64,
+}
+
+/// The limits with which a volume fits.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Fit {
+    /// The largest comes first. None gets a limit if the chosen ones cannot make the volume fit.
+    pub(crate) topics: Vec<FitTopic>,
+    /// The usage in percent at which the volume then levels off.
+    pub(crate) percent: u64,
+    /// The size of a volume that needs no change.
+    pub(crate) needed_size: u64,
+}
+
+impl Fit {
+    /// Returns each topic that is shortened, with its new limit in seconds.
+    pub(crate) fn shortened(&self) -> impl Iterator<Item = (&FitTopic, u64)> + Clone {
+        self.topics.iter().filter_map(|it| Some((it, it.after?)))
+    }
+
+    pub(crate) fn change(&self) -> Change {
+        let limit = |seconds: u64| WhatIf {
+            retention_ms: i64::try_from(seconds.saturating_mul(1000)).ok(),
+            retention_bytes: None,
+        };
+        let limits = self.shortened().map(|(topic, seconds)| (topic.name.clone(), limit(seconds)));
+        Change { limits: limits.collect(), ..Change::default() }
+    }
+
+    fn shorten_to(&mut self, share: f64) {
+        for topic in self.topics.iter_mut().filter(|it| it.is_chosen) {
+            let seconds = whole((float(topic.before) * share).floor());
+            let unit = UNITS.into_iter().find(|unit| seconds / unit >= 10).unwrap_or(1);
+            topic.after = Some((seconds / unit * unit).max(1));
+        }
+    }
+}
+
+impl Projection {
+    /// Returns the limits that make the volume fit and free the `asked` bytes, or `None` if that is needless or futile.
+    pub(crate) fn fit(&self, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
+        let topics = self.large_topics(choices);
+        topics.first()?;
+        let peak = |fit: &Fit| {
+            let limit =
+                |it: &FitTopic| it.after.or((it.protection != Some(Protection::KeptForEver)).then_some(it.before));
+            let longest = fit.topics.iter().filter_map(limit).max().unwrap_or(whole(DAY));
+            let (curve, from) = (self.curve(&fit.change(), Reach::Sustained), self.first_check());
+            whole(float(self.used) + curve.peak(from, from + (2.0 * float(longest)).max(HOUR)))
+        };
+        let part = |percent: u64| self.capacity / 100 * percent;
+        let mut fit = Fit { topics, percent: 0, needed_size: 0 };
+        let unchanged = Some(peak(&fit)).filter(|it| *it > part(GOAL_PERCENT))?;
+        fit.needed_size = unchanged / GOAL_PERCENT * 100;
+        let mut tried = fit.clone();
+        tried.shorten_to(MIN_SHARE);
+        let bytes: u64 = tried.shortened().map(|it| it.0.bytes).sum();
+        let least = peak(&tried).max(self.used.saturating_sub(whole(float(bytes) * (1.0 - MIN_KEPT))));
+        let for_amount = asked.map(|it| self.used.saturating_sub(it).min(part(GOAL_PERCENT)));
+        let mut goals = for_amount.into_iter().chain([GOAL_PERCENT, FALLBACK_PERCENT].map(part));
+        let Some(goal) = goals.find(|it| (least..unchanged).contains(it)) else {
+            // The operator can still choose other topics, unless all of them together are too small.
+            let all: u64 = fit.topics.iter().map(|it| it.level).sum();
+            return (unchanged.saturating_sub(all) < part(FALLBACK_PERCENT)
+                && fit.topics.iter().any(|it| !it.is_chosen))
+            .then_some(fit);
+        };
+        let (mut enough, mut too_long) = (MIN_SHARE, 1.0);
+        while too_long > enough * 1.01 {
+            let share = (enough * too_long).sqrt();
+            tried.shorten_to(share);
+            if peak(&tried) <= goal {
+                enough = share;
+            } else {
+                too_long = share;
+            }
+        }
+        fit.shorten_to(enough);
+        fit.percent = peak(&fit).div_ceil(part(1).max(1));
+        Some(fit)
+    }
+
+    fn large_topics(&self, choices: &TopicChoices) -> Vec<FitTopic> {
+        let mut topics: Vec<FitTopic> = self.sources.iter().filter_map(|it| FitTopic::of(it, choices)).collect();
+        topics.dedup_by(|a, b| a.name == b.name);
+        topics.order_by_key(|it| Reverse(it.level));
+        let largest = topics.iter().find(|it| it.protection.is_none()).or(topics.first());
+        let least = largest.map_or(0, |it| it.level) / LARGE_DIVISOR;
+        topics.retain(|it| it.level > least || choices.contains_key(&it.name));
+        topics
+    }
+}
+
+impl FitTopic {
+    fn of(source: &Source, choices: &TopicChoices) -> Option<Self> {
+        // The limit of a tiered topic would delete its remote segments too.
+        let limits = Some(source.limits).filter(|it| it.deletes && !it.is_tiered)?;
+        let Cause::Topic(name) = &source.cause else { return None };
+        let protection = match limits.ms {
+            _ if name.starts_with("__") => Some(Protection::Internal),
+            _ if limits.is_compacted => Some(Protection::Compacted),
+            None => Some(Protection::KeptForEver),
+            Some(_) => None,
+        };
+        let by_size = limits.bytes.and_then(|bytes| source.seconds_in(bytes)).map(whole);
+        let before = limits.ms.map(|ms| ms / 1000).into_iter().chain(by_size).min().unwrap_or(whole(source.age()));
+        (before > 1).then(|| Self {
+            name: name.clone(),
+            before,
+            after: None,
+            is_chosen: choices.get(name).copied().unwrap_or(protection.is_none()),
+            protection,
+            bytes: whole(source.bytes()),
+            level: whole(source.bytes().max(source.rate.sustained() * float(before))),
+        })
+    }
+}

@@ -1,0 +1,160 @@
+//! Projects the usage of a volume. The verdict, the time left, the amount to free and every preview read this curve.
+
+use std::collections::BTreeMap;
+
+use super::curve::Curve;
+use super::rate::{MIN_PAUSE, Rate, Reach};
+use super::source::Source;
+use super::trace::{DAY, HOUR, float, whole};
+use super::{Cause, Forecast, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
+use crate::plan::retention::WhatIf;
+
+/// Deleted and temporary files are gone after this many seconds at most.
+const RETURN_DELAY: f64 = 60.0;
+/// The seconds between the points of a curve that comes close to the size of its volume.
+const FINE_STEP: f64 = 300.0;
+/// A level is judged over at most this many seconds.
+const MAX_VIEW: f64 = 120.0 * DAY;
+/// A source with less than this share of the writes and of the data does not decide how far that is.
+const MINOR_SHARE: f64 = 0.05;
+
+/// What the operator is about to do to a volume. The default is nothing.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Change {
+    /// The new limits of each topic.
+    pub(crate) limits: BTreeMap<String, WhatIf>,
+    /// The bytes of the oldest records that are deleted now.
+    pub(crate) records: u64,
+    /// The other bytes that are freed.
+    pub(crate) files: u64,
+    /// The name of a partition dir whose writes leave the volume.
+    pub(crate) moved: Option<String>,
+    /// The bytes that a startup and its catch-up write first.
+    pub(crate) startup: u64,
+}
+
+/// Everything that writes to a volume or is deleted from it.
+#[derive(Debug, PartialEq, Default)]
+pub(crate) struct Projection {
+    pub(super) sources: Vec<Source>,
+    pub(super) used: u64,
+    /// The size without the blocks that are reserved for root.
+    pub(super) capacity: u64,
+    returning: u64,
+}
+
+// No rate or age is NaN.
+impl Eq for Projection {}
+
+impl Projection {
+    pub(crate) fn of(load: &VolumeLoad) -> Self {
+        let mut groups: BTreeMap<(&Cause, bool), Vec<&ReplicaLoad>> = BTreeMap::new();
+        for replica in load.replicas().filter(|it| !it.segments.is_empty() || it.incoming > 0) {
+            let is_catching_up = replica.replication == Replication::CatchingUp;
+            groups.entry((&replica.cause, is_catching_up)).or_default().push(replica);
+            if is_catching_up {
+                groups.entry((&Cause::CatchUp, true)).or_default().push(replica);
+            }
+        }
+        let until = load.measured_at();
+        let source = |((cause, _), replicas): ((&Cause, bool), Vec<&ReplicaLoad>)| {
+            if cause.is_copy() {
+                Source::of_copy(cause.clone(), &replicas, until)
+            } else {
+                Source::of_topic(cause.clone(), &replicas, load, until)
+            }
+        };
+        let mut sources: Vec<Source> = groups.into_iter().map(source).collect();
+        let (rest, files): (Vec<_>, Vec<_>) = load.others.iter().partition(|it| it.0 == Cause::Unexplained);
+        let files: Vec<_> = files.iter().map(|it| Source::new(it.0.clone(), Rate::of(&it.1, MIN_PAUSE))).collect();
+        let named: f64 = files.iter().map(|it| it.rate.bytes_per_s).sum();
+        // The rest includes the named files, so only one of the two counts.
+        match rest.first().map(|it| Rate::persistent(&it.1)).filter(|it| it.bytes_per_s > 2.0 * named) {
+            Some(rate) => sources.push(Source::new(Cause::Unexplained, rate)),
+            None => sources.extend(files),
+        }
+        let used = load.space.used();
+        let returning = load.replicas().map(|it| it.returning).sum();
+        Self { sources, used, capacity: used.saturating_add(load.space.free), returning }
+    }
+
+    /// Returns the future of the volume after `change`.
+    pub(crate) fn forecast(&self, change: &Change) -> Forecast {
+        let used = self.used.saturating_add(change.startup).saturating_sub(change.records.saturating_add(change.files));
+        let rates = self.sources.iter().map(|it| it.rate.sustained());
+        let least = (rates.clone().sum::<f64>() * MINOR_SHARE).min(rates.fold(0.0, f64::max));
+        let is_major = |it: &&Source| it.rate.sustained() >= least || it.bytes() > MINOR_SHARE * float(self.used);
+        let major = self.sources.iter().filter(is_major);
+        let view = major.map(|it| it.rate.horizon(Reach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW);
+        let (mut step, mut sustained) = (DAY, self.curve(change, Reach::Sustained));
+        // Near the top, it matters whether the peak before one deletion fits.
+        if sustained.need(whole(DAY)) > self.capacity.saturating_sub(used) / 2 {
+            (step, sustained) = (FINE_STEP, self.sampled(change, Reach::Sustained, FINE_STEP));
+        }
+        let proved = self.sampled(change, Reach::Proved, step);
+        Forecast::new(used.min(self.capacity), self.capacity, proved, sustained, view)
+    }
+
+    pub(super) fn curve(&self, change: &Change, reach: Reach) -> Curve {
+        self.sampled(change, reach, DAY)
+    }
+
+    fn sampled(&self, change: &Change, reach: Reach, max_step: f64) -> Curve {
+        let mut curve = Curve::flat(max_step);
+        for source in &self.sources {
+            let new = source.cause.topic().and_then(|topic| change.limits.get(topic));
+            let limits = new.map_or(source.limits, |it| changed(source.limits, *it));
+            source.add_to(&mut curve.0, limits, reach, change.moved.as_deref());
+        }
+        let delay = float(self.delay_s()).min(RETURN_DELAY);
+        for totals in curve.0.iter_mut().filter(|it| it.time > delay) {
+            totals.deleted += float(self.returning);
+        }
+        curve.without_oldest(change.records)
+    }
+
+    /// Checks whether the volume would be full within a day if all rates went on.
+    pub(crate) fn may_fill(&self) -> bool {
+        let free = self.capacity - self.used;
+        let written: f64 = self.sources.iter().map(|it| it.rate.written(DAY, Reach::Sustained)).sum();
+        written > float(free) && self.curve(&Change::default(), Reach::Sustained).need(whole(DAY)) > free
+    }
+
+    /// Returns how long the free space would last under the writes that began in the last half minute.
+    pub(crate) fn lasts_under_new_writes(&self) -> Option<u64> {
+        let rate = self.sources.iter().map(|it| it.rate.newer_than(1.2 * MIN_PAUSE)).sum();
+        (self.capacity - self.used).checked_div(whole(rate))
+    }
+
+    /// Returns the longest time from reaching a limit to the removal of a file, in seconds.
+    pub(crate) fn delay_s(&self) -> u64 {
+        let known = self.sources.iter().filter(|it| it.limits.deletes).map(|it| it.limits.delay_ms);
+        known.max().unwrap_or(SizeLimits::NONE.delay_ms).div_ceil(1000)
+    }
+
+    /// Returns the bytes that the next retention check deletes under the limits of `change`, and only under those.
+    pub(crate) fn deleted_by(&self, change: &Change) -> u64 {
+        let deleted = |change: &Change| self.curve(change, Reach::Proved).at(self.first_check()).deleted;
+        whole(deleted(change) - deleted(&Change::default()))
+    }
+
+    /// Returns a time by which a curve shows the effect of new limits.
+    pub(super) fn first_check(&self) -> f64 {
+        (float(self.delay_s()) * 1.1).max(5.0)
+    }
+
+    /// Returns the seconds of records that a size limit keeps of a topic: at its rate, or else of those on disk.
+    pub(crate) fn seconds_in(&self, topic: &str, bytes: u64) -> Option<u64> {
+        let sources = self.sources.iter().filter(|it| it.cause.topic() == Some(topic));
+        sources.filter_map(|it| it.seconds_in(bytes).or_else(|| it.age_of_newest(bytes))).map(whole).min()
+    }
+}
+
+/// The limits of a tiered topic are its local ones, which a change of the total ones can only lower.
+fn changed(limits: SizeLimits, new: WhatIf) -> SizeLimits {
+    let limit = |new: Option<i64>, old: Option<u64>| match new.filter(|_| limits.deletes) {
+        Some(new) => u64::try_from(new).into_iter().chain(old.filter(|_| limits.is_tiered)).min(),
+        None => old,
+    };
+    SizeLimits { ms: limit(new.retention_ms, limits.ms), bytes: limit(new.retention_bytes, limits.bytes), ..limits }
+}

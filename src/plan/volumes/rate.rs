@@ -1,0 +1,178 @@
+//! Turns past growth into future writes. A rate counts for 20 times as long as it has held.
+//!
+//! ```text
+//!  rate        ┌──┬────────────┐ a flood
+//!              │  │            │
+//!     ─────────┴──┼────────────┴────────────────────── the usual writes
+//!                now
+//! ```
+
+use std::ops::Range;
+
+use super::trace::{DAY, HOUR, MIN_PERIOD, Point, Trace};
+use crate::terms::Order;
+
+/// A rate is extended over this many times as long as it has held.
+pub(super) const LOOK_AHEAD: f64 = 20.0;
+/// Writes that were slower for fewer seconds than this have not ended.
+pub(super) const MIN_PAUSE: f64 = 30.0;
+/// A long pause is usual if there were this many like it.
+const MIN_REPEATS: usize = 4;
+/// A rate of fewer seconds is a burst, which not even [`Reach::Sustained`] extends.
+const MIN_SUSTAINED: f64 = 10.0;
+/// Growth without a known cause must last this many seconds, and show between this many pairs of samples.
+const MIN_UNEXPLAINED: f64 = 25.0;
+const MIN_RISES: usize = 3;
+/// In a daily cycle, the current rate is that of this many seconds.
+const CURRENT_WINDOW: f64 = 600.0;
+
+/// How long the current rates are assumed to go on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reach {
+    /// As long as their history supports. An alarm may assume no more.
+    Proved,
+    /// For ever. A promise may assume no less.
+    Sustained,
+}
+
+/// A part of the current rate, with the seconds for which it has held.
+#[derive(Debug, Clone, PartialEq)]
+struct Layer {
+    bytes_per_s: f64,
+    held: f64,
+    /// Its daily cycle: how many seconds at the average rate the next hours are worth.
+    cycle: Option<Trace>,
+}
+
+impl Layer {
+    fn horizon(&self, reach: Reach) -> f64 {
+        if reach == Reach::Sustained && self.held >= MIN_SUSTAINED { f64::MAX } else { self.held * LOOK_AHEAD }
+    }
+
+    fn written(&self, seconds: f64, reach: Reach) -> f64 {
+        let seconds = seconds.min(self.horizon(reach));
+        match &self.cycle {
+            Some(cycle) if seconds > 0.0 => self.bytes_per_s * (seconds - seconds % DAY + cycle.within(seconds % DAY)),
+            _ => self.bytes_per_s * seconds,
+        }
+    }
+}
+
+/// The write rate of one source.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Rate {
+    /// The layer that has held longest comes first.
+    layers: Vec<Layer>,
+    pub(super) bytes_per_s: f64,
+}
+
+impl Rate {
+    /// Finds the rates that still hold. Any of them survives a pause of `min_pause` seconds.
+    pub(super) fn of(trace: &Trace, min_pause: f64) -> Self {
+        let (mut levels, mut current, mut since) = (Vec::new(), 0.0_f64, 0.0_f64);
+        for ages in trace.periods() {
+            let length = (ages.end - ages.start).max(MIN_PERIOD);
+            let own = trace.rate(ages.start..ages.start + length.min(DAY));
+            let bytes_per_s = if ages.start < min_pause || is_usual_pause(trace, &ages) {
+                current = current.max(own);
+                own
+            } else if ages.start < length {
+                // A rate that has come back after an outage keeps its history.
+                own.min(current)
+            } else {
+                own.min(since)
+            };
+            let held = if bytes_per_s <= since { ages.end } else { length };
+            let cycle = (length >= DAY && bytes_per_s > 0.0).then(|| daily_cycle(trace, ages.start, own));
+            levels.push(Layer { bytes_per_s, held, cycle });
+            since = bytes_per_s;
+        }
+        levels.order_by(|a, b| b.held.total_cmp(&a.held));
+        let mut rate = Self::default();
+        for level in levels {
+            rate.add(Layer { bytes_per_s: level.bytes_per_s - rate.bytes_per_s, ..level });
+        }
+        if let [Layer { cycle: Some(_), .. }] = rate.layers.as_slice() {
+            rate.bytes_per_s = trace.rate(trace.idle()..trace.idle() + CURRENT_WINDOW);
+        }
+        rate
+    }
+
+    /// Works like [`Self::of`], but counts only growth that persists.
+    pub(super) fn persistent(trace: &Trace) -> Self {
+        let mut rate = Self::default();
+        for layer in Self::of(trace, MIN_PAUSE).layers {
+            let recent = trace.intervals().take_while(|(ages, _)| ages.start < trace.idle() + layer.held);
+            let rises = recent.filter(|(_, rate)| *rate > layer.bytes_per_s / 2.0).count();
+            if layer.held >= MIN_UNEXPLAINED && rises >= MIN_RISES {
+                rate.add(layer);
+            }
+        }
+        rate
+    }
+
+    /// Returns a rate that something other than its history proves for a day.
+    pub(super) fn known(bytes_per_s: f64) -> Self {
+        let mut rate = Self::default();
+        rate.add(Layer { bytes_per_s, held: DAY / LOOK_AHEAD, cycle: None });
+        rate
+    }
+
+    fn add(&mut self, layer: Layer) {
+        if layer.bytes_per_s >= 1.0 {
+            self.bytes_per_s += layer.bytes_per_s;
+            self.layers.push(layer);
+        }
+    }
+
+    /// Returns the bytes of the next `seconds`. For a time in the past, the result is negative.
+    pub(super) fn written(&self, seconds: f64, reach: Reach) -> f64 {
+        let mut sum = 0.0;
+        for layer in &self.layers {
+            sum += layer.written(seconds, reach);
+        }
+        sum
+    }
+
+    /// Returns the seconds after which nothing is known about the writes.
+    pub(super) fn horizon(&self, reach: Reach) -> f64 {
+        self.layers.first().map_or(0.0, |it| it.horizon(reach))
+    }
+
+    /// Returns the average rate without the bursts.
+    pub(super) fn sustained(&self) -> f64 {
+        self.newer_than(f64::MAX) - self.newer_than(MIN_SUSTAINED)
+    }
+
+    /// Returns the part of the rate that has held for less than `seconds`.
+    pub(super) fn newer_than(&self, seconds: f64) -> f64 {
+        self.layers.iter().filter(|it| it.held < seconds).map(|it| it.bytes_per_s).sum()
+    }
+
+    /// Returns the rate before its latest rises.
+    pub(super) fn usual(&self) -> f64 {
+        self.layers.first().map_or(0.0, |it| it.bytes_per_s)
+    }
+
+    /// Returns the seconds of history behind most of the next day's writes.
+    pub(super) fn basis(&self) -> f64 {
+        let bytes = |layer: &Layer| layer.written(DAY, Reach::Proved);
+        self.layers.iter().max_by(|a, b| bytes(a).total_cmp(&bytes(b))).map_or(0.0, |it| it.held.min(DAY))
+    }
+}
+
+/// Checks whether the time since the period `ages` may be a pause like those that it had.
+fn is_usual_pause(trace: &Trace, ages: &Range<f64>) -> bool {
+    let end = ages.end.min(ages.start + DAY);
+    let gaps = || trace.intervals().map(|it| it.0).filter(|gap| (ages.start..end).contains(&gap.start));
+    let as_long = || gaps().filter(|gap| ages.start < 1.5 * (gap.end - gap.start)).count();
+    let needed = if ages.start < (end - ages.start) / LOOK_AHEAD { 1 } else { MIN_REPEATS };
+    ages.start < DAY / LOOK_AHEAD && as_long() >= needed
+}
+
+/// Repeats the day that ended `start` seconds ago, whose `average` rate is given.
+fn daily_cycle(trace: &Trace, start: f64, average: f64) -> Trace {
+    let worth = |time: f64| time - time % DAY - trace.within(start + DAY - time % DAY) / average;
+    let (hours, now) = ((1..=24).map(|hour| f64::from(hour) * HOUR), worth(start));
+    Trace::new(hours.map(|age| Point { age, bytes: worth(start + age) - now }))
+}

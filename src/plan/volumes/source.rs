@@ -1,0 +1,287 @@
+//! The future of one thing that takes space: what it writes, and which whole segments retention deletes.
+
+use std::path::{Path, PathBuf};
+
+use super::curve::Totals;
+use super::rate::{MIN_PAUSE, Rate, Reach};
+use super::trace::{DAY, HOUR, Trace, age, float, whole};
+use super::{Cause, ReplicaLoad, SizeLimits, VolumeLoad};
+use crate::terms::Timestamp;
+
+/// A quota can pause a client for this many seconds after one large request.
+const QUOTA_PAUSE: f64 = 300.0;
+/// A full disk can stop a topic this many seconds before the last write to its volume.
+const OUTAGE_PAUSE: f64 = 600.0;
+/// A copy's rate is the average of this many seconds.
+const COPY_WINDOW: f64 = 60.0;
+/// The log that a catch-up copies is taken to have this many segments, of even ages.
+const COPY_SEGMENTS: u32 = 32;
+
+/// A segment on disk.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct Segment {
+    /// The size of the log up to the end of this segment.
+    end: f64,
+    /// The age of the newest record in it or before it, because only a prefix of a log is deleted.
+    age: f64,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+struct Log {
+    path: PathBuf,
+    /// The last one is the active segment.
+    segments: Vec<Segment>,
+    /// The seconds since the active segment began, and since the first one did.
+    active_age: f64,
+    age: f64,
+    /// Its part of the topic's writes.
+    share: f64,
+    is_blocked: bool,
+}
+
+/// What a topic has written until one time of a curve, as far as each limit can have acted on it by then.
+#[derive(Debug, Clone, Copy)]
+struct Moment {
+    time: f64,
+    checked: f64,
+    expired: f64,
+}
+
+/// The replicas of a topic, the copies of one kind, or other files.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Source {
+    pub(super) cause: Cause,
+    pub(super) rate: Rate,
+    pub(super) limits: SizeLimits,
+    /// The bytes after which a copy ends.
+    end: f64,
+    logs: Vec<Log>,
+    /// Its growth in the last day, beyond what retention deleted.
+    pub(super) grown: f64,
+}
+
+impl Source {
+    pub(super) fn new(cause: Cause, rate: Rate) -> Self {
+        Self { cause, rate, limits: SizeLimits::NONE, end: f64::MAX, logs: Vec::new(), grown: 0.0 }
+    }
+
+    /// Returns the copy of `replicas`. One that has no rate yet is taken to need an hour.
+    pub(super) fn of_copy(cause: Cause, replicas: &[&ReplicaLoad], until: Timestamp) -> Self {
+        let end = float(replicas.iter().map(|it| it.incoming).sum());
+        let traces = replicas.iter().map(|it| it.trace(until));
+let rate: f64 = traces.map(|it| it.rate(0.0..it.span().min(COPY_WINDOW))).sum();
+        Self { end, ..Self::new(cause, Rate::known(if rate > 0.0 { rate } else { end / HOUR })) }
+    }
+
+    /// Returns the producers of a topic. Its rate is the one at the time `until`.
+    pub(super) fn of_topic(cause: Cause, replicas: &[&ReplicaLoad], load: &VolumeLoad, until: Timestamp) -> Self {
+        let own = |it: &&ReplicaLoad| if it.is_copying() { Trace::new([]) } else { it.trace(until) };
+        let mut traces: Vec<Trace> = replicas.iter().map(own).collect();
+        let limits = limits_of(replicas, until);
+        let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
+        for (trace, replica) in traces.iter_mut().zip(replicas) {
+            if let Some(leader) = &replica.leader {
+                trace.clone_from(leader);
+            }
+        }
+        // The older writes of a replica whose history was deleted would otherwise be missing from the sum.
+        let weighted = traces.iter().map(|it| it.span() * it.within(it.span())).sum::<f64>();
+        let span = weighted / traces.iter().map(|it| it.within(it.span())).sum::<f64>().max(1.0);
+        for (trace, _) in traces.iter_mut().zip(replicas).filter(|it| it.1.is_trimmed() || it.1.leader.is_some()) {
+            trace.extend_to(span);
+        }
+        let sum = Trace::sum(&traces, span);
+        let is_current = load.is_served || replicas.iter().all(|it| it.leader.is_some());
+        let rate = Rate::of(&sum, if is_current { MIN_PAUSE } else { OUTAGE_PAUSE });
+        let basis = sum.idle() + rate.basis().max(MIN_PAUSE);
+        let all = traces.iter().map(|it| it.within(basis)).sum::<f64>().max(1.0);
+        let log = |(it, trace): (&&ReplicaLoad, &Trace)| Log::of(it, limits, trace.within(basis) / all, load);
+        let rate = load.quota.and_then(|quota| held_back(&sum, &rate, float(quota))).unwrap_or(rate);
+        Self { limits, logs: replicas.iter().zip(&traces).map(log).collect(), grown, ..Self::new(cause, rate) }
+    }
+
+    pub(super) fn bytes(&self) -> f64 {
+        self.logs.iter().map(Log::bytes).sum()
+    }
+
+    /// Returns the age of its oldest record in seconds.
+    pub(super) fn age(&self) -> f64 {
+        self.logs.iter().map(|it| it.age).fold(0.0, f64::max)
+    }
+
+    /// Returns the seconds of records that its busiest replica holds in `bytes`, at the current rate.
+    pub(super) fn seconds_in(&self, bytes: u64) -> Option<f64> {
+        let rate = self.rate.sustained() * self.logs.iter().map(|it| it.share).fold(0.0, f64::max);
+        (rate > 0.0).then(|| float(bytes) / rate)
+    }
+
+    /// Returns the age of the oldest segment that a size limit of `bytes` keeps of its largest replica.
+    pub(super) fn age_of_newest(&self, bytes: u64) -> Option<f64> {
+        let log = self.logs.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes()))?;
+        log.segments.iter().rfind(|it| it.end <= log.bytes() - float(bytes)).map(|it| it.age)
+    }
+
+    /// Adds its future under `limits` to `curve`, without the replica that is `moved` away.
+    pub(super) fn add_to(&self, curve: &mut [Totals], limits: SizeLimits, reach: Reach, moved: Option<&str>) {
+        let is_moved = |log: &&Log| moved.is_some_and(|name| log.path.ends_with(Path::new(name)));
+        let staying = 1.0 - self.logs.iter().filter(is_moved).map(|it| it.share).sum::<f64>();
+        let (horizon, delay) = (self.rate.horizon(reach), float(limits.delay_ms) / 1000.0);
+        for totals in curve.iter_mut().take_while(|_| horizon > 0.0) {
+            totals.written += (staying * self.rate.written(totals.time, reach)).min(self.end);
+        }
+        let has_size_limit = limits.bytes.is_some() || limits.is_compacted;
+        if limits.ms.is_none() && !has_size_limit {
+            return;
+        }
+        let kept = limits.ms.map_or(f64::MAX, |ms| float(ms) / 1000.0 + delay);
+        let moment = |time: f64| {
+            // Nothing is known beyond the horizon, so what was written until then stays.
+            let expired = time.min(horizon) - kept;
+            Moment {
+                time,
+                checked: if has_size_limit { self.rate.written(time - delay, reach) } else { 0.0 },
+                expired: if expired > 0.0 { self.rate.written(expired, reach) } else { f64::MIN },
+            }
+        };
+        let moments: Vec<Moment> = curve.iter().map(|it| moment(it.time)).collect();
+        let mut steps = vec![0.0; moments.len()];
+        for log in self.logs.iter().filter(|it| !is_moved(it) && (!it.is_blocked || limits != self.limits)) {
+            let retention = Retention { log, limits, kept, rate: log.share * self.rate.newer_than(f64::MAX) };
+            // What is overdue now waits for the next retention check.
+            let is_overdue = log.segments.first().is_some_and(|it| retention.is_due(it, &moment(0.0)));
+            let first = moments.partition_point(|it| it.time <= if is_overdue { delay } else { 0.0 });
+            if let Some((moments, steps)) = moments.get(first..).zip(steps.get_mut(first..)) {
+                retention.delete_existing(moments, steps);
+                retention.delete_future(moments, steps);
+            }
+        }
+        let mut deleted = 0.0;
+        for (totals, step) in curve.iter_mut().zip(steps) {
+            deleted += step;
+            totals.deleted += deleted;
+        }
+    }
+}
+
+/// The limits of one log. Its methods add to each of the `steps` what is deleted since the moment before.
+struct Retention<'a> {
+    log: &'a Log,
+    limits: SizeLimits,
+    /// The seconds from a segment's last record to the removal of its file.
+    kept: f64,
+    rate: f64,
+}
+
+impl Retention<'_> {
+    /// Returns how many bytes from the start of the log are beyond the size limit.
+    fn excess(&self, moment: &Moment) -> f64 {
+        match self.limits.bytes {
+            Some(limit) => self.log.bytes() + self.log.share * moment.checked - float(limit),
+            None => f64::MIN,
+        }
+    }
+
+    fn is_due(&self, segment: &Segment, moment: &Moment) -> bool {
+        segment.age + moment.time >= self.kept || segment.end <= self.excess(moment)
+    }
+
+    fn delete_existing(&self, moments: &[Moment], steps: &mut [f64]) {
+        // The active segment expires only if it is no longer written.
+        let count = self.log.segments.len().saturating_sub(usize::from(self.rate > 0.0));
+        let (mut left, mut deleted) = (self.log.segments.get(..count).unwrap_or_default(), 0.0);
+        while let Some(oldest) = left.first() {
+            let at = moments.partition_point(|it| !self.is_due(oldest, it));
+            let Some((moment, step)) = moments.get(at).zip(steps.get_mut(at)) else { return };
+            let (due, rest) = left.split_at(left.partition_point(|it| self.is_due(it, moment)).max(1));
+            let end = due.last().map_or(deleted, |it| it.end);
+            *step += end - deleted;
+            (left, deleted) = (rest, end);
+        }
+    }
+
+    /// Deletes the active segment and those after it. A working cleaner is assumed to remove what is new in them.
+    fn delete_future(&self, moments: &[Moment], steps: &mut [f64]) {
+        if self.rate <= 0.0 {
+            return;
+        }
+        let (log, limits, bytes) = (self.log, self.limits, self.log.bytes());
+        let active = bytes - log.segments.iter().rev().nth(1).map_or(0.0, |it| it.end);
+        let (roll_bytes, roll_time) = (float(limits.segment_bytes), float(limits.segment_ms) / 1000.0);
+        let until_roll = (roll_bytes - active).min(self.rate * (roll_time - log.active_age)).max(0.0);
+        let size = roll_bytes.min(self.rate * roll_time).max(1.0);
+        let mut deleted = 0.0;
+        for (moment, step) in moments.iter().zip(steps) {
+            let cleaned = if limits.is_compacted { moment.checked } else { f64::MIN };
+            let beyond = (log.share * moment.expired.max(cleaned)).max(self.excess(moment) - bytes) - until_roll;
+            if beyond >= 0.0 {
+                let end = active + until_roll + (beyond / size).floor() * size;
+                let end = if limits.is_compacted { end.min(log.share * moment.checked) } else { end };
+                *step += end - deleted;
+                deleted = end;
+            }
+        }
+    }
+}
+
+impl Log {
+    fn of(replica: &ReplicaLoad, limits: SizeLimits, share: f64, load: &VolumeLoad) -> Self {
+        let mut last = Segment { end: 0.0, age: f64::MAX };
+        let mut segments = Vec::with_capacity(replica.segments.len());
+        if !replica.is_copying() {
+            for segment in &replica.segments {
+                last = Segment {
+                    end: last.end + float(segment.bytes),
+                    age: last.age.min(age(segment.written_at, load.now)),
+                };
+                segments.push(last);
+            }
+        } else if share > 0.0 {
+            let (bytes, span) = (float(replica.log_bytes() + replica.incoming), float(limits.ms.unwrap_or(0)) / 1000.0);
+            let parts = (1..=COPY_SEGMENTS).map(|number| f64::from(number) / f64::from(COPY_SEGMENTS));
+            segments.extend(parts.map(|part| Segment { end: bytes * part, age: span * (1.0 - part) }));
+        }
+        let oldest = replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|it| it.age)).unwrap_or(0.0);
+        Self {
+            path: replica.path.clone(),
+            active_age: segments.iter().rev().nth(1).map_or(oldest, |it| it.age),
+            age: oldest,
+            segments,
+            share,
+            // A segment that waits for its upload may wait for ever.
+            is_blocked: replica.is_blocked || limits.is_tiered && load.is_served && replica.is_overdue(load.now),
+        }
+    }
+
+    fn bytes(&self) -> f64 {
+        self.segments.last().map_or(0.0, |it| it.end)
+    }
+}
+
+/// Returns the rate of producers that `quota` holds back. They write in rare bursts, and go on as long as it lasts.
+fn held_back(trace: &Trace, rate: &Rate, quota: f64) -> Option<Rate> {
+    let wanted = Rate::of(trace, QUOTA_PAUSE).sustained();
+    (wanted >= quota / 4.0).then(|| Rate::known(rate.sustained().max(wanted.min(quota))))
+}
+
+/// Without its settings, a topic that has lost its first segments is taken to be at its time limit.
+fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
+    replicas.iter().find_map(|it| it.limits).unwrap_or_else(|| {
+        let oldest = replicas.iter().filter(|it| it.is_trimmed()).filter_map(|it| it.segments.first());
+        SizeLimits { ms: oldest.map(|it| whole(age(it.written_at, until) * 1000.0)).max(), ..SizeLimits::NONE }
+    })
+}
+
+/// Returns the growth of a replica in the last day. A time limit has deleted at about the rate of its oldest records.
+fn grown(replica: &ReplicaLoad, trace: &Trace, limits: SizeLimits, until: Timestamp) -> f64 {
+    let span = trace.span();
+    if replica.is_copying() || limits.bytes.is_some_and(|it| replica.log_bytes() >= it) {
+        0.0
+    } else if replica.is_trimmed() && limits.ms.is_some_and(|ms| span >= float(ms) / 2000.0) {
+        let window = DAY.min(span / 2.0);
+        (trace.within(window) - trace.rate(span - window..span) * window).max(0.0)
+    } else if span < DAY && replica.written_at().is_some_and(|at| age(at, until) < DAY) {
+        float(replica.log_bytes())
+    } else {
+        trace.within(DAY)
+    }
+}

@@ -1,0 +1,180 @@
+//! The past growth of a log, a file or a volume, and the periods in which its rate was the same.
+
+use std::ops::Range;
+
+use crate::terms::{Order, Timestamp};
+
+pub(super) const HOUR: f64 = 3_600.0;
+pub(super) const DAY: f64 = 24.0 * HOUR;
+/// Changes of the rate are searched in this many seconds of history. Two days show a daily cycle.
+pub(super) const DETAILED_SPAN: f64 = 2.0 * DAY;
+/// No rate is measured over fewer seconds.
+pub(super) const MIN_PERIOD: f64 = 2.5;
+/// Two rates that differ by less than this share are the same.
+const TOLERANCE: f64 = 0.15;
+/// Over less than a minute, batching alone can double a rate.
+const NOISY_PERIOD: f64 = 60.0;
+/// An earlier period is compared in this many slices.
+const SLICES: u32 = 24;
+/// The resolution of file times, in seconds.
+const TICK: f64 = 0.001;
+
+/// The bytes that were added in the last `age` seconds.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Point {
+    pub(super) age: f64,
+    pub(super) bytes: f64,
+}
+
+/// Points in the order of their age, from now on. Growth between two points is taken to be even.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Trace(Vec<Point>);
+
+impl Trace {
+    pub(super) fn new(points: impl IntoIterator<Item = Point>) -> Self {
+        let (mut all, mut age) = (vec![Point { age: 0.0, bytes: 0.0 }], 0.0);
+        for point in points.into_iter().filter(|it| it.age > 0.0 || it.bytes != 0.0) {
+            age = point.age.max(age + TICK);
+            all.push(Point { age, ..point });
+        }
+        Self(all)
+    }
+
+    /// Returns the trace of sizes that were measured at these times, oldest first. The last one is of now.
+    pub(crate) fn of_sizes(sizes: &[(Timestamp, u64)]) -> Self {
+        let (now, current) = sizes.last().copied().unwrap_or((Timestamp(0), 0));
+        let point = |&(at, size): &(Timestamp, u64)| Point { age: age(at, now), bytes: float(current) - float(size) };
+        Self::new(sizes.iter().rev().map(point))
+    }
+
+    /// Adds up traces over the last `span` seconds.
+    pub(super) fn sum(traces: &[Self], span: f64) -> Self {
+        let mut bends = vec![Point { age: span, bytes: 0.0 }];
+        for trace in traces {
+            let mut before = 0.0;
+            for (ages, rate) in trace.intervals() {
+                bends.push(Point { age: ages.start, bytes: rate - before });
+                before = rate;
+            }
+            bends.push(Point { age: trace.span(), bytes: -before });
+        }
+        bends.retain(|it| it.age <= span);
+        bends.order_by(|a, b| a.age.total_cmp(&b.age));
+        let (mut last, mut rate) = (Point { age: 0.0, bytes: 0.0 }, 0.0);
+        let mut points = vec![last];
+        for bend in bends {
+            if bend.age > last.age {
+                last = Point { age: bend.age, bytes: last.bytes + rate * (bend.age - last.age) };
+                points.push(last);
+            }
+            rate += bend.bytes;
+        }
+        Self(points)
+    }
+
+    /// Continues the trace back to `span` at its average rate.
+    pub(super) fn extend_to(&mut self, span: f64) {
+        if span > self.span() {
+            self.0.push(Point { age: span, bytes: self.rate(0.0..self.span()) * span });
+        }
+    }
+
+    pub(super) fn span(&self) -> f64 {
+        self.0.last().map_or(0.0, |it| it.age)
+    }
+
+    /// Returns the seconds since the last change.
+    pub(super) fn idle(&self) -> f64 {
+        self.0.iter().take_while(|it| it.bytes == 0.0).last().map_or(0.0, |it| it.age)
+    }
+
+    /// Returns the bytes of the last `age` seconds.
+    pub(super) fn within(&self, age: f64) -> f64 {
+        let (newer, older) = self.0.split_at(self.0.partition_point(|it| it.age <= age));
+        match (newer.last(), older.first()) {
+            (Some(a), Some(b)) => a.bytes + (b.bytes - a.bytes) * (age - a.age) / (b.age - a.age),
+            (last, _) => last.map_or(0.0, |it| it.bytes),
+        }
+    }
+
+    pub(super) fn rate(&self, ages: Range<f64>) -> f64 {
+        ((self.within(ages.end) - self.within(ages.start)) / (ages.end - ages.start).max(TICK)).max(0.0)
+    }
+
+    /// Returns the ages and the rate between each two points.
+    pub(super) fn intervals(&self) -> impl Iterator<Item = (Range<f64>, f64)> {
+        self.0.iter().zip(self.0.iter().skip(1)).map(|(a, b)| (a.age..b.age, (b.bytes - a.bytes) / (b.age - a.age)))
+    }
+
+    /// Splits the time before the last write where the rate changed. The newest period comes first.
+    pub(super) fn periods(&self) -> Vec<Range<f64>> {
+        let (start, mut end, mut periods) = (self.idle(), self.span(), Vec::new());
+        // A long window shows the large changes, and shorter ones show those that have just begun.
+        let mut window = (end - start).min(DETAILED_SPAN);
+        while window > MIN_PERIOD {
+            match self.sharpest_bend(start..start + window).filter(|bend| self.differs(start..*bend, end)) {
+                Some(bend) => {
+                    periods.push(bend..end);
+                    (end, window) = (bend, bend - start);
+                }
+                None => window /= 3.0,
+            }
+        }
+        periods.push(start..end);
+        periods.reverse();
+        periods
+    }
+
+    /// Returns the age of the point that is furthest from an even growth.
+    fn sharpest_bend(&self, ages: Range<f64>) -> Option<f64> {
+        let rate = self.within(ages.end) / (ages.end - ages.start);
+        let mut best = (0.0, None);
+        for point in self.0.iter().take_while(|it| it.age < ages.end - TICK / 2.0) {
+            let distance = (point.bytes - rate * (point.age - ages.start)).abs();
+            if distance > best.0 && point.age >= ages.start + MIN_PERIOD {
+                best = (distance, Some(point.age));
+            }
+        }
+        best.1
+    }
+
+    /// Checks whether the `recent` rate is outside of the ups and downs of the day before it, back to `end` at most.
+    fn differs(&self, recent: Range<f64>, end: f64) -> bool {
+        let (length, earlier) = (recent.end - recent.start, (end - recent.end).min(DAY));
+        let extremes = |count: u32| {
+            let edge = |slice: u32| recent.end + earlier * f64::from(slice) / f64::from(count);
+            let rates = (0..count).map(|slice| self.rate(edge(slice)..edge(slice + 1)));
+            rates.fold((f64::MAX, 0.0_f64), |(low, high), rate| (low.min(rate), high.max(rate)))
+        };
+        let (rate, average) = (self.rate(recent.clone()), self.rate(recent.end..recent.end + earlier));
+        let tolerance = if length < NOISY_PERIOD { 1.0 } else { TOLERANCE };
+        if rate.max(average) <= rate.min(average) * (1.0 + tolerance) {
+            return false;
+        }
+        let (low, high) = extremes(SLICES);
+        // Less than a day may be one side of a daily cycle.
+        let unseen = if earlier < DAY { high - low } else { 0.0 };
+        let equally_long = (1..=SLICES).rfind(|count| f64::from(*count) * length <= earlier).unwrap_or(1);
+        // A burst like those before it is part of the usual rate.
+        let starts = self.0.iter().map(|it| it.age).filter(|age| (recent.end..recent.end + earlier).contains(age));
+        let mut bursts = starts.map(|age| self.rate(age..age + length));
+        rate > high + unseen.max(high * TOLERANCE) && bursts.all(|burst| rate > burst * (1.0 + TOLERANCE))
+            || rate < low - unseen.max(low * TOLERANCE)
+            || rate < extremes(equally_long).0 / 3.0
+    }
+}
+
+/// Returns the seconds from `at` until `now`, or 0 if `at` is later.
+pub(super) fn age(at: Timestamp, now: Timestamp) -> f64 {
+    if at.0 < now.0 { float(now.0.abs_diff(at.0)) / 1000.0 } else { 0.0 }
+}
+
+#[expect(clippy::cast_precision_loss, reason = "a forecast has two digits")]
+pub(super) fn float(number: u64) -> f64 {
+    number as f64
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
+pub(super) fn whole(number: f64) -> u64 {
+    number.round() as u64
+}

@@ -1,0 +1,133 @@
+//! One rule of the projection at a time, on the simulated host.
+
+use super::host::{DAY, GIB, HOUR, Host, Policy, Shape, Topic};
+use super::observer::Observer;
+use crate::plan::volumes::{Cause, Change, Pressure, Protection, TopicChoices};
+
+const WEEK: Policy = Policy::Time(7.0 * DAY);
+
+/// Returns a host whose topics have written these GiB a day for `days`.
+fn host(topics: &[(f64, Policy)], days: f64) -> Host {
+    let topic = |&(daily, policy): &(f64, Policy)| Topic::new(daily * GIB / DAY, Shape::Steady, policy, &[1.0, 1.1]);
+    let mut host = Host::new(100.0 * DAY, topics.iter().map(topic).collect());
+    host.run(days * DAY);
+    host
+}
+
+/// Inspects a host every 2 seconds.
+fn watch(host: &mut Host, observer: &mut Observer, seconds: u32) -> Vec<Pressure> {
+    let sample = |_| {
+        host.run(2.0);
+        observer.inspect(host)
+    };
+    (0..seconds / 2).map(sample).collect()
+}
+
+#[test]
+fn a_flood_that_fills_in_ten_minutes_is_named_after_30_seconds_and_for_30_seconds_after_its_end() {
+    let (mut host, mut observer) = (host(&[(1.0, WEEK), (5.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+    watch(&mut host, &mut observer, 10);
+    host.topics[0].extra = (100.0 * GIB - host.used()) / 600.0;
+    let seen = watch(&mut host, &mut observer, 30);
+    assert!(!seen[10].is_tight());
+    assert_eq!(seen[14].flood().unwrap().0, "t0");
+    assert!(seen[14].time_left().unwrap().abs_diff(570) < 60);
+    watch(&mut host, &mut observer, 60);
+    host.topics[0].extra = 0.0;
+    let alarms: Vec<bool> = watch(&mut host, &mut observer, 120).iter().map(Pressure::is_tight).collect();
+    assert!(alarms[..13].iter().all(|it| *it) && !alarms[18..].contains(&true), "{alarms:?}");
+}
+
+#[test]
+fn a_burst_of_under_5_percent_of_the_free_space_never_raises_the_alarm() {
+    for seconds in [2, 10, 120] {
+        let (mut host, mut observer) = (host(&[(0.1, Policy::ForEver)], 10.0), Observer::new(100.0 * GIB));
+        let mut seen = watch(&mut host, &mut observer, 10);
+        host.topics[0].extra = 4.8 * GIB / 1.05 / f64::from(seconds);
+        seen.extend(watch(&mut host, &mut observer, seconds));
+        host.topics[0].extra = 0.0;
+        seen.extend(watch(&mut host, &mut observer, 200));
+        assert_eq!(seen.iter().position(Pressure::is_tight), None, "{seconds}");
+    }
+}
+
+#[test]
+fn a_topic_that_has_stopped_has_no_rate() {
+    let mut host = host(&[(2_000.0, WEEK)], 0.02);
+    assert!(Observer::new(100.0 * GIB).inspect(&host).is_tight());
+    host.topics[0].rate = 0.0;
+    host.run(120.0);
+    assert_eq!(Observer::new(100.0 * GIB).inspect(&host).bytes_per_s(), 0);
+}
+
+#[test]
+fn growth_that_no_file_explains_counts_only_if_it_persists() {
+    for (seconds, cause) in [(4, None), (60, Some(&Cause::Unexplained))] {
+        let (mut host, mut observer) = (host(&[(1.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+        observer.finds_files = false;
+        watch(&mut host, &mut observer, 10);
+        host.file_rate = 20.0 * GIB / f64::from(seconds);
+        let mut seen = watch(&mut host, &mut observer, seconds);
+        host.file_rate = 0.0;
+        seen.extend(watch(&mut host, &mut observer, 100));
+        assert_eq!(seen.iter().find_map(Pressure::fastest).map(|it| &it.cause), cause);
+    }
+}
+
+#[test]
+fn deleting_the_oldest_records_does_not_lower_the_level() {
+    let pressure = Observer::new(1_000.0 * GIB).inspect(&host(&[(100.0, WEEK)], 9.0));
+    let level = |change: Change| pressure.projection.forecast(&change).outlook.level().unwrap().0 >> 30;
+    assert!(level(Change { records: 200 << 30, ..Change::default() }).abs_diff(700) < 5);
+    assert!(level(Change { files: 200 << 30, ..Change::default() }).abs_diff(500) < 5);
+}
+
+/// These topics level off at 1,110 GiB, and the last one never does.
+fn growing() -> Host {
+    let days = |count: f64| Policy::Time(count * DAY);
+    host(
+        &[
+            (100.0, WEEK),
+            (50.0, days(3.0)),
+            (36.0, WEEK),
+            (1.0, WEEK),
+            (9.0, Policy::Compact(GIB)),
+            (7.0, Policy::ForEver),
+        ],
+        5.5,
+    )
+}
+
+#[test]
+fn ordinary_growth_shortens_the_large_topics_by_the_same_share_and_the_volume_then_fits() {
+    let mut host = growing();
+    let pressure = Observer::new(1_050.0 * GIB).inspect(&host);
+    assert!(pressure.time_left().is_some() && pressure.flood().is_none());
+    let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
+    assert_eq!(fit.shortened().map(|it| it.0.name.as_str()).collect::<Vec<_>>(), ["t0", "t2", "t1"]);
+    assert_eq!(fit.topics[3].protection, Some(Protection::KeptForEver));
+    let mut unchanged = host.clone();
+    unchanged.run(14.0 * DAY);
+    assert!((0.78..0.82).contains(&(unchanged.peak(0.0) / fit.needed_size as f64)));
+    for (topic, seconds) in fit.shortened() {
+        assert!((0.6..0.7).contains(&(seconds as f64 / topic.before as f64)), "{fit:?}");
+        host.topics[topic.name[1..].parse::<usize>().unwrap()].policy = Policy::Time(seconds as f64);
+    }
+    assert_eq!(Observer::new(1_050.0 * GIB).inspect(&host).time_left(), None);
+    let changed = host.now;
+    host.run(9.0 * DAY);
+    let percent = host.peak(changed + HOUR) / (10.5 * GIB);
+    assert!((74.0..=80.5).contains(&percent) && (percent - fit.percent as f64).abs() < 2.0, "{percent} {fit:?}");
+}
+
+#[test]
+fn the_operator_chooses_the_topics_and_small_ones_do_not_pay_for_all() {
+    let pressure = Observer::new(1_050.0 * GIB).inspect(&growing());
+    let shortened = |choices: &[(&str, bool)]| {
+        let choices = choices.iter().map(|it| (it.0.to_owned(), it.1)).collect();
+        let fit = pressure.projection.fit(&choices, None).unwrap();
+        fit.shortened().map(|it| it.0.name.clone()).collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(shortened(&[("t2", false), ("t5", true)]), "t0 t1 t5");
+    assert_eq!(shortened(&[("t0", false), ("t2", false)]), "");
+}

@@ -1,0 +1,213 @@
+//! A model of one broker's volume, with Kafka's default timers. It uses none of krescue's code, and has no size limit.
+
+use std::collections::VecDeque;
+use std::f64::consts::TAU;
+
+pub(super) const HOUR: f64 = 3_600.0;
+pub(super) const DAY: f64 = 24.0 * HOUR;
+pub(super) const GIB: f64 = 1_073_741_824.0;
+const SEGMENT_SECONDS: f64 = 7.0 * DAY;
+pub(super) const CHECK_SECONDS: f64 = 300.0;
+const DELETE_DELAY: f64 = 60.0;
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Shape {
+    Steady,
+    /// The rate swings by this share around its average.
+    Daily(f64),
+    /// Everything is written in the first fifth of each period of this many seconds.
+    Bursty(f64),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Policy {
+    Time(f64),
+    /// The bytes of each partition.
+    Size(f64),
+    /// The bytes that the keys of a partition need.
+    Compact(f64),
+    DeadCleaner,
+    ForEver,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Segment {
+    pub(super) number: i64,
+    pub(super) bytes: f64,
+    pub(super) first_record: f64,
+    pub(super) last_record: f64,
+    /// When a copy began and finished the file.
+    pub(super) copied: Option<(f64, f64)>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Partition {
+    share: f64,
+    /// The leader's log. This volume has all of it, unless a copy is under way.
+    pub(super) segments: VecDeque<Segment>,
+    pub(super) bytes: f64,
+    /// The bytes that a copy has still to fetch, and its rate.
+    pub(super) missing: f64,
+    pub(super) copy_rate: f64,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Topic {
+    pub(super) rate: f64,
+    pub(super) shape: Shape,
+    pub(super) policy: Policy,
+    /// A further steady rate.
+    pub(super) extra: f64,
+    pub(super) partitions: Vec<Partition>,
+    pub(super) is_moved: bool,
+}
+
+impl Topic {
+    pub(super) fn new(rate: f64, shape: Shape, policy: Policy, weights: &[f64]) -> Self {
+        let sum: f64 = weights.iter().sum();
+        let partition = |weight: &f64| Partition {
+            share: weight / sum,
+            segments: VecDeque::new(),
+            bytes: 0.0,
+            missing: 0.0,
+            copy_rate: 0.0,
+        };
+        Self { rate, shape, policy, extra: 0.0, partitions: weights.iter().map(partition).collect(), is_moved: false }
+    }
+
+    /// Returns the bytes that a partition gets between two times.
+    pub(super) fn written(&self, partition: &Partition, from: f64, to: f64) -> f64 {
+        partition.share * (self.total(to) - self.total(from))
+    }
+
+    fn total(&self, time: f64) -> f64 {
+        let seconds = match self.shape {
+            Shape::Steady => time,
+            Shape::Daily(swing) => time - swing * DAY / TAU * (time * TAU / DAY).cos(),
+            Shape::Bursty(period) => time - time % period + (time % period * 5.0).min(period),
+        };
+        self.rate * seconds + self.extra * time
+    }
+
+    /// Empties the replicas, and fetches them again in about `seconds`.
+    pub(super) fn copy(&mut self, now: f64, seconds: f64) {
+        for partition in &mut self.partitions {
+            (partition.missing, partition.copy_rate) = (partition.bytes, partition.bytes / seconds);
+            let mut at = now;
+            for segment in &mut partition.segments {
+                let end = at + segment.bytes / partition.copy_rate;
+                (segment.copied, at) = (Some((at, end)), end);
+            }
+        }
+    }
+}
+
+impl Partition {
+    fn append(&mut self, mut bytes: f64, mut from: f64, to: f64) {
+        let seconds_per_byte = (to - from) / bytes;
+        self.bytes += bytes;
+        while bytes > 0.5 {
+            match self.segments.back_mut() {
+                Some(last) if last.bytes < GIB - 0.5 && from - last.first_record < SEGMENT_SECONDS => {
+                    let part = bytes.min(GIB - last.bytes);
+                    (bytes, from) = (bytes - part, from + part * seconds_per_byte);
+                    (last.bytes, last.last_record) = (last.bytes + part, from);
+                }
+                last => {
+                    let number = last.map_or(0, |it| it.number + 1);
+                    self.segments.push_back(Segment {
+                        number,
+                        bytes: 0.0,
+                        first_record: from,
+                        last_record: from,
+                        copied: None,
+                    });
+                }
+            }
+        }
+    }
+
+    /// Runs retention or the cleaner, and returns the deleted bytes.
+    fn clean(&mut self, policy: Policy, now: f64) -> f64 {
+        let before = self.bytes;
+        while self.segments.len() > 1 {
+            let oldest = self.segments[0];
+            match policy {
+                Policy::Time(seconds) if now - oldest.last_record > seconds => {}
+                Policy::Size(bytes) if self.bytes - oldest.bytes >= bytes => {}
+                Policy::Compact(keys) if self.bytes - self.segments[self.segments.len() - 1].bytes > 2.0 * keys => {
+                    let newest = self.segments.drain(..self.segments.len() - 1).next_back().unwrap();
+                    self.segments.push_front(Segment { bytes: keys, last_record: newest.last_record, ..oldest });
+                    self.bytes = keys + self.segments[1].bytes;
+                    break;
+                }
+                _ => break,
+            }
+            self.bytes -= oldest.bytes;
+            self.segments.pop_front();
+        }
+        before - self.bytes
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Host {
+    pub(super) now: f64,
+    pub(super) topics: Vec<Topic>,
+    /// The `.deleted` files, and when they were renamed.
+    pub(super) deleted: f64,
+    checked_at: f64,
+    /// A file that is not Kafka's.
+    pub(super) file_bytes: f64,
+    pub(super) file_rate: f64,
+    /// The time and the used bytes after each step.
+    pub(super) usage: Vec<(f64, f64)>,
+}
+
+impl Host {
+    pub(super) fn new(now: f64, topics: Vec<Topic>) -> Self {
+        Self { now, checked_at: now, topics, ..Self::default() }
+    }
+
+    pub(super) fn used(&self) -> f64 {
+        self.usage.last().map_or(0.0, |it| it.1)
+    }
+
+    pub(super) fn run(&mut self, seconds: f64) {
+        self.run_until(self.now + seconds, CHECK_SECONDS);
+    }
+
+    /// Runs in steps of at most `step` seconds. A step longer than Kafka's check interval delays the checks.
+    pub(super) fn run_until(&mut self, end: f64, step: f64) {
+        while self.now < end {
+            let check = self.checked_at + step.max(CHECK_SECONDS);
+            let (from, to) = (self.now, end.min(self.now + step).min(check.max(self.now + 1.0)));
+            if to > self.checked_at + DELETE_DELAY {
+                self.deleted = 0.0;
+            }
+            self.file_bytes += self.file_rate * (to - from);
+            let mut used = self.file_bytes;
+            for topic in &mut self.topics {
+                let bytes = topic.total(to) - topic.total(from);
+                for partition in &mut topic.partitions {
+                    partition.append(bytes * partition.share, from, to);
+                    let deleted = if to >= check { partition.clean(topic.policy, to) } else { 0.0 };
+                    partition.missing =
+                        (partition.missing - partition.copy_rate * (to - from)).clamp(0.0, partition.bytes);
+                    self.deleted += if partition.missing > 0.0 { 0.0 } else { deleted };
+                    used += partition.bytes - partition.missing;
+                }
+            }
+            if to >= check {
+                self.checked_at = to;
+            }
+            self.now = to;
+            self.usage.push((to, used + self.deleted));
+        }
+    }
+
+    /// Returns the highest usage from the time `from` on.
+    pub(super) fn peak(&self, from: f64) -> f64 {
+        self.usage.iter().filter(|it| it.0 >= from).map(|it| it.1).fold(0.0, f64::max)
+    }
+}

@@ -1,0 +1,97 @@
+//! Shows the projection what krescue would see of a simulated host: file times, time indexes, settings and leaders.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+
+use super::host::{Host, Partition, Policy, Topic};
+use crate::plan::volumes::{
+    Cause, FolderSample, Pressure, RecordTimes, ReplicaLoad, Replication, SegmentTimes, SizeLimits, SpaceFacts, Trace,
+    VolumeLoad, VolumeSamples,
+};
+use crate::terms::Timestamp;
+
+pub(super) const FILE: &str = "/data/logs/gc.log";
+
+fn time(seconds: f64) -> Timestamp {
+    Timestamp((seconds * 1000.0) as i64)
+}
+
+pub(super) struct Observer {
+    capacity: f64,
+    samples: VolumeSamples,
+    /// Whether the file that is not Kafka's can be found.
+    pub(super) finds_files: bool,
+}
+
+impl Observer {
+    pub(super) fn new(capacity: f64) -> Self {
+        Self { capacity, samples: VolumeSamples::default(), finds_files: true }
+    }
+
+    /// Takes a sample, and projects the volume.
+    pub(super) fn inspect(&mut self, host: &Host) -> Pressure {
+        let (mut replicas, mut logs) = (Vec::new(), HashMap::new());
+        for (number, topic) in host.topics.iter().enumerate() {
+            for (index, partition) in topic.partitions.iter().enumerate() {
+                let path = PathBuf::from(format!("t{number}-{index}"));
+                logs.insert(path.clone(), partition);
+                replicas.push(replica(path, format!("t{number}"), topic, partition, host.now));
+            }
+        }
+        (replicas[0].stale_bytes, replicas[0].returning) = (host.deleted as u64, host.deleted as u64);
+        let free = (self.capacity - host.used()) as u64;
+        let space = SpaceFacts { total: self.capacity as u64, free, free_root: free, inodes: None, free_inodes: None };
+        let mut load = VolumeLoad { replicas: Some(replicas), ..VolumeLoad::new(Vec::new(), space, time(host.now)) };
+        let is_found = self.samples.folders().next().is_some() || self.samples.has_unnamed_growth(free);
+        let bytes = host.file_bytes as u64;
+        let folder =
+            FolderSample { dir: "/data/logs".into(), bytes, file: FILE.into(), file_bytes: bytes, created: None };
+        self.samples.note(&mut load, (is_found && self.finds_files).then_some(folder).as_slice());
+        load.date_by_records(|replica, number| {
+            let segments = &logs[&replica.path].segments;
+            let at = segments.binary_search_by_key(&number, |it| it.number).ok()?;
+            let newest = (at + 1 < segments.len()).then(|| time(segments[at].last_record));
+            Some(RecordTimes { oldest: time(segments[at].first_record), newest })
+        });
+        Pressure::of(&load)
+    }
+}
+
+fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, now: f64) -> ReplicaLoad {
+    let deleting = SizeLimits { deletes: true, ..SizeLimits::NONE };
+    let (cause, limits) = match topic.policy {
+        _ if topic.is_moved && partition.missing > 0.0 => (Cause::Move, SizeLimits::NONE),
+        Policy::Time(seconds) => (Cause::Topic(name), SizeLimits { ms: Some(seconds as u64 * 1000), ..deleting }),
+        Policy::Size(bytes) => (Cause::Topic(name), SizeLimits { bytes: Some(bytes as u64), ..deleting }),
+        Policy::Compact(_) => (Cause::Topic(name), SizeLimits { is_compacted: true, ..SizeLimits::NONE }),
+        Policy::DeadCleaner => (Cause::DeadCleaner(name), SizeLimits::NONE),
+        Policy::ForEver => (Cause::Topic(name), deleting),
+    };
+    let mut left = partition.bytes - partition.missing;
+    let mut replica = ReplicaLoad {
+        bytes: left as u64,
+        incoming: partition.missing as u64,
+        limits: Some(limits),
+        replication: Replication::InSync,
+        begun: partition.segments.front().map(|it| time(it.copied.map_or(it.first_record, |it| it.0))),
+        ..ReplicaLoad::new(path, cause)
+    };
+    let mut written = 0.0_f64;
+    for segment in &partition.segments {
+        written = written.max(segment.last_record).max(segment.copied.map_or(0.0, |it| it.1)).min(now);
+        if partition.missing > 0.0 {
+            written = now - (left - segment.bytes).max(0.0) / partition.copy_rate;
+        }
+        if left > 1.0 {
+            let bytes = if partition.missing > 0.0 { segment.bytes.min(left) } else { segment.bytes } as u64;
+            replica.segments.push(SegmentTimes { base_offset: segment.number, bytes, written_at: time(written) });
+        }
+        left -= segment.bytes;
+    }
+    if partition.missing > 0.0 && !topic.is_moved {
+        let sizes = [120.0, 60.0, 15.0, 0.0]
+            .map(|age| (time(now - age), topic.written(partition, now - 120.0, now - age) as u64));
+        (replica.replication, replica.leader) = (Replication::CatchingUp, Some(Trace::of_sizes(&sizes)));
+    }
+    replica
+}
