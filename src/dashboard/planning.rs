@@ -282,7 +282,10 @@ impl Observer for Progress<'_> {
         let warnings = read.warnings.iter().filter(|_| is_by_retention).cloned();
         let too_full = read.missing_after(made);
         let too_full = too_full.filter_map(|it| still_missing("After this cleanup", it, ""));
-        for text in warnings.chain(too_full.map(|it| it.text)) {
+        let sizes = made.made.plan.partitions().flat_map(|it| &it.findings);
+        let sizes = sizes.filter(|it| it.code == crate::log::FindingCode::Volume && !is_by_retention).cloned();
+        let why_empty = read.shortfall_text().filter(|_| read.selection.is_empty());
+        for text in warnings.chain(sizes.chain(too_full).map(|it| it.text)).chain(why_empty) {
             let level = Level::Warn;
             self.0.emit(AppEvent::Notice { level, text });
         }

@@ -273,7 +273,7 @@ fn empty(dir: &Path) {
 }
 
 /// Takes every free block.
-fn fill(dir: &Path) {
+pub(crate) fn fill(dir: &Path) {
     let filler = fs::File::create(dir.join("filler")).unwrap();
     while (&filler).write_all(&[1; 4096]).is_ok() {}
     let space = rustix::fs::statvfs(dir).unwrap();

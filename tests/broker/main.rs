@@ -21,6 +21,7 @@
     reason = "a test fails by panicking, and tells what it counted"
 )]
 
+mod active_segments;
 mod announced;
 mod broker_operations;
 mod cluster_recovery;

@@ -7,7 +7,7 @@ use clap::{ArgGroup, Args as ClapArgs};
 
 use super::Answers;
 use crate::cli::value::parse_topic_or_partition;
-use crate::plan::cleanup::{Also, Choices, RowName};
+use crate::plan::cleanup::{Also, Choices, RowName, VolumeGoal};
 use crate::plan::retention::WhatIf;
 use crate::present::cleanup::command_arguments;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
@@ -71,13 +71,22 @@ pub struct CleanupArgs {
         .required(true)
 )]
 pub(in crate::cli) struct CleanupChoiceArgs {
+    /// With --free, free this much on another volume in the same plan; can be repeated
+    #[arg(
+        long,
+        value_name = "SIZE:DIR",
+        value_parser = parse_goal,
+        requires = "free",
+        conflicts_with_all = ["select", "beside_broker", "leftovers", "past_retention", "strays"]
+    )]
+    and_free: Vec<VolumeGoal>,
     /// With --free, use these ways too before any valid record: backups, moves, replicas
     #[arg(long, value_name = "KIND,..", value_delimiter = ',', value_parser = parse_kind, requires = "free")]
     also: Vec<Also>,
     /// With --free, delete no valid record, even if that frees less
     #[arg(long, requires = "free")]
     lossless: bool,
-    /// With --free, delete valid records of this topic only
+    /// With --free, delete valid records of this topic only, its active segments last
     #[arg(long, value_name = "TOPIC", value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with = "lossless")]
     from_topic: Option<String>,
     /// With --free, delete no valid record of these topics
@@ -95,6 +104,13 @@ pub(in crate::cli) struct CleanupChoiceArgs {
         conflicts_with_all = ["leftovers", "past_retention", "strays"]
     )]
     select: Vec<RowName>,
+}
+
+fn parse_goal(text: &str) -> Result<VolumeGoal, String> {
+    let (amount, dir) = text.split_once(':').ok_or("expected SIZE:DIR or SIZE,TOPIC:DIR, such as 20GiB:/data2")?;
+    let (size, topic) = amount.split_once(',').map_or((amount, None), |(size, topic)| (size, Some(topic)));
+    let topic = topic.map(crate::cli::value::parse_topic).transpose()?;
+    Ok(VolumeGoal { dir: dir.into(), bytes: parse_size(size)?, topic })
 }
 
 fn parse_kind(text: &str) -> Result<Also, String> {
@@ -122,6 +138,7 @@ impl CleanupChoiceArgs {
             is_lossless: self.lossless,
             rows: self.select.clone(),
             topic: self.from_topic.clone(),
+            volumes: self.and_free.clone(),
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::engine::CleanupDraft;
 use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cleanup::{
-    CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs, still_missing, ways_for,
+    CleanupInspection, depends_on_given_time, dirs_of_volume, space_needs, still_missing, ways_for,
 };
 use crate::ops::deleted::deleted_topics;
 use crate::ops::next_step::Advisor;
@@ -22,8 +22,8 @@ use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::Class;
 use crate::plan::cleanup::{RowName, StaleProof, Way};
+use crate::plan::{Class, RecoveryPlan};
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 use crate::present::text::bytes;
@@ -108,7 +108,8 @@ fn write_offer(
     let dir = request.on.as_deref().or(first).unwrap_or(Path::new(""));
     let mut offer = cleanup.offer(run.context, host, made, dir);
     cleanup.add_alternatives(run.context, host, &mut offer);
-    offer.notes.extend(shortfall_text(made));
+    let mut shortfall = cleanup.shortfall_text();
+    offer.notes.extend(shortfall.take_if(|_| run.json || !cleanup.selection.is_empty()));
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
     let too_full = cleanup.missing_after(made).filter_map(|(need, missing)| {
         let finding = still_missing("After this cleanup", (need, missing), &program)?;
@@ -141,6 +142,7 @@ fn write_offer(
         let text = CleanupText {
             least_risk: if ends_deleted_topic(run.context, host, &run.request) { Class::B } else { Class::A },
             ask: &request.ask,
+            why_empty: shortfall.as_deref(),
             made,
             offer: &offer,
             list,
@@ -180,17 +182,21 @@ fn file_finding(way: &Way) -> Option<Finding> {
 }
 
 /// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
-pub(super) fn warn_if_still_full(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
-    let Request::Cleanup { request, .. } = &run.request else {
+/// Then names the settings that keep them from filling in the same way.
+pub(super) fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+    let Request::Cleanup { request, choices, .. } = &run.request else {
         return Ok(());
     };
-    let on = dirs_of_volume(host, request.on.as_deref())?;
+    let on = dirs_of_volume(host, request.on.as_deref().filter(|_| choices.volumes.is_empty()))?;
     let needs = space_needs(host, &host.startup());
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
     for need in needs.iter().filter(|it| it.dirs.iter().any(|dir| on.contains(dir))) {
         if let Some(it) = still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &program) {
             run.note(&format!("{} {}", it.text, it.next))?;
         }
+    }
+    for finding in plan.partitions().flat_map(|it| &it.findings).filter(|it| it.code == FindingCode::Volume) {
+        run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
     }
     Ok(())
 }

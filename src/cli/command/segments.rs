@@ -17,6 +17,7 @@ use crate::log::{Finding, FindingCode};
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
+use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, WhatIf, WhatIfScope};
@@ -42,7 +43,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
     if args.json {
         let mut report = JsonReport::new(out);
         report.run(&run)?;
-        for (dir, finding) in findings(&host, &read) {
+        for (dir, finding) in findings(args, &host, &read) {
             report.finding(dir.as_deref(), None, &finding)?;
         }
         if !args.partition.is_empty() {
@@ -71,7 +72,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
         let summary = RetentionSummary::of(&read.host, &judged);
         output::paragraph(out, 0, output::heading(output::lines(summary.headline(what_if).lines())))?;
         write_tables(out, context, args, &read, &judged)?;
-        for (index, (dir, mut finding)) in findings(&host, &read).into_iter().enumerate() {
+        for (index, (dir, mut finding)) in findings(args, &host, &read).into_iter().enumerate() {
             if index == 0 {
                 writeln!(out)?;
             }
@@ -170,14 +171,17 @@ fn write_next(
 }
 
 /// Returns the findings about the host, the log dirs and the partitions, each with its dir.
-fn findings(host: &Host, read: &HostLogs) -> Vec<(Option<PathBuf>, Finding)> {
+fn findings(args: &SegmentsArgs, host: &Host, read: &HostLogs) -> Vec<(Option<PathBuf>, Finding)> {
     let broken = host.findings().into_iter().filter(|(dir, _)| dir.is_some());
     let of_logs = read.host.logs.iter().flat_map(|log| {
         let dir = log.facts.log_dir.join(&log.facts.dir_name);
         let findings = log.facts.findings.iter();
         findings.map(move |finding| (Some(dir.clone()), finding.clone()))
     });
-    let all = broken.chain(read.findings.iter().cloned()).chain(of_logs);
+    // The size depends on the number of a topic's partitions, so all of them must have been read.
+    let has_whole_topics = args.partition.is_empty() || topic_arguments(&args.partition).is_some();
+    let sizes = segment_size_findings(&read.host.logs, &host.log_dirs).into_values().filter(|_| has_whole_topics);
+    let all = broken.chain(read.findings.iter().cloned()).chain(of_logs).chain(sizes.map(|it| (None, it)));
     let denials = host.user_denials();
     all.map(|(dir, finding)| (dir, denials.judged(finding))).collect()
 }

@@ -25,6 +25,8 @@ const MAX_NAMES: usize = 4;
 /// A cleanup as it is shown to people.
 pub(crate) struct CleanupText<'a> {
     pub(crate) ask: &'a CleanupAsk,
+    /// The first line of a plan that frees nothing of the requested amount.
+    pub(crate) why_empty: Option<&'a str>,
     pub(crate) made: &'a CleanupDraft,
     pub(crate) offer: &'a FreeOffer,
     pub(crate) list: List<'a>,
@@ -42,7 +44,8 @@ impl CleanupText<'_> {
         if made.chosen.choices.is_empty() && !self.list.ways.iter().any(|it| it.is_marked) {
             let is_about_segments = !matches!(self.ask, CleanupAsk::Leftovers | CleanupAsk::Strays);
             let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
-            output::paragraph(out, 0, output::heading(empty_headline(self.ask, has_exceptions)))?;
+            let answer = self.why_empty.unwrap_or_else(|| empty_headline(self.ask, has_exceptions));
+            output::paragraph(out, 0, output::heading(answer))?;
         } else {
             let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
             let answer = headline(made.chosen.freed, Some(class));

@@ -18,10 +18,12 @@ impl PartitionApply<'_> {
             if shared.context.is_cancelled() {
                 return Err(ApplyFailure::Stopped);
             }
-            let (StepAction::Remove { len } | StepAction::Write { replaces: Some(len), .. }) = step.action else {
-                continue;
+            let (from, until) = match step.action {
+                StepAction::Remove { len } | StepAction::Write { replaces: Some(len), .. } => (0, len),
+                StepAction::SetLen { from, to } => (to, from),
+                _ => continue,
             };
-            self.back_up(shared, number, &step.file, 0, len)?;
+            self.back_up(shared, number, &step.file, from, until)?;
             // No lock keeps other programs from these files, and the copies take time.
             let path = self.dir.join(&step.file);
             if self.plan.is_outside() && !self.plan.stamps.contains(&stamp(&step.file, &shared.storage.stat(&path)?)) {

@@ -9,7 +9,7 @@ use crate::plan::cleanup::{CleanupChoice, CleanupPlan, DeletionCost, FreeableLog
 type Place<'a> = (&'a Path, &'a str);
 
 /// A log, the number of its oldest segments to delete, and their highest cost.
-type Oldest<'a> = (&'a FreeableLog, usize, DeletionCost);
+pub(super) type Oldest<'a> = (&'a FreeableLog, usize, DeletionCost);
 
 /// The chosen deletions, by directory.
 pub(in crate::engine) struct Choice<'a> {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::cleanup_choice::Choice;
 use super::cleanup_held::HeldSpace;
-use super::cleanup_log::{CleanupLog, is_regular_file, trim_leader_epochs};
+use super::cleanup_log::{CleanupLog, is_regular_file, segments_of, trim_leader_epochs};
 use super::cleanup_ways::{add_ways, removable_bytes};
 use crate::disk::pool_of;
 use crate::disk::{Listed, Storage, SubDir};
@@ -128,6 +128,8 @@ pub(crate) struct CleanupFiles {
     dirs: Vec<CleanupDir>,
     pub(crate) leftovers: Vec<StaleFiles>,
     pub(crate) logs: Vec<FreeableLog>,
+    /// The base offsets of the active segments in `logs`.
+    pub(crate) active: BTreeMap<TopicPartition, Offset>,
     /// The directories that a mount or a link puts on another device. Deleting them frees nothing on this volume.
     elsewhere: BTreeSet<PathBuf>,
     pub(crate) held: HeldSpace,
@@ -171,7 +173,7 @@ impl CleanupFiles {
             .filter(|(_, log)| log.has_unfinished())
             .map(|(dir, log)| (dir.facts.path.clone(), log.name.clone()))
             .collect();
-        let logs: Vec<FreeableLog> = spec
+        let mut logs: Vec<FreeableLog> = spec
             .logs
             .iter()
             .filter(|log| spec.on.contains(&log.log_dir))
@@ -179,7 +181,8 @@ impl CleanupFiles {
             .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
             .map(|log| held.discount_segments(spec.wish, with_evidence(spec, log)))
             .collect();
-        Ok(Self { dirs, leftovers, logs, elsewhere, held })
+        let active = dirs.iter().flat_map(|dir| dir.check_active_segments(&mut logs)).collect();
+        Ok(Self { dirs, leftovers, logs, active, elsewhere, held })
     }
 
     /// Returns the partitions in the log dirs `on`, except those whose removal would free less than half their space.
@@ -273,6 +276,23 @@ impl CleanupDir {
         };
         let logs = facts.listing.sub_dirs().filter(|sub_dir| sub_dir.parsed != DirName::Invalid).map(read).collect();
         Ok(Self { facts, logs })
+    }
+
+    /// Returns the active segments among the `logs` of this log dir. It removes one that ends before a checkpoint says,
+    /// because damage may hide its later records.
+    fn check_active_segments(&self, logs: &mut [FreeableLog]) -> Vec<(TopicPartition, Offset)> {
+        let listed: BTreeMap<&String, &CleanupLog> = self.logs.iter().map(|it| (&it.name, it)).collect();
+        let checked = logs.iter_mut().filter(|it| it.log_dir == self.facts.path).filter_map(|log| {
+            let base_offset = segments_of(&listed.get(&log.dir_name)?.files).last()?.base_offset;
+            let end = log.segments.last().filter(|it| it.base_offset == base_offset)?.next_offset;
+            let partition = &log.topic_partition;
+            if Some(end) < self.facts.high_watermarks.get(partition).max(self.facts.recovery_points.get(partition)) {
+                log.segments.pop();
+                return None;
+            }
+            Some((partition.clone(), base_offset))
+        });
+        checked.collect()
     }
 
     /// Returns the subdirectories that are on a different device than the log dir.
@@ -372,7 +392,7 @@ impl CleanupDir {
             if log.parsed == DirName::RemoteLogIndexCache && choice.leftovers(&path, &log.name).is_empty() {
                 continue;
             }
-            let mut plan = log.plan(spec, &path, &self.facts, choice);
+            let mut plan = log.plan(storage, spec, &path, &self.facts, choice);
             if let (Verdict::Delete(deletion), Some(partition), Some(start)) =
                 (&plan.verdict, &plan.topic_partition, plan.log_start_offset)
                 && deletion.deleted_segments > 0

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::cleanup_choice::Choice;
+use super::cleanup_choice::{Choice, Oldest};
 use super::cleanup_findings::{
     groups_finding, head_finding, mirror_finding, unfinished_finding, unknown_mirror_finding,
 };
 use super::cleanup_job::CleanupSpec;
+use super::cleanup_roll::Roll;
 use super::cleanup_uploaded::uploaded_deletion;
 use crate::disk::{EntryKind, Listed, Storage};
 use crate::engine::read::dir_facts::{DirFacts, read_whole};
@@ -72,6 +73,7 @@ impl CleanupLog {
 
     pub(in crate::engine) fn plan(
         &self,
+        storage: &dyn Storage,
         spec: &CleanupSpec,
         path: &Path,
         facts: &DirFacts,
@@ -91,7 +93,11 @@ impl CleanupLog {
         }
         self.delete_leftovers(&mut plan, spec, choice.leftovers(path, &self.name));
         if let Some((log, count, cost)) = choice.segments(path, &self.name) {
-            self.delete_segments(&mut plan, spec, choice.groups, log, count, cost);
+            let active = plan.segments.last().map(|it| it.base_offset);
+            let active = log.segments.iter().take(count).find(|it| Some(it.base_offset) == active);
+            let checkpointed = plan.high_watermark.max(plan.recovery_point).max(Some(log.log_start_offset));
+            let roll = active.map(|it| Roll::read(storage, &path.join(&self.name), it, checkpointed));
+            self.delete_segments(&mut plan, spec, choice.groups, (log, count, cost), roll);
         }
         let is_meant = |log: &FreeableLog| log.dir_name == self.name && log.log_dir == path;
         if self.has_unfinished() && spec.on.iter().any(|dir| dir == path) && spec.logs.iter().any(is_meant) {
@@ -179,23 +185,25 @@ impl CleanupLog {
         plan: &mut PartitionPlan,
         spec: &CleanupSpec,
         groups: &GroupCommits,
-        log: &FreeableLog,
-        count: usize,
-        cost: DeletionCost,
+        (log, count, cost): Oldest<'_>,
+        roll: Option<Roll>,
     ) {
         let gone = log.segments.get(..count).unwrap_or_default();
         let (Some(first), Some(last)) = (gone.first(), gone.last()) else {
             return;
         };
         // The log start offset may already be inside the first remaining segment. Deleted records must not reappear.
-        let start = last.next_offset.max(log.log_start_offset);
+        let start = roll.map_or(last.next_offset, |it| it.end).max(log.log_start_offset);
         let evidence = (spec.replicas)(&log.topic_partition);
         let loses = gone.iter().filter(|segment| !segment.past_retention);
         let lost_bytes: u64 = loses.clone().map(|segment| segment.bytes).sum();
-        let lost_offsets: i64 = loses.map(|segment| segment.next_offset.0 - segment.base_offset.0).sum();
+        let lost_offsets: i64 = loses.map(|segment| segment.next_offset.min(start).0 - segment.base_offset.0).sum();
         let mut by_base = files_by_segment(&self.files);
         for segment in gone {
             let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
+            if let Some(roll) = roll.filter(|it| it.base_offset == segment.base_offset) {
+                plan.steps.extend(roll.steps(&mut files));
+            }
             files.order_by_key(|file| !PartitionFile::parse(&file.name).is_log());
             for file in files {
                 let is_log = PartitionFile::parse(&file.name).is_log();
@@ -205,6 +213,7 @@ impl CleanupLog {
                 plan.steps.push(remove(file, quarantine, is_log, cost.label()));
             }
         }
+        plan.steps.extend(roll.iter().flat_map(|it| it.index_steps(&self.files)));
         for (summary, gone) in plan.segments.iter_mut().zip(gone) {
             summary.next_offset = Some(gone.next_offset);
             summary.largest_timestamp = Some(gone.largest_timestamp);
@@ -214,7 +223,8 @@ impl CleanupLog {
             return add(plan, deletion);
         }
         plan.log_start_offset = Some(start);
-        plan.log_end_offset = log.log_end_offset;
+        plan.log_end_offset = roll.map(|it| it.end).or(log.log_end_offset);
+        let emptied = if roll.is_some() { ", which leaves the partition empty" } else { "" };
         let youngest = gone.iter().map(|of| of.largest_timestamp).max();
         plan.findings.push(
             Finding::new(
@@ -222,7 +232,7 @@ impl CleanupLog {
                 if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning },
                 format!(
                     "Offsets {} to {} will be deleted (newest record: {}). The new log start \
-                     offset is {start}. Kafka needs no scan for this at startup.",
+                     offset is {start}{emptied}. Kafka needs no scan for this at startup.",
                     first.base_offset,
                     start.0 - 1,
                     youngest.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text)

@@ -7,6 +7,7 @@ pub(in crate::engine) mod cleanup_findings;
 pub(in crate::engine) mod cleanup_held;
 pub(in crate::engine) mod cleanup_job;
 pub(in crate::engine) mod cleanup_log;
+mod cleanup_roll;
 mod cleanup_uploaded;
 pub(in crate::engine) mod cleanup_ways;
 pub(in crate::engine) mod dir_plan;

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
 
 use super::CleanupInspection;
 use crate::engine::read_segment_time;
-use crate::plan::cleanup::{Alternative, MAX_SUGGESTIONS, Selection, Way, can_shorten, retention_alternatives};
+use crate::plan::cleanup::{
+    Alternative, FreeableLog, MAX_SUGGESTIONS, Selection, Way, can_shorten, retention_alternatives,
+};
 use crate::plan::retention::{RetainedLog, plan_retention};
 use crate::terms::{Order, Timestamp};
 
@@ -37,19 +39,24 @@ impl CleanupInspection {
         }
     }
 
-    /// Reads timestamps in the order in which valid records are deleted, until they cover what `lossless` lacks.
-    pub(super) fn read_ages_beyond(&mut self, lossless: &Selection) {
+    /// Reads timestamps in the order in which valid records are deleted, until they cover `missing` bytes beyond `lossless`.
+    pub(super) fn read_ages_beyond(
+        &mut self,
+        lossless: &Selection,
+        mut missing: u64,
+        may_lose: impl Fn(&FreeableLog) -> bool,
+    ) {
         let (sources, taken) = (self.sources(), lossless.plan.segments());
         let whole = lossless.marked().filter_map(Way::partition);
         let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
         let mut rank = |log: usize, index: usize, before: Timestamp| {
+            self.files.logs.get(log).filter(|it| may_lose(it) && index < self.list().closed(it).len())?;
             let newest = before.max(self.read_age(&sources, log, index)?);
             let of_log = self.files.logs.get(log).filter(|it| !whole.contains(&it.topic_partition))?;
             let segment = of_log.segments.get(index)?;
             let risk = self.list().risk(&of_log.topic_partition, segment.next_offset);
             Some(Reverse((risk, newest, log, index, segment.freed)))
         };
-        let mut missing = lossless.plan.missing;
         let logs = (0..sources.len()).filter(|_| missing > 0);
         let mut next: BinaryHeap<_> = logs.filter_map(|log| rank(log, 0, Timestamp(i64::MIN))).collect();
         while missing > 0

@@ -3,14 +3,16 @@
 //! A segment is harmless only if Kafka would delete it under settings that are known and by a clock that can be trusted.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 
+use super::lost_metadata::SegmentQuery;
 use super::mirrors::with_mirrors;
 use crate::host::Host;
 use crate::log::FindingCode;
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::{Context, OpError};
-use crate::plan::cleanup::{CleanupGoal, FreeableLog, freeable, past_retention, uploaded_segments};
+use crate::plan::cleanup::{
+    CleanupGoal, FreeableLog, RowName, freeable, past_retention, uploaded_segments, with_active_segment,
+};
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog, RetentionLimits, WhatIf, plan_retention};
 use crate::present::cleanup::request::CleanupAsk;
 use crate::present::text::{bytes, duration, topic_list};
@@ -18,6 +20,9 @@ use crate::terms::{Timestamp, TopicPartition};
 
 /// The clock is trusted if it is at most this far from the broker's last write.
 const CLOCK_TRUSTED_MS: u64 = 3_600_000;
+
+/// The list has the unexpired active segments of a topic that is not named if they have this many bytes together.
+const MIN_LISTED_ACTIVE: u64 = 1 << 20;
 
 /// The segments that a cleanup can choose from.
 #[derive(Debug, Default)]
@@ -33,15 +38,15 @@ pub(super) struct Deletable {
     pub(super) unnamed: BTreeMap<String, u64>,
 }
 
-/// Returns the logs whose oldest segments may be deleted. `may_read` allows reading batches, to check on mirrors.
+/// Returns the logs whose oldest segments may be deleted.
 pub(super) fn deletable_logs(
     context: &Context,
     host: &Host,
-    ask: &CleanupAsk,
-    on: &[PathBuf],
+    query: &SegmentQuery<'_>,
     read: &HostLogs,
-    may_read: bool,
 ) -> Result<Deletable, OpError> {
+    let SegmentQuery { ask, on, may_read, .. } = *query;
+    let listed = listed_with_active_segments(query, &read.host.logs);
     let by_retention = ask.goal() == CleanupGoal::PastRetention;
     let mut selection = Selection::new(Clock::new(context.now, read.newest_write));
     let (names, what_if) = match ask {
@@ -63,7 +68,11 @@ pub(super) fn deletable_logs(
             uploaded.extend(uploaded_segments(&log.facts, &limits, wanted));
             continue;
         }
-        logs.extend(if by_retention { selection.past_retention(log, what_if) } else { selection.oldest(log) });
+        let closed = if by_retention { selection.past_retention(log, what_if) } else { selection.oldest(log) };
+        let may_roll = may_read && what_if.is_none() && !is_ahead_of_leader(host, log);
+        let is_listed = !by_retention && listed.contains(topic(log));
+        let whole = may_roll.then(|| selection.with_active(log, closed.as_ref(), is_listed)).flatten();
+        logs.extend(whole.or(closed));
     }
     let mut findings = read.findings.iter().map(|(_, finding)| finding);
     let remedy = findings.find(|finding| finding.code == FindingCode::RetentionUnknown);
@@ -84,6 +93,27 @@ pub(super) fn deletable_logs(
         has_unknown_retention,
         unnamed: BTreeMap::new(),
     })
+}
+
+/// Returns the topics whose active segments are offered before they expire: the named and the large ones.
+fn listed_with_active_segments<'a>(query: &SegmentQuery<'_>, logs: &'a [RetainedLog]) -> BTreeSet<&'a str> {
+    let (mut listed, mut sizes) = (BTreeSet::new(), BTreeMap::<&str, u64>::new());
+    for log in logs.iter().filter(|it| query.on.contains(&it.facts.log_dir)) {
+        let size = sizes.entry(topic(log)).or_default();
+        *size += log.facts.segments.last().map_or(0, |it| it.freed);
+        let is_row = |row: &RowName| matches!(row, RowName::Segments(name, _) if *name == log.facts.dir_name);
+        let is_named = query.topics().any(|it| it == topic(log)) || query.choices.rows.iter().any(is_row);
+        if is_named || *size >= MIN_LISTED_ACTIVE {
+            listed.insert(topic(log));
+        }
+    }
+    listed
+}
+
+/// Such a follower would skip the records that its leader writes next, if its log started at its end.
+fn is_ahead_of_leader(host: &Host, log: &RetainedLog) -> bool {
+    let leader = host.cluster().and_then(|it| it.leaders.get(&log.facts.topic_partition));
+    leader.is_some_and(|it| Some(it.log_end) < log.facts.log_end_offset)
 }
 
 /// Returns the logs of the named topics and partitions, or all logs if `names` is empty.
@@ -199,6 +229,25 @@ impl<'a> Selection<'a> {
             found.presumed_past = expired.min(found.segments.len());
         }
         self.distrust_clock(log, &mut found);
+        Some(found)
+    }
+
+    /// Adds the active segment to the `closed` ones if it has certainly expired, or if it `is_listed` anyway.
+    fn with_active(
+        &mut self,
+        log: &'a RetainedLog,
+        closed: Option<&FreeableLog>,
+        is_listed: bool,
+    ) -> Option<FreeableLog> {
+        let is_expired = plan_retention(&log.facts, &log.limits, self.clock.certain).rolls_at.is_some();
+        let policy = log.limits.evidence.policy;
+        if policy == PolicyEvidence::Unknown || !(is_expired || is_listed) {
+            return None;
+        }
+        let found = with_active_segment(log, closed, is_expired)?;
+        if is_expired && policy == PolicyEvidence::NeverCompacted {
+            self.inferred_policy.insert(topic(log));
+        }
         Some(found)
     }
 

@@ -17,9 +17,11 @@ use crate::log::{Finding, UsageKind};
 use crate::ops::offline::account::{DiskReading, commits_within};
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::retention::Unsure;
+use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::{
-    Also, Candidates, Choices, CleanupGoal, GroupCommits, Marks, OtherWays, RowName, Selection, StaleProof, Way,
+    Also, Candidates, Choices, CleanupGoal, FreeableLog, GroupCommits, Marks, OtherWays, RowName, Selection,
+    StaleProof, VolumeGoal, VolumePart, Way, can_shorten,
 };
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::RetainedLog;
@@ -46,6 +48,32 @@ pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathB
     Ok(host.log_dirs.iter().filter(same).cloned().collect())
 }
 
+/// Returns the volumes of a request for an amount, without their ways. `first` has the log dirs of the first one.
+fn volume_parts(host: &Host, first: &[PathBuf], bytes: u64, choices: &Choices) -> Result<Vec<VolumePart>, OpError> {
+    let goal = VolumeGoal { dir: first.first().cloned().unwrap_or_default(), bytes, topic: choices.topic.clone() };
+    let mut parts = vec![VolumePart { goal, log_dirs: first.to_vec(), others: OtherWays::default() }];
+    for goal in &choices.volumes {
+        let log_dirs = own_dirs(host, Some(&goal.dir))?;
+        if parts.iter().any(|it| it.log_dirs == log_dirs) {
+            return Err(OpError::usage(format!("the volume of {} is named twice", goal.dir.display()))
+                .hint("Give one amount for each volume."));
+        }
+        let goal = VolumeGoal { topic: goal.topic.clone().or_else(|| choices.topic.clone()), ..goal.clone() };
+        parts.push(VolumePart { goal, log_dirs, others: OtherWays::default() });
+    }
+    Ok(parts)
+}
+
+/// Works like [`dirs_of_volume`], without the directories that are not provably log dirs.
+fn own_dirs(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
+    let (foreign, own): (Vec<_>, Vec<_>) =
+        dirs_of_volume(host, on)?.into_iter().partition(|dir| host.is_foreign_dir(dir));
+    if let (Some(dir), []) = (foreign.first(), own.as_slice()) {
+        host.check_log_dir(dir)?;
+    }
+    Ok(own)
+}
+
 pub(super) fn device_of(path: &Path) -> Option<u64> {
     crate::disk::pool_of(path)
 }
@@ -58,7 +86,11 @@ pub(crate) struct CleanupInspection {
     pub(super) files: CleanupFiles,
     /// The partitions whose deletable segments are in tiered storage.
     pub(super) uploaded: BTreeSet<TopicPartition>,
+    /// The ways of the first volume.
     pub(super) others: OtherWays,
+    /// The volumes of a request for an amount.
+    pub(crate) parts: Vec<VolumePart>,
+    pub(super) choices: Choices,
     pub(super) groups: GroupCommits,
     pub(crate) selection: Selection,
     /// The space on each volume to be freed.
@@ -104,11 +136,16 @@ impl CleanupInspection {
     ) -> Result<(Self, DiskReading), OpError> {
         let (mut from_files, mut unlisted) = (None, Vec::new());
         let mut spec = cleanup_spec(context, host, request, beside_broker)?;
+        let mut parts = Vec::new();
+        if let CleanupGoal::Free(bytes) = spec.wish {
+            parts = volume_parts(host, &spec.on, bytes, choices)?;
+            spec.on = parts.iter().flat_map(|it| it.log_dirs.clone()).collect();
+        }
         let may_read = (host.presence.is_down() || beside_broker) && !host.skips_batches();
         let (mut deletable, mut findings, mut logs) = (Deletable::default(), Vec::new(), Vec::new());
         let is_served = beside_broker && super::spares_broker(host, request, &choices.rows);
         if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
-            let query = SegmentQuery { ask: &request.ask, topic: choices.topic.as_deref(), on: &spec.on, may_read };
+            let query = SegmentQuery { ask: &request.ask, choices, on: &spec.on, may_read };
             let read;
             (read, deletable) = query.answer(context, host)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
@@ -132,19 +169,27 @@ impl CleanupInspection {
         let mut files = CleanupFiles::read(host.disk(), &spec)?;
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
-        let mut others = OtherWays::default();
+        deletable.notes.extend(segment_size_findings(&logs, &spec.on).into_values().map(|it| it.text));
+        let mut others = OtherWays { active: files.active.clone(), ..OtherWays::default() };
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
             others.ways = super::live::outside_ways(context, host, dir, &mut deletable.notes);
-        } else if is_listed {
-            let finder = WayFinder { context, host, spec: &spec, files: &files, followers: &followers, needs: &needs };
-            others = finder.find(deleted_by_leader, &mut deletable.notes);
+        } else {
+            for part in &mut parts {
+                let on = &part.log_dirs;
+                let finder =
+                    WayFinder { context, host, spec: &spec, on, files: &files, followers: &followers, needs: &needs };
+                part.others = finder.find(deleted_by_leader.clone(), &mut deletable.notes);
+            }
+            others = parts.first().map_or(others, |it| it.others.clone());
         }
         let pace = || ReadRateLimiter::limited(Some(context.settings.live_read_rate.value));
         let mut read = Self {
             spec,
             files,
             others,
+            parts,
+            choices: choices.clone(),
             groups: GroupCommits::skipped(),
             selection: Selection::default(),
             needs: own_needs,
@@ -179,7 +224,14 @@ impl CleanupInspection {
         if self.selection.deletes_records() {
             self.read_groups(context, host, CommitReach::All);
             let lossless = Choices { is_lossless: true, ..choices.clone() };
-            self.read_ages_beyond(&self.select(request, &lossless)?);
+            let taken = self.select(request, &lossless)?;
+            for (part, gain) in self.parts.clone().iter().zip(self.gains(&taken, &lossless)) {
+                let may_lose = |log: &FreeableLog| {
+                    part.log_dirs.contains(&log.log_dir)
+                        && part.goal.topic.as_ref().is_none_or(|it| *it == log.topic_partition.topic)
+                };
+                self.read_ages_beyond(&taken, part.goal.bytes.saturating_sub(gain), may_lose);
+            }
             self.selection = self.select(request, choices)?;
         } else if moves_a_log_start(&self.selection.plan)
             && (matches!(request.ask, CleanupAsk::Shorten(ref it) if !it.limits.is_empty())
@@ -220,6 +272,9 @@ impl CleanupInspection {
         let CleanupGoal::Free(target) = self.spec.wish else {
             return Ok(list.select_for(self.spec.wish));
         };
+        if self.parts.len() > 1 {
+            return Ok(list.select_on(&self.parts, choices).0);
+        }
         let mut marks = list.marks(&choices.rows).map_err(unknown_row)?;
         if let CleanupAsk::Marked(marked) = &request.ask {
             add_marks(&list, marked, &mut marks);
@@ -246,6 +301,17 @@ impl CleanupInspection {
             return Err(refusal);
         }
         Ok(selection)
+    }
+
+    /// Returns what each volume gains by `selection`, which was made with `choices`.
+    pub(super) fn gains(&self, selection: &Selection, choices: &Choices) -> Vec<u64> {
+        if self.parts.len() > 1 { self.list().select_on(&self.parts, choices).1 } else { vec![selection.gain] }
+    }
+
+    /// Returns the size of the active segments in `log_dirs` whose topics can give up records.
+    pub(crate) fn active_bytes(&self, log_dirs: &[PathBuf]) -> u64 {
+        let logs = self.logs.iter().filter(|it| can_shorten(it, log_dirs));
+        logs.filter_map(|it| it.facts.segments.last()).map(|it| it.freed).sum()
     }
 
     /// Returns a sentence about space that a link, a snapshot or a process keeps in use, if there is any.
@@ -277,11 +343,7 @@ pub(super) fn cleanup_spec(
     request: &CleanupRequest,
     beside_broker: bool,
 ) -> Result<CleanupSpec, OpError> {
-    let (foreign, on): (Vec<_>, Vec<_>) =
-        dirs_of_volume(host, request.on.as_deref())?.into_iter().partition(|dir| host.is_foreign_dir(dir));
-    if let (Some(dir), []) = (foreign.first(), on.as_slice()) {
-        host.check_log_dir(dir)?;
-    }
+    let on = own_dirs(host, request.on.as_deref())?;
     let may_read = host.presence == Presence::Down || beside_broker;
     let judge = StaleDirCheck::of(host);
     let quarantine = context.quarantine(&host.log_dirs)?;

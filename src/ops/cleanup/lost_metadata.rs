@@ -12,7 +12,7 @@ use crate::ops::retention::HostLogs;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::ask_and_read;
 use crate::ops::{Context, OpError};
-use crate::plan::cleanup::freeable;
+use crate::plan::cleanup::{Choices, freeable, with_active_segment};
 use crate::plan::retention::{PolicyEvidence, RetainedLog, WhatIf, plan_retention};
 use crate::present::cleanup::request::CleanupAsk;
 use crate::terms::CommandLine;
@@ -20,8 +20,7 @@ use crate::terms::CommandLine;
 /// The question which segments can be deleted.
 pub(super) struct SegmentQuery<'a> {
     pub(super) ask: &'a CleanupAsk,
-    /// The topic of `--from-topic`.
-    pub(super) topic: Option<&'a str>,
+    pub(super) choices: &'a Choices,
     /// The log dirs on the volume to be freed.
     pub(super) on: &'a [PathBuf],
     /// Whether batches may be read.
@@ -29,6 +28,12 @@ pub(super) struct SegmentQuery<'a> {
 }
 
 impl SegmentQuery<'_> {
+    /// Returns the topics that the operator allows to lose valid records.
+    pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
+        let others = self.choices.volumes.iter().filter_map(|it| it.topic.as_deref());
+        others.chain(self.choices.topic.as_deref())
+    }
+
     /// Reads the partitions with the best settings that can be found, and selects their deletable segments.
     pub(super) fn answer(&self, context: &Context, own: &Host) -> Result<(HostLogs, Deletable), OpError> {
         let substitute = own.with_substitute_settings();
@@ -39,13 +44,13 @@ impl SegmentQuery<'_> {
         };
         let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits))?;
         let is_here = |topic: &str| read.host.logs.iter().any(|it| it.facts.topic_partition.topic == topic);
-        if let Some(topic) = self.topic.filter(|it| !is_here(it)) {
+        if let Some(topic) = self.topics().find(|it| !is_here(it)) {
             return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
                 .hint(format!("{} lists its topics.", CommandLine::segments())));
         }
         let mut unnamed = self.unknown_topics(context, host, &read.host.logs);
         let shortened = shortened.iter().filter(|_| !limits.is_empty());
-        let requested = shortened.map(|it| it.trim_end_matches(':')).chain(self.topic);
+        let requested = shortened.map(|it| it.trim_end_matches(':')).chain(self.topics());
         let named: BTreeSet<&str> = requested.filter(|it| unnamed.remove(*it).is_some()).collect();
         let mut notes = BTreeSet::new();
         for RetainedLog { facts, limits, .. } in &mut read.host.logs {
@@ -57,7 +62,7 @@ impl SegmentQuery<'_> {
                 ));
             }
         }
-        let mut deletable = deletable_logs(context, host, self.ask, self.on, &read, self.may_read)?;
+        let mut deletable = deletable_logs(context, host, self, &read)?;
         let image = substitute.as_ref().and_then(|it| it.topics().image.as_deref());
         let image = image.filter(|_| !matches!(self.ask, CleanupAsk::PastRetention(_)));
         for log in &mut deletable.logs {
@@ -84,7 +89,7 @@ impl SegmentQuery<'_> {
     fn unknown_topics(&self, context: &Context, host: &Host, logs: &[RetainedLog]) -> BTreeMap<String, u64> {
         let (topics, replicas) = (host.topics(), host.replicas());
         let (mut found, mut protected) = (BTreeMap::<String, u64>::new(), BTreeSet::new());
-        for RetainedLog { facts, limits, .. } in logs {
+        for retained @ RetainedLog { facts, limits, .. } in logs {
             let topic = &facts.topic_partition.topic;
             let has_no_policy = limits.evidence.policy == PolicyEvidence::Unknown;
             // A name overrules neither a sign of compaction nor a mistake in the settings.
@@ -95,7 +100,8 @@ impl SegmentQuery<'_> {
                 protected.insert(topic);
             } else if self.on.contains(&facts.log_dir)
                 && (has_no_policy || replicas(&facts.topic_partition).is_none())
-                && let Some(log) = freeable(facts, limits, &plan_retention(facts, limits, context.now))
+                && let closed = freeable(facts, limits, &plan_retention(facts, limits, context.now))
+                && let Some(log) = with_active_segment(retained, closed.as_ref(), false).or(closed)
             {
                 *found.entry(topic.clone()).or_default() += log.segments.iter().map(|it| it.freed).sum::<u64>();
             }

@@ -20,7 +20,6 @@ mod ways;
 
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
 pub(crate) use live::{files_request, is_served, live_ways, spares_broker, way_command, ways_for};
-pub(crate) use offer::shortfall_text;
 #[cfg(feature = "tui")]
 pub(crate) use planning::{backup_place, reclaimable};
 pub(crate) use planning::{check_real_clock, depends_on_given_time};

@@ -10,7 +10,7 @@ use crate::log::UsageKind;
 use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
-use crate::plan::cleanup::{Alternative, CleanupGoal, StaleProof, move_alternatives};
+use crate::plan::cleanup::{Alternative, Choices, CleanupGoal, Obstacle, StaleProof, move_alternatives};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
@@ -19,6 +19,7 @@ use crate::present::cleanup::lasting::lasts_sentence;
 #[cfg(feature = "tui")]
 use crate::present::cleanup::offer::CleanupCandidates;
 use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, ranked_lines};
+use crate::present::cleanup::summary::obstacle_text;
 use crate::present::text;
 use crate::terms::{CommandLine, GlobalOptions, TopicPartition};
 
@@ -38,8 +39,10 @@ impl CleanupInspection {
             notes.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|it| it.text()));
         }
         notes.extend(made.groups.gaps());
-        let (inflow, gain) = (&self.others.inflow, self.selection.gain);
-        notes.extend(lasts_sentence(inflow, gain).filter(|_| inflow.wanted() > 0));
+        let volumes = self.parts.iter().map(|it| &it.others.inflow).zip(self.gains(&self.selection, &self.choices));
+        let first_full =
+            volumes.filter(|(it, _)| it.wanted() > 0).min_by_key(|(it, gain)| it.lasts(*gain).unwrap_or(u64::MAX));
+        notes.extend(first_full.and_then(|(inflow, gain)| lasts_sentence(inflow, gain)));
         if host.presence != Presence::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
         }
@@ -82,18 +85,18 @@ impl CleanupInspection {
 
     /// Returns the need of each volume, with the bytes that it still lacks once `made` is applied.
     pub(crate) fn missing_after<'a>(&'a self, made: &'a CleanupDraft) -> impl Iterator<Item = (&'a SpaceNeed, u64)> {
-        self.needs.iter().map(|need| {
+        let gains = self.gains(&self.selection, &self.choices);
+        self.needs.iter().map(move |need| {
             let dirs = made.made.plan.log_dirs.iter();
             let dirs = dirs.filter(|it| need.dirs.contains(&it.path));
             let freed = dirs.flat_map(|it| &it.partitions).map(|log| match &log.verdict {
                 Verdict::Delete(deletion) => deletion.freed,
                 _ => 0,
             });
-            // Only a request for one volume can select a move or a replica.
-            let gain = match self.needs.len() {
-                1 => self.selection.gain,
-                _ => freed.sum(),
-            };
+            // Only a request for an amount can select a move or a replica.
+            let mut parts = self.parts.iter().zip(&gains);
+            let part = parts.find(|(it, _)| it.log_dirs.iter().all(|dir| need.dirs.contains(dir)));
+            let gain = part.map_or_else(|| freed.sum(), |(_, gain)| *gain);
             (need, need.missing_after(gain))
         })
     }
@@ -121,6 +124,34 @@ impl CleanupInspection {
         }
     }
 
+    /// Says how much can be freed and why no more, if that is less than was requested.
+    pub(crate) fn shortfall_text(&self) -> Option<String> {
+        let mut parts = self.parts.iter().zip(self.gains(&self.selection, &self.choices));
+        let (part, _) = parts.find(|(it, gain)| *gain < it.goal.bytes)?;
+        let logs = self.logs.iter().chain(&self.unlisted).filter(|it| part.log_dirs.contains(&it.facts.log_dir));
+        let choices = Choices { topic: part.goal.topic.clone(), ..self.choices.clone() };
+        let why = match self.list().obstacle(logs, &choices, &self.selection) {
+            Some((Obstacle::Unproved, ..)) if self.held_space().is_some() => {
+                "a link, a snapshot or a process keeps the segments in use.".to_owned()
+            }
+            Some((obstacle, topic, bytes)) => obstacle_text(obstacle, topic, bytes),
+            None if self.is_served => "the running broker uses Kafka's files.".to_owned(),
+            None => {
+                let owner = choices.topic.map_or_else(|| "Kafka".to_owned(), |it| format!("topic {it}"));
+                format!("{owner} has no more records on the volume of {}.", part.goal.dir.display())
+            }
+        };
+        let plan = &self.selection.plan;
+        Some(match plan.freed {
+            0 => format!("Nothing can be freed: {why}"),
+            freed => format!(
+                "Only {} can be freed, {} less than requested: {why}",
+                text::bytes(freed),
+                text::bytes(plan.missing)
+            ),
+        })
+    }
+
     fn other_replicas(&self, partition: &TopicPartition) -> Option<String> {
         let evidence = (self.spec.replicas)(partition)?;
         Some(evidence.elsewhere(self.spec.now))
@@ -136,17 +167,6 @@ fn running_broker_text(dir: &Path, target: Option<u64>, options: &GlobalOptions)
             CommandLine::cleanup().free(target).on(dir).while_running().with(options)
         ),
     }
-}
-
-/// Returns a sentence if the plan frees less than was requested.
-pub(crate) fn shortfall_text(made: &CleanupDraft) -> Option<String> {
-    (made.chosen.missing > 0).then(|| {
-        format!(
-            "Only {} can be freed, {} less than requested.",
-            text::bytes(made.chosen.freed),
-            text::bytes(made.chosen.missing)
-        )
-    })
 }
 
 /// Returns the stale files that are not deleted, each with the reason.

@@ -9,6 +9,8 @@ use super::ways::plan_moves;
 use crate::disk::VolumeSpace;
 use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
 use crate::host::Host;
+use crate::log::{Finding, Severity};
+use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, DataOrigin, OpError};
 use crate::plan::cleanup::{Also, BackupObstacle, BackupPlace, CleanupBackup, CleanupGoal};
 use crate::plan::{Class, Verdict};
@@ -109,7 +111,17 @@ impl CleanupInspection {
             add_moves(&mut made.made.plan, moves);
             self.files.held.discount_moves(&mut made.made.plan);
         }
+        self.add_segment_sizes(&mut made);
         Ok(made)
+    }
+
+    /// Adds the `segment.bytes` that fits to one partition of each topic that needs it, for the report after the job.
+    fn add_segment_sizes(&self, made: &mut CleanupDraft) {
+        let mut sizes = segment_size_findings(&self.logs, &self.spec.on);
+        for log in made.made.plan.log_dirs.iter_mut().flat_map(|it| &mut it.partitions) {
+            let finding = log.topic_partition.as_ref().and_then(|it| sizes.remove(it.topic.as_str()));
+            log.findings.extend(finding.map(|it| Finding { severity: Severity::Routine, ..it }));
+        }
     }
 
     /// Checks whether the operator must give up the backup explicitly.

@@ -97,15 +97,15 @@ pub(crate) fn headroom(dir: &Path) -> u64 {
     VolumeSpace::of(dir).map_or(0, |it| it.total / HEADROOM_DIVISOR)
 }
 
-/// Returns a warning if a volume is `missing` bytes short. Its command has the global `options`, each after a space.
+/// Returns a warning if a volume is `missing` bytes short. `program` is `krescue` with its global options.
 ///
-/// `program` is the start of the command that frees more: `krescue` and its global options.
+/// It names no cleanup, because only a trial can show that one would free more.
 pub(crate) fn still_missing(lead: &str, (need, missing): (&SpaceNeed, u64), program: &str) -> Option<Finding> {
     let dir = need.dirs.first().filter(|_| missing > 0)?;
     let text = format!("{lead} the volume of {} is still {} short. {}.", dir.display(), bytes(missing), need.text());
     let next = format!(
-        "Enlarge the volume, or free more: {program} {}",
-        CommandLine::cleanup().free(missing).on(dir).also("backups,moves,replicas").build().arguments_text()
+        "Enlarge the volume, or find a way to free more: {program} {}",
+        CommandLine::preflight().build().arguments_text()
     );
     Some(Finding::new(FindingCode::SpaceStillMissing, Severity::Warning, text).next(next))
 }

@@ -4,6 +4,7 @@
 use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use super::other_files::{backups, files};
 use super::space::Followers;
@@ -23,6 +24,8 @@ use crate::terms::{Offset, Order, TopicPartition};
 
 /// A move leaves one part in this many of the destination free, beyond what the broker needs there.
 const RESERVE_DIVISOR: u64 = 100;
+/// It also leaves the space for this many seconds of growth.
+const GROWTH_SECONDS: u64 = 3600;
 
 /// Marks the segments of `spec` that the leaders have deleted as given up, and returns their partitions.
 pub(super) fn add_deleted_by_leader(
@@ -79,6 +82,8 @@ pub(super) struct WayFinder<'a> {
     pub(super) context: &'a Context,
     pub(super) host: &'a Host,
     pub(super) spec: &'a CleanupSpec,
+    /// The log dirs on the volume.
+    pub(super) on: &'a [PathBuf],
     pub(super) files: &'a CleanupFiles,
     pub(super) followers: &'a Followers,
     /// The needs of all volumes.
@@ -87,15 +92,15 @@ pub(super) struct WayFinder<'a> {
 
 impl WayFinder<'_> {
     pub(super) fn find(&self, deleted_by_leader: BTreeSet<TopicPartition>, warnings: &mut Vec<String>) -> OtherWays {
-        let inflow = |dir: &std::path::PathBuf| super::inflow_on(self.context, self.host, self.needs, dir);
+        let inflow = |dir: &PathBuf| super::inflow_on(self.context, self.host, self.needs, dir);
         let (context, spec) = (self.context, self.spec);
         let rooms = self.rooms();
         let mut ways = Vec::new();
-        if let Some(dir) = spec.on.first() {
+        if let Some(dir) = self.on.first() {
             ways.extend(backups(context, dir));
             ways.extend(files(context, self.host, dir, warnings));
         }
-        let on_disk = LazyCell::new(|| read_follower_logs(self.host.disk(), &spec.on));
+        let on_disk = LazyCell::new(|| read_follower_logs(self.host.disk(), self.on));
         let log_end = |it: &TopicPartition| Some(on_disk.get(it)?.log.log_end);
         let replicas = self.partitions().filter_map(|it| self.replica(it, log_end));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {
@@ -109,15 +114,16 @@ impl WayFinder<'_> {
             rooms,
             sole: partitions.filter(is_sole).cloned().collect(),
             deleted_by_leader,
-            inflow: self.spec.on.first().map(inflow).unwrap_or_default(),
+            active: self.files.active.clone(),
+            inflow: self.on.first().map(inflow).unwrap_or_default(),
         }
     }
 
     fn partitions(&self) -> impl Iterator<Item = PartitionOnDisk<'_>> {
-        self.files.partitions(&self.spec.on)
+        self.files.partitions(self.on)
     }
 
-    /// Returns what each other volume can take and still start and catch up.
+    /// Returns what each other volume can take and still start, catch up and grow for an hour.
     fn rooms(&self) -> Vec<MoveDestination> {
         let room = |need: &SpaceNeed| {
             let mut dirs = need.dirs.iter();
@@ -125,8 +131,12 @@ impl WayFinder<'_> {
             let reserve = VolumeSpace::of(dir).ok()?.total / RESERVE_DIVISOR;
             let is_other = need.dirs.iter().all(|it| !self.spec.on.contains(it));
             let is_offline = self.host.offline_dirs().any(|it| it == dir);
-            (is_other && !is_offline)
-                .then(|| MoveDestination { dir: dir.clone(), bytes: need.free.saturating_sub(need.needed() + reserve) })
+            (is_other && !is_offline).then(|| {
+                let spare = need.free.saturating_sub(need.needed() + reserve);
+                let lasts = super::inflow_on(self.context, self.host, self.needs, dir).lasts(0);
+                let growth = lasts.map_or(0, |seconds| spare.saturating_mul(GROWTH_SECONDS) / seconds.max(1));
+                MoveDestination { dir: dir.clone(), bytes: spare.saturating_sub(growth) }
+            })
         };
         self.needs.iter().filter_map(room).collect()
     }

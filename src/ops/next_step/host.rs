@@ -1,6 +1,6 @@
 //! The next step for a whole broker. The order is that in which the steps depend on each other.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::remedy::Remedy;
@@ -22,6 +22,7 @@ use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::service;
+use crate::plan::cleanup::VolumeGoal;
 use crate::plan::loss::{Cause, LossAccount, RecordState, Unchecked};
 use crate::plan::preflight::{Problem, ProblemKind, SpaceNeed, StartupFacts};
 use crate::plan::{OnLoss, TruncationTarget};
@@ -151,9 +152,17 @@ impl Advisor<'_> {
             // One cleanup makes room for the startup and for every repair before it.
             let candidates: Vec<_> = sources.iter().filter_map(|it| it(self, found)).collect();
             let dir = full.dir.as_deref().unwrap_or(Path::new(""));
-            let repairs = self.shortage_of(candidates, dir);
-            let needed = shortage(self.host, found.facts, dir, repairs);
-            return self.free_space(dir, needed).unwrap_or_else(|| outside(full));
+            let repairs = self.shortages_of(candidates);
+            let lacking = |dir: &Path| pool(dir).and_then(|it| repairs.get(&it)).copied().unwrap_or(0);
+            let needs = space_needs(self.host, found.facts);
+            let others = needs.iter().filter_map(|need| {
+                let other = need.dirs.first().filter(|it| pool(it) != pool(dir) && !self.host.is_foreign_dir(it))?;
+                let bytes = need.missing().max(lacking(other));
+                (bytes > 0).then(|| VolumeGoal { dir: other.clone(), bytes, topic: None })
+            });
+            let others = others.collect();
+            let needed = shortage(self.host, found.facts, dir, lacking(dir));
+            return self.free_volumes(dir, needed, others).unwrap_or_else(|| outside(full));
         }
         let inodes = found.blocking().find(|it| it.finding.code == FindingCode::NoInodes);
         if let Some(proposal) = inodes.and_then(|it| self.free_inodes(found.facts, it.dir.as_ref()?)) {
@@ -297,18 +306,21 @@ impl Advisor<'_> {
         self.propose(Request::AcceptLoss, &action, code).unwrap_or_else(|| outside(problem))
     }
 
-    /// Returns the bytes that `candidates` lack on the volume of `dir`, even without a backup.
-    fn shortage_of(&mut self, candidates: Vec<Candidate>, dir: &Path) -> u64 {
-        let device = |path: &Path| Volume::of(path).ok().map(|it| it.pool());
-        let shortages = candidates.into_iter().filter_map(|candidate| {
+    /// Returns the bytes that `candidates` lack even without a backup, by the pool of their volume.
+    fn shortages_of(&mut self, candidates: Vec<Candidate>) -> BTreeMap<u64, u64> {
+        let mut shortages = BTreeMap::new();
+        for candidate in candidates {
             let Candidate::Try(step, ..) = candidate else {
-                return None;
+                continue;
             };
             let lean = step.without_backup().and_then(|it| self.trial(&it).err()?.shortage);
-            let shortage = lean.or_else(|| self.trial(&step).err()?.shortage)?;
-            (device(&shortage.path) == device(dir)).then_some(shortage.bytes)
-        });
-        shortages.sum()
+            if let Some(shortage) = lean.or_else(|| self.trial(&step).err()?.shortage)
+                && let Some(pool) = pool(&shortage.path)
+            {
+                *shortages.entry(pool).or_default() += shortage.bytes;
+            }
+        }
+        shortages
     }
 
     fn start(&self, found: Situation<'_>) -> Proposal {
@@ -353,7 +365,7 @@ impl Advisor<'_> {
         service::command_line(self.host, ServiceAction::Start)
     }
 
-    fn find_repair(&self, code: FindingCode) -> Proposal {
+    pub(super) fn find_repair(&self, code: FindingCode) -> Proposal {
         let options = repeated_options(&self.context);
         let text = format!("Find the repair that loses the least: {}", CommandLine::preflight().with(&options));
         NextStep::outside(Some(&code_name(code)), text).into()
@@ -365,6 +377,10 @@ impl Advisor<'_> {
             format!("Check the batches before you start the broker: {}", CommandLine::preflight().with(&options));
         NextStep::outside(Some(&code_name(FindingCode::NotLookedAt)), text).into()
     }
+}
+
+fn pool(path: &Path) -> Option<u64> {
+    Volume::of(path).ok().map(|it| it.pool())
 }
 
 fn is_txn_index(file: &str) -> bool {

@@ -1,6 +1,11 @@
 //! The steps that keep the producers from filling the volume of a stopped broker again.
 
+use std::collections::BTreeMap;
+
 use super::{Advisor, Proposal, Situation};
+use crate::client::Client;
+use crate::ops::Context;
+use crate::ops::admin::facts::{retention_check_interval, topic_values};
 use crate::ops::admin::flood::{is_slowed, limit_topic, slow_producers};
 use crate::ops::cleanup::{inflow_on, space_needs};
 use crate::plan::preflight::ProblemKind;
@@ -9,19 +14,78 @@ use crate::check::step::{NextStep, StepKind};
 use crate::plan::cleanup::Inflow;
 use crate::present::cleanup::lasting::producers;
 
+/// What the running cluster can do about the producers that fill a volume.
+enum Restraint {
+    Step(Box<NextStep>),
+    /// A quota or a size limit already keeps them from filling it soon.
+    InEffect,
+    Unavailable,
+}
+
+/// Chooses one remedy for a volume that gains `gain` bytes: the topic's size limit, or a quota if that comes too late.
+async fn restraint(context: &Context, client: &Client, inflow: &Inflow, gain: u64) -> Restraint {
+    if is_slowed(client, inflow).await {
+        return Restraint::InEffect;
+    }
+    let values = match inflow.growing_topic() {
+        Some(topic) => topic_values(client, topic).await.unwrap_or_default(),
+        None => BTreeMap::new(),
+    };
+    let value = |key: &str| values.get(key)?.value.as_deref();
+    let number = |key: &str| value(key)?.parse::<u64>().ok();
+    // The space of a limit comes back after the next retention check and the delay of the deletion.
+    let delay_ms = retention_check_interval(client).await.zip(number("file.delete.delay.ms"));
+    let is_late = match delay_ms.zip(inflow.lasts(gain)) {
+        Some(((check, deletion), seconds)) => seconds < check.saturating_add(deletion) / 1000,
+        None => inflow.is_short(gain),
+    };
+    if is_late && let Some(quota) = slow_producers(context, client, inflow).await {
+        return Restraint::Step(quota.into());
+    }
+    if inflow.growing_topic().is_some()
+        && let Some(limit) = limit_topic(context, client, inflow).await
+    {
+        return Restraint::Step(limit.into());
+    }
+    if !is_late && value("cleanup.policy") == Some("delete") && number("retention.bytes").is_some() {
+        return Restraint::InEffect;
+    }
+    if !is_late
+        && inflow.is_short(gain)
+        && let Some(quota) = slow_producers(context, client, inflow).await
+    {
+        return Restraint::Step(quota.into());
+    }
+    Restraint::Unavailable
+}
+
 impl Advisor<'_> {
-    /// Returns the step that sets a quota through the other brokers.
-    pub(super) fn quota_step(&self, inflow: &Inflow) -> Option<Proposal> {
+    /// Asks the other brokers. Returns `None` if none answers.
+    fn restraint(&self, inflow: &Inflow, gain: u64) -> Option<Restraint> {
         let (context, cluster) = (&self.context, self.host.cluster()?);
-        let found = cluster.ask_again(context, |client| async move { slow_producers(context, &client, inflow).await });
-        found?.map(Proposal::from)
+        cluster.ask_again(context, |client| async move { restraint(context, &client, inflow, gain).await })
     }
 
-    /// Returns the step that limits the flooding topic on the other brokers, so that this one has less to fetch.
-    pub(super) fn limit_step(&self, inflow: &Inflow) -> Option<Proposal> {
+    /// Returns the step that limits the producers through the other brokers, before a cleanup that gains `gain` bytes.
+    ///
+    /// `gain` is `None` if no cleanup is enough. One that `loses` no record and lasts needs no such step.
+    pub(super) fn cause_first(&self, inflow: &Inflow, gain: Option<u64>, loses: bool) -> Option<Proposal> {
         let (context, cluster) = (&self.context, self.host.cluster()?);
-        let found = cluster.ask_again(context, |client| async move { limit_topic(context, &client, inflow).await });
-        found?.map(Proposal::from)
+        if gain.is_none() && loses {
+            // Only a limit leaves this broker less to fetch.
+            let limit = cluster.ask_again(context, |client| async move { limit_topic(context, &client, inflow).await });
+            if let Some(limit) = limit? {
+                return Some(limit.into());
+            }
+        }
+        let gain = gain.unwrap_or(0);
+        if !loses && !inflow.is_short(gain) {
+            return None;
+        }
+        match self.restraint(inflow, gain)? {
+            Restraint::Step(step) => Some((*step).into()),
+            Restraint::InEffect | Restraint::Unavailable => None,
+        }
     }
 
     /// Puts the producers before `start`, the last step of a stopped broker, if they would soon fill a volume.
@@ -35,15 +99,17 @@ impl Advisor<'_> {
         if !inflow.is_short(0) {
             return start;
         }
-        if let Some(quota) = self.quota_step(inflow) {
-            return quota;
+        // No producer is slowed for space that something else has taken.
+        if inflow.topic().is_none() && inflow.growers.is_empty() && self.host.cluster().is_some() {
+            return start;
         }
-        let has_quota = self.host.cluster().and_then(|cluster| {
-            cluster.ask_again(&self.context, |client| async move { is_slowed(&client, inflow).await })
-        });
+        match self.restraint(inflow, 0) {
+            Some(Restraint::Step(step)) => return (*step).into(),
+            Some(Restraint::InEffect) => return start,
+            Some(Restraint::Unavailable) | None => {}
+        }
         let stop = format!("Stop {} first.", producers(inflow));
         match &start.shown.kind {
-            _ if has_quota == Some(true) => start,
             StepKind::Start(command) => {
                 let end = command.as_ref().map_or_else(|| ".".to_owned(), |it| format!(": {it}"));
                 NextStep::outside(Some(NextStep::STOP_PRODUCERS), format!("{stop} Then start the broker{end}")).into()

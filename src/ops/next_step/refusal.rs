@@ -70,10 +70,15 @@ impl Advisor<'_> {
             return None;
         };
         let (list, chosen) = (cleanup.list(), &cleanup.selection);
-        if !chosen.deletes_records() {
+        // Only the name of a topic can be missing from a request that allows a loss and frees nothing.
+        let lacks_topic = chosen.is_empty() && !choices.is_lossless && choices.topic.is_none();
+        if !(chosen.deletes_records() || lacks_topic) || !choices.volumes.is_empty() {
             return None;
         }
         let best = list.propose(target, 0, &Choices::all(true));
+        if lacks_topic {
+            return best.choices.topic.map(|_| self.least_loss(dir, target)).filter(|it| it.step.is_some());
+        }
         let has_chosen_files = chosen.marked().any(|it| it.also().is_none());
         let flood = best.choices.topic.as_ref().filter(|_| choices.topic.is_none());
         let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
@@ -83,7 +88,7 @@ impl Advisor<'_> {
         let is_better = !best.choices.also.is_subset(&chosen.also())
             || !best.files.is_empty() && !has_chosen_files
             || takes_from_bystander;
-        is_better.then(|| self.least_loss(dir, target, 0))
+        is_better.then(|| self.least_loss(dir, target))
     }
 
     /// Returns another way to do what `step` was refused, or the step that makes room for it.
@@ -91,7 +96,7 @@ impl Advisor<'_> {
         let code = Some(refusal.error.code.name().to_owned());
         let mut ways = Vec::new();
         if let Request::Cleanup { request, choices, .. } = &step.request {
-            let offline = request.on.is_some() && self.host.presence.is_running();
+            let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.presence.is_running();
             // Beside a running broker the same request would delete records in place of the moves.
             let is_move = |row: &RowName| matches!(row, RowName::Move(_));
             if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {

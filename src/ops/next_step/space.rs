@@ -1,5 +1,7 @@
 //! The next step on a volume that lacks space: the way to free it that loses the least.
 
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use super::{Advisor, Proposal};
@@ -15,7 +17,9 @@ use crate::ops::offline::resume_command;
 use crate::ops::offline::{location_options, repeated_options};
 use crate::ops::service::hold_line;
 use crate::plan::RecoveryPlan;
-use crate::plan::cleanup::{Also, Candidates, Choices, DeletionCost, Marks, RowName, Selection, Way};
+use crate::plan::cleanup::{
+    Also, Candidates, Choices, DeletionCost, Inflow, Marks, RowName, Selection, VolumeGoal, VolumePart, Way,
+};
 use crate::plan::preflight::{StartupFacts, missing_inodes};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::files_text;
@@ -26,17 +30,47 @@ use crate::present::text::{bytes, plural, with_period};
 
 use crate::terms::{CommandLine, Order};
 
+/// What a step frees on one volume.
+pub(super) struct Freeing {
+    dir: PathBuf,
+    target: u64,
+    choices: Choices,
+    selection: Selection,
+    inflow: Inflow,
+    /// The number of partitions that lose all their records.
+    emptied: usize,
+}
+
+impl Freeing {
+    pub(super) fn new(dir: &Path, list: &Candidates<'_>, target: u64, choices: Choices) -> Self {
+        let selection = list.select(target, &choices, &Marks::default());
+        let emptied = list.emptied(&selection).into_iter();
+        let emptied = emptied.filter(|it| it.segments.iter().any(|it| !it.past_retention)).count();
+        Self { dir: dir.to_owned(), target, choices, selection, inflow: list.others.inflow.clone(), emptied }
+    }
+}
+
 impl Advisor<'_> {
     /// Returns the step that frees `needed` bytes on the volume of `path`, or `None` if no log dir is on it.
     pub(super) fn free_space(&mut self, path: &Path, needed: u64) -> Option<Proposal> {
+        self.free_volumes(path, needed, Vec::new())
+    }
+
+    /// Works like [`Self::free_space`], and frees the `others` in the same plan.
+    pub(super) fn free_volumes(&mut self, path: &Path, needed: u64, others: Vec<VolumeGoal>) -> Option<Proposal> {
         let volume = Volume::of(path).ok()?;
         let is_on_it = |dir: &&PathBuf| Volume::of(dir).is_ok_and(|it| it.pool() == volume.pool());
         let dir = self.host.log_dirs.iter().find(is_on_it)?.clone();
-        Some(self.least_loss(&dir, needed, headroom(&dir)))
+        Some(self.make_room(&dir, needed, others, headroom))
     }
 
-    /// Returns the step that frees `needed` bytes on the volume of `dir`, and room for new records unless `more` is 0.
-    pub(crate) fn least_loss(&mut self, dir: &Path, needed: u64, more: u64) -> Proposal {
+    /// Returns the step that frees `needed` bytes on the volume of `dir`, and no room for new records.
+    pub(super) fn least_loss(&mut self, dir: &Path, needed: u64) -> Proposal {
+        self.make_room(dir, needed, Vec::new(), |_| 0)
+    }
+
+    /// `more` gives the room for new records on the volume of a log dir.
+    fn make_room(&mut self, dir: &Path, needed: u64, mut others: Vec<VolumeGoal>, more: fn(&Path) -> u64) -> Proposal {
         if let Some(state_dir) = &self.context.settings.state_dir
             && let Some(stored) = StoredPlan::stalled(&state_dir.value, &[dir.to_owned()])
         {
@@ -46,55 +80,90 @@ impl Advisor<'_> {
             );
             return NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into();
         }
-        let is_running = self.host.presence.is_running();
-        let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
-        let read = match CleanupInspection::read(&self.context, self.host, listed, is_running) {
+        // Without amounts, the inspection reads only the list.
+        let mut needs = vec![needed];
+        needs.extend(others.iter_mut().map(|it| std::mem::take(&mut it.bytes)));
+        let listed = (&request(dir, CleanupAsk::Free(0)), &Choices { volumes: others, ..Choices::default() });
+        let read = match CleanupInspection::read(&self.context, self.host, listed, self.host.presence.is_running()) {
             Ok(read) => read,
             Err(error) => return Proposal::outside(&error),
         };
-        let list = read.list();
+        let (mut volumes, mut rooms) = (Vec::new(), read.list().others.rooms.clone());
+        for (part, needed) in read.parts.iter().zip(needs) {
+            let volume = read.list().on(part, &rooms);
+            match self.for_volume(&read, part, &volume.list(), needed, more(&part.goal.dir)) {
+                ControlFlow::Break(first) => return first,
+                ControlFlow::Continue(freeing) => {
+                    freeing.selection.occupy(&mut rooms);
+                    volumes.push(freeing);
+                }
+            }
+        }
+        // The topic of the first volume applies to every other one that names none.
+        volumes.order_by_key(|it| (it.selection.plan.missing == 0, it.choices.is_lossless, it.choices.topic.is_some()));
+        match volumes.split_first() {
+            Some((short, _)) if short.selection.plan.missing > 0 && !short.choices.is_lossless => {
+                self.cleanup(short, &[])
+            }
+            // Moves that are not enough stay without a loss, so that the later deletion can have a backup.
+            Some((short, rest)) if short.selection.plan.missing > 0 => {
+                let is_lossless = rest.iter().all(|it| it.choices.is_lossless);
+                self.cleanup(short, if is_lossless { rest } else { &[] })
+            }
+            Some((first, rest)) => self.cleanup(first, rest),
+            None => NextStep::NOTHING.into(),
+        }
+    }
+
+    /// Decides what to free on one volume, unless another step must come first.
+    fn for_volume(
+        &mut self,
+        read: &CleanupInspection,
+        part: &VolumePart,
+        list: &Candidates<'_>,
+        needed: u64,
+        more: u64,
+    ) -> ControlFlow<Proposal, Freeing> {
+        let dir = part.goal.dir.as_path();
         let mut proposal = list.propose(needed, more, &Choices::all(true));
-        if is_running && proposal.choices.also.contains(&Also::Moves) {
+        if self.host.presence.is_running() && proposal.choices.also.contains(&Also::Moves) {
             let mut in_place = Choices::all(true);
             in_place.also.remove(&Also::Moves);
             if list.select(needed, &in_place, &Marks::default()).plan.missing > 0 {
                 let why = " It is full, and krescue can move its partitions to another volume only then.";
-                return self.restart(dir, why);
+                return ControlFlow::Break(self.restart(dir, why));
             }
             proposal = list.propose(needed, more, &in_place);
         }
         if !proposal.files.is_empty() {
-            return self.ask_about_files(dir, needed, &proposal.files, proposal.choices);
+            return ControlFlow::Break(self.ask_about_files(dir, needed, &proposal.files, proposal.choices));
         }
-        let inflow = &list.others.inflow;
-        let gain = list.select(proposal.target, &proposal.choices, &Marks::default()).gain;
+        let freeing = Freeing::new(dir, list, proposal.target, proposal.choices);
+        let (gain, loses) = (freeing.selection.gain, !freeing.choices.is_lossless);
+        // Only its batches show where an active segment ends.
+        let active = if loses && self.host.skips_batches() { read.active_bytes(&part.log_dirs) } else { 0 };
+        let used = freeing.inflow.total.saturating_sub(freeing.inflow.free);
+        if active > used / 2 || gain < needed && active >= needed - gain {
+            return ControlFlow::Break(self.find_repair(FindingCode::NoSpace));
+        }
         if more > 0
-            && inflow.is_short(gain)
-            && let Some(quota) = self.quota_step(inflow)
+            && list.is_filled_by_producers()
+            && let Some(step) = self.cause_first(&freeing.inflow, Some(gain).filter(|it| *it >= needed), loses)
         {
-            return quota;
+            return ControlFlow::Break(step);
         }
-        if more > 0
-            && gain < needed
-            && proposal.choices.topic.is_some()
-            && let Some(limit) = self.limit_step(inflow)
-        {
-            return limit;
-        }
-        if !proposal.choices.is_lossless
-            && let Some(question) = self.ask_about_topic(dir, &read, needed, more)
-        {
-            return question;
+        if loses && let Some(question) = self.ask_about_topic(dir, read, needed, more) {
+            return ControlFlow::Break(question);
         }
         if gain < needed
-            && !proposal.choices.is_lossless
+            && loses
             && let Some(held) = read.held_space()
         {
             let text =
                 format!("Release space on the volume of {}, or enlarge it by {}. {held}", dir.display(), bytes(needed));
-            return NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into();
+            return ControlFlow::Break(NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into());
         }
-        self.cleanup(dir, &list, proposal.target, proposal.choices)
+        ControlFlow::Continue(freeing)
     }
 
     /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
@@ -138,11 +207,17 @@ impl Advisor<'_> {
         Request::Cleanup { request: request(dir, ask), choices, beside_broker: self.host.presence.is_running() }
     }
 
-    /// Returns the cleanup that frees `target` bytes, with a backup if that is possible.
-    pub(super) fn cleanup(&mut self, dir: &Path, list: &Candidates<'_>, target: u64, choices: Choices) -> Proposal {
+    /// Returns the one cleanup that frees these volumes, with a backup if that is possible.
+    pub(super) fn cleanup(&mut self, first: &Freeing, others: &[Freeing]) -> Proposal {
         let code = code_name(FindingCode::NoSpace);
-        let selection = list.select(target, &choices, &Marks::default());
-        let topic = choices.topic.clone();
+        let (dir, target, selection) = (first.dir.as_path(), first.target, &first.selection);
+        let (mut choices, topic) = (first.choices.clone(), &first.choices.topic);
+        for other in others {
+            choices.also.extend(&other.choices.also);
+            let topic = other.choices.topic.clone().filter(|it| Some(it) != topic.as_ref());
+            choices.volumes.push(VolumeGoal { dir: other.dir.clone(), bytes: other.target, topic });
+        }
+        let volumes: Vec<&Freeing> = [first].into_iter().chain(others).collect();
         let step = self.step(self.cleanup_request(dir, CleanupAsk::Free(target), choices));
         let mut why = topic.as_ref().map_or_else(|| "there is nothing to delete.".to_owned(), |topic| {
             let any = self.cleanup_request(dir, CleanupAsk::Free(target), Choices::default());
@@ -151,14 +226,10 @@ impl Advisor<'_> {
                 any.command_line(&self.context)
             )
         });
-        // After a move, its destination may fill first. The next check judges both volumes.
-        let lasts = lasts_text(&list.others.inflow, selection.gain).filter(|_| !selection.marked().any(Way::is_move));
-        let lasts = lasts.map(|it| format!(" ({it})")).unwrap_or_default();
         for step in [Some(step.clone()), step.without_backup()].into_iter().flatten() {
             match self.trial(&step) {
                 Ok(Some(plan)) => {
-                    let action = action(dir, &plan, &selection, topic.as_deref()) + &lasts;
-                    return step.propose(&action, Some(code));
+                    return step.propose(&action(&plan, &volumes), Some(code));
                 }
                 Ok(None) => {}
                 Err(Refusal { error, .. }) if error.code == ErrorCode::StateDirUnusable => {
@@ -175,6 +246,9 @@ impl Advisor<'_> {
                 Err(_) if topic.is_some() && selection.plan.missing > 0 => {}
                 Err(Refusal { error, .. }) => why = with_period(&error.to_string()),
             }
+        }
+        if !others.is_empty() {
+            return self.cleanup(first, &[]);
         }
         let text = format!(
             "Enlarge the volume of {} by at least {}. krescue cannot free that much: {why}",
@@ -209,18 +283,35 @@ pub(super) fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
     CleanupRequest { ask, on: Some(dir.to_owned()), copies: Copies::Kept }
 }
 
-/// Describes what a selection does, as a command in lower case.
-fn action(dir: &Path, plan: &RecoveryPlan, selection: &Selection, topic: Option<&str>) -> String {
-    let of = topic.map(|it| format!(" of {it}")).unwrap_or_default();
-    let mut segments = selection.plan.segments().into_values();
+/// Describes what a cleanup does, as a command in lower case.
+fn action(plan: &RecoveryPlan, volumes: &[&Freeing]) -> String {
+    let selections = || volumes.iter().map(|it| &it.selection);
+    let losing = volumes.iter().filter(|it| it.selection.deletes_records());
+    let topics: Option<BTreeSet<&str>> = losing.map(|it| it.choices.topic.as_deref()).collect();
+    let of = topics.map(|it| format!(" of {}", Vec::from_iter(it).join(" and "))).unwrap_or_default();
+    let mut segments = selections().flat_map(|it| it.plan.segments().into_values());
     let has_expired = segments.any(|(_, cost)| cost == DeletionCost::PastRetention);
-    let how = match selection.marked().filter(|it| it.is_move()).count() as u64 {
-        _ if selection.deletes_records() => format!("by deleting the oldest records{of}"),
-        0 if selection.also().contains(&Also::Replicas) => "by dropping replicas that Kafka fetches again".to_owned(),
+    let moves = selections().flat_map(Selection::marked).filter(|it| it.is_move()).count() as u64;
+    let emptied: u64 = volumes.iter().map(|it| it.emptied as u64).sum();
+    let how = match moves {
+        _ if emptied > 0 => {
+            format!("by deleting records{of}, which empties {}", plural(emptied, "partition", "partitions"))
+        }
+        _ if selections().any(Selection::deletes_records) => format!("by deleting the oldest records{of}"),
+        0 if selections().any(|it| it.also().contains(&Also::Replicas)) => {
+            "by dropping replicas that Kafka fetches again".to_owned()
+        }
         0 if has_expired => "and lose only expired records".to_owned(),
         0 => "without losing a record".to_owned(),
         moves => format!("by moving {}", plural(moves, "partition", "partitions")),
     };
-    let size = bytes(PlanSummary::of(plan).freed_bytes);
-    format!("free {size} in {} {how}", dir.display())
+    let place = match volumes {
+        [only] => format!("in {}", only.dir.display()),
+        _ => format!("on {} volumes", volumes.len()),
+    };
+    // After a move, its destination may fill first. The next check judges both volumes.
+    let first_full = volumes.iter().min_by_key(|it| it.inflow.lasts(it.selection.gain).unwrap_or(u64::MAX));
+    let lasts = first_full.filter(|_| moves == 0).and_then(|it| lasts_text(&it.inflow, it.selection.gain));
+    let lasts = lasts.map(|it| format!(" ({it})")).unwrap_or_default();
+    format!("free {} {place} {how}{lasts}", bytes(PlanSummary::of(plan).freed_bytes))
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::space::request;
+use super::space::{Freeing, request};
 use super::{Advisor, Proposal};
 use crate::check::step::{NextStep, StepKind};
 use crate::ops::cleanup::CleanupInspection;
@@ -25,6 +25,12 @@ impl Advisor<'_> {
         more: u64,
     ) -> Option<Proposal> {
         let (largest, _) = known.unnamed.iter().max_by_key(|(_, bytes)| **bytes)?;
+        if known.parts.len() > 1 {
+            // The question is about the topics of one volume.
+            let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
+            let alone = CleanupInspection::read(&self.context, self.host, listed, false).ok()?;
+            return self.ask_about_topic(dir, &alone, needed, more);
+        }
         let list = known.list();
         let of_known = list.select(needed, &Choices::all(false), &Marks::default()).gain;
         let is_enough = of_known + known.unnamed.values().sum::<u64>() >= needed;
@@ -44,7 +50,7 @@ impl Advisor<'_> {
         // If this topic is not enough, the step after it asks about another one.
         let gain = list.select(proposed.target, &choices, &Marks::default()).gain;
         let target = Some(gain.min(proposed.target)).filter(|it| *it > 0)?;
-        let mut proposal = self.cleanup(dir, &list, target, choices);
+        let mut proposal = self.cleanup(&Freeing::new(dir, &list, target, choices), &[]);
         if let StepKind::Plan { action, arguments, .. } = &proposal.shown.kind {
             let text = format!(
                 "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: {}",

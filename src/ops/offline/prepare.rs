@@ -23,9 +23,7 @@ use crate::engine::{
 };
 use crate::host::HostAccess;
 use crate::host::{Host, SearchResult, only_candidate};
-use crate::ops::cleanup::{
-    CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text, spares_broker,
-};
+use crate::ops::cleanup::{CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, spares_broker};
 use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
 use crate::ops::preflight::rules::startup_problems;
 use crate::ops::verify::plan_index_repair;
@@ -313,11 +311,12 @@ impl Planner<'_> {
         release_free_memory();
         let made = read.plan(context, host)?;
         self.observer.on_cleanup(&read, &made)?;
+        let shortfall = read.shortfall_text();
         drop(read);
         release_free_memory();
         let must_be_enough = self.purpose != Purpose::Review && !choices.is_lossless;
-        if let Some(shortfall) = shortfall_text(&made).filter(|_| must_be_enough) {
-            return Err(shortfall_refusal(&shortfall, made.chosen.freed));
+        if let Some(shortfall) = shortfall.filter(|_| must_be_enough) {
+            return Err(shortfall_refusal(&shortfall, if choices.volumes.is_empty() { made.chosen.freed } else { 0 }));
         }
         let is_in_use = !host.presence.is_down() && !beside_broker;
         let account = || {
@@ -376,8 +375,5 @@ fn shortfall_refusal(shortfall: &str, freed: u64) -> OpError {
     } else {
         format!("Enlarge the volume, or move a partition to another one with {}.", CommandLine::move_replica())
     };
-    OpError::refused(format!("nothing was deleted. {shortfall}"))
-        .code(ErrorCode::NotEnoughSpace)
-        .hint("krescue never deletes from compacted or internal topics, active segments, or records above the high watermark.")
-        .hint(next)
+    OpError::refused(format!("nothing was deleted. {shortfall}")).code(ErrorCode::NotEnoughSpace).hint(next)
 }

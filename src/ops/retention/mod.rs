@@ -5,6 +5,7 @@ pub(crate) mod evidence;
 pub(crate) mod extent;
 pub(crate) mod hanging;
 pub(crate) mod host_logs;
+pub(crate) mod segment_size;
 pub(crate) mod tiering;
 pub(crate) mod uploads;
 

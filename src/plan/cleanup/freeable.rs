@@ -11,13 +11,7 @@ use crate::terms::Offset;
 /// Compacted, tiered, internal and future logs have none. The active segment and segments that extend past the high
 /// watermark are excluded.
 pub fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogRetention) -> Option<FreeableLog> {
-    let topic = &facts.topic_partition.topic;
-    let is_kept = facts.role != LogRole::Current
-        || is_internal(topic)
-        || topic.starts_with("__")
-        || limits.policy.compacts()
-        || limits.may_be_tiered();
-    if is_kept {
+    if is_protected(facts, limits) {
         return None;
     }
     let high_watermark = facts.high_watermark.offset()?;
@@ -54,6 +48,16 @@ pub fn past_retention(facts: &LogFacts, judged: &LogRetention, certain: bool) ->
         .filter_map(|(index, (segment, _))| Some(freed(segment, facts.next_offset(index)?, certain)))
         .collect();
     log_of(facts, segments)
+}
+
+/// Checks whether no valid record of a log is given up for space.
+pub(super) fn is_protected(facts: &LogFacts, limits: &RetentionLimits) -> bool {
+    let topic = &facts.topic_partition.topic;
+    facts.role != LogRole::Current
+        || is_internal(topic)
+        || topic.starts_with("__")
+        || limits.policy.compacts()
+        || limits.may_be_tiered()
 }
 
 pub(super) fn freed(segment: &SegmentFacts, next_offset: Offset, past_retention: bool) -> FreeableSegment {

@@ -81,7 +81,7 @@ pub struct FreeableLog {
     pub log_start_offset: Offset,
     /// The log end offset, if it is known without a scan.
     pub log_end_offset: Option<Offset>,
-    /// The deletable segments, oldest first. The active segment is never included.
+    /// The deletable segments, oldest first. If the active one is among them, an empty segment takes its place.
     pub segments: Vec<FreeableSegment>,
     /// The mirrors that copy it.
     pub mirrors: Vec<MirrorCopy>,

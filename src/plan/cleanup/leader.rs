@@ -1,7 +1,7 @@
 //! Compares a replica with its leader's copy: which segments the leader has deleted, and how much the replica will fetch.
 
-use super::FreeableLog;
 use super::freeable::{freed, log_of};
+use super::{FreeableLog, FreeableSegment};
 use crate::plan::preflight::SegmentFacts;
 use crate::plan::retention::{LogFacts, RetentionLimits, is_internal};
 use crate::terms::Offset;
@@ -53,7 +53,7 @@ impl LeaderCopy {
         Some(u64::try_from(theirs.max(ours)?).ok()?.min(self.bytes))
     }
 
-    /// Returns `known` with the closed segments that the leader has deleted marked as given up, or `None` if that adds none.
+    /// Returns `known` with the segments that the leader has deleted marked as given up, or `None` if that adds none.
     pub(crate) fn deleted_segments(
         &self,
         (facts, limits): (&LogFacts, &RetentionLimits),
@@ -68,6 +68,8 @@ impl LeaderCopy {
         let deleted = closed.take_while(|(_, next)| next.base_offset <= self.log_start);
         let mut segments: Vec<_> = deleted.map(|(segment, next)| freed(segment, next.base_offset, true)).collect();
         let before = known.map_or(&[][..], |it| &it.segments);
+        let active = before.get(segments.len()).filter(|it| it.next_offset <= self.log_start);
+        segments.extend(active.map(|it| FreeableSegment { past_retention: true, ..*it }));
         if segments.len() <= before.iter().take_while(|it| it.past_retention).count() {
             return None;
         }

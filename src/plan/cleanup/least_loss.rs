@@ -8,6 +8,7 @@ use super::row_name::RowName;
 use super::ways::{Also, OtherWays, Way, WayAction};
 use super::{
     CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, MoveDestination, StaleFiles, StaleProof,
+    VolumeGoal,
 };
 use crate::log::UsageKind;
 use crate::plan::volumes::TopicChoices;
@@ -37,6 +38,8 @@ pub(crate) struct Choices {
     pub(crate) topic: Option<String>,
     /// The topics that keep their valid records, and those that may be shortened although they are protected.
     pub(crate) topics: TopicChoices,
+    /// The other volumes that the same plan frees.
+    pub(crate) volumes: Vec<VolumeGoal>,
 }
 
 impl Choices {
@@ -170,6 +173,9 @@ impl Candidates<'_> {
         ways(&mut selector, Also::Replicas);
         if !choices.is_lossless {
             selector.fill_with_records(choices.topic.as_deref());
+            if let Some(topic) = &choices.topic {
+                selector.fill_with_active_segments(topic);
+            }
         }
         selector.finish()
     }
@@ -367,7 +373,7 @@ impl<'a> Selector<'a> {
                 continue;
             }
             let mut newest = Timestamp(i64::MIN);
-            for (index, segment) in log.segments.iter().enumerate() {
+            for (index, segment) in self.all.closed(log).iter().enumerate() {
                 newest = newest.max(segment.largest_timestamp);
                 let risk = self.all.risk(&log.topic_partition, segment.next_offset);
                 order.push((risk, newest, at, index));
@@ -379,6 +385,21 @@ impl<'a> Selector<'a> {
                 return;
             }
             self.take_segments(at, index + 1);
+        }
+    }
+
+    /// Empties partitions of `topic`, by risk and then the largest first, so that few are emptied.
+    fn fill_with_active_segments(&mut self, topic: &str) {
+        let logs = self.all.logs.iter().enumerate().filter(|(_, it)| it.topic_partition.topic == topic);
+        let ranked = logs.filter_map(|(at, log)| {
+            let active = self.all.active(log)?;
+            Some((self.all.risk(&log.topic_partition, active.next_offset), Reverse(active.freed), at))
+        });
+        for (_, _, at) in ranked.collect::<BTreeSet<_>>() {
+            if self.is_done() {
+                return;
+            }
+            self.take_segments(at, usize::MAX);
         }
     }
 

@@ -8,10 +8,11 @@
 //! 4. Moves to another volume.
 //! 5. Follower replicas that Kafka fetches again.
 //! 6. The oldest segments of logs with the delete policy, always whole and as a prefix of the log.
+//! 7. The active segments of a topic that the operator names.
 //!
-//! It never deletes single segments of compacted or internal logs, active segments, or valid records past the high
-//! watermark.
+//! It never deletes single segments of compacted or internal logs, or closed segments past the high watermark.
 
+mod active;
 mod alternatives;
 mod backup;
 mod choose;
@@ -23,13 +24,16 @@ mod inputs;
 mod leader;
 mod least_loss;
 mod live;
+mod obstacle;
 mod outside;
 mod proposal;
 mod row_name;
 mod served;
 mod uploaded;
+mod volume_list;
 mod ways;
 
+pub(crate) use active::with_active_segment;
 pub use alternatives::{
     Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives, retention_alternatives,
 };
@@ -44,10 +48,12 @@ pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, MirrorCopy, StaleFil
 pub(crate) use leader::LeaderCopy;
 pub(crate) use least_loss::{Candidates, Choices, Marks, RecordRisk, Selection};
 pub(crate) use live::{LiveStep, LiveWay, LiveWays};
+pub(crate) use obstacle::Obstacle;
 pub(crate) use outside::{is_outside_dir, outside_name};
 pub(crate) use row_name::RowName;
 pub(crate) use served::ServedVolume;
 pub(crate) use uploaded::uploaded_segments;
+pub(crate) use volume_list::{VolumeGoal, VolumePart};
 pub(crate) use ways::{Also, OtherWays, Way, WayAction};
 
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! Proposes the amount and the ways of a cleanup on a volume that lacks space.
 
-use super::{Candidates, Choices, Marks, Way, WayAction};
+use super::{Also, Candidates, Choices, FreeableLog, Marks, Way, WayAction};
 use crate::format::other_file::OtherFileKind;
 
 /// What krescue proposes for a volume that lacks space.
@@ -21,7 +21,7 @@ impl Candidates<'_> {
         let select = |target, choices: &Choices| self.select(target, choices, &Marks::default());
         let (inflow, roomy) = (&self.others.inflow, needed.saturating_add(more));
         let hour = if more == 0 { needed } else { inflow.wanted().max(needed) };
-        let flood = inflow.topic().or_else(|| self.grower());
+        let flood = inflow.topic().or_else(|| self.grower()).or_else(|| self.held_by_active_segments(needed, allowed));
         let mut choices = Choices { is_lossless: true, ..allowed.clone() };
         let mut lossless = select(needed, &choices);
         // No backup or replica is given up only for the space that is not needed.
@@ -47,7 +47,16 @@ impl Candidates<'_> {
             choices.also = lossless.also();
         }
         let (mut target, mut files) = (gain.max(needed).max(lossless.gain.min(roomy)), Vec::new());
-        // Moves come first in a plan of their own, so that the deletion of the rest can have a backup.
+        // Moves that do not spare the flooding topic's records only delay the start by a plan.
+        if more > 0 && lossless.plan.missing > 0 && flood.is_some() && lossless.marked().any(Way::is_move) {
+            let mut in_place = allowed.clone();
+            in_place.also.remove(&Also::Moves);
+            let other = self.propose(needed, more, &in_place);
+            if select(other.target, &other.choices).gain >= needed {
+                return other;
+            }
+        }
+        // Other moves come first in a plan of their own, so that the deletion of the rest can have a backup.
         if lossless.plan.missing > 0 && !lossless.marked().any(Way::is_move) {
             files = self.files_for(lossless.plan.missing);
             if files.is_empty() {
@@ -74,10 +83,32 @@ impl Candidates<'_> {
         deletable.or(growers.first()).map(String::as_str)
     }
 
+    /// Returns the topic whose active segments are most of the volume, or the only way to gain `needed` bytes.
+    fn held_by_active_segments(&self, needed: u64, allowed: &Choices) -> Option<&str> {
+        let ((topic, bytes), inflow) = (self.most_active()?, &self.others.inflow);
+        let is_enough = |topic: Option<&str>| {
+            let choices = Choices { is_lossless: false, topic: topic.map(str::to_owned), ..allowed.clone() };
+            self.select(needed, &choices, &Marks::default()).plan.missing == 0
+        };
+        let is_most = inflow.total > 0 && bytes > inflow.total.saturating_sub(inflow.free) / 2;
+        (is_most || !is_enough(None) && is_enough(Some(topic))).then_some(topic)
+    }
+
+    /// Checks whether producers have filled the volume, and not files that are not Kafka's.
+    pub(crate) fn is_filled_by_producers(&self) -> bool {
+        let inflow = &self.others.inflow;
+        let files: u64 = self.others.ways.iter().filter(|it| it.also().is_none()).map(Way::gain).sum();
+        let has_cause = inflow.topic().is_some() || !inflow.growers.is_empty();
+        has_cause && files <= inflow.total.saturating_sub(inflow.free) / 2
+    }
+
     /// Returns the size of the newest deletable segments of a topic. They stay, as their times show its rate.
     fn newest_bytes(&self, topic: &str) -> u64 {
         let logs = self.logs.iter().filter(|it| it.topic_partition.topic == topic);
-        logs.filter_map(|it| it.segments.last()).map(|it| it.freed).sum()
+        let newest = |log: &FreeableLog| -> u64 {
+            self.closed(log).last().into_iter().chain(self.active(log)).map(|it| it.freed).sum()
+        };
+        logs.map(newest).sum()
     }
 
     /// Returns the files that are not Kafka's. One of an unknown kind may be needed, so it is worth a question only if

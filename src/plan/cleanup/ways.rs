@@ -1,11 +1,11 @@
 //! The ways to free space that are neither Kafka's stale files nor a partition's oldest segments.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::MoveDestination;
 use crate::format::other_file::OtherFileKind;
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The kinds of ways that a cleanup takes by itself if it is allowed to. Files that are not Kafka's are not among them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -126,6 +126,8 @@ pub(crate) struct OtherWays {
     pub(crate) inflow: super::Inflow,
     /// The partitions of which no other broker is known to have an in-sync copy.
     pub(crate) sole: BTreeSet<TopicPartition>,
+    /// The base offsets of the active segments that can be deleted.
+    pub(crate) active: BTreeMap<TopicPartition, Offset>,
     /// The partitions whose leader has already deleted some of their segments.
     pub(crate) deleted_by_leader: BTreeSet<TopicPartition>,
 }

@@ -16,6 +16,7 @@ mod facts;
 mod host;
 mod limits;
 mod passes;
+pub(crate) mod segment_size;
 mod sources;
 pub(crate) mod surprise;
 mod totals;

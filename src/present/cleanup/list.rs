@@ -180,6 +180,11 @@ impl<'a> List<'a> {
     /// Returns the one fact about a row that matters most beside its name, in two or three words.
     pub(crate) fn remark(&self, row: Row<'_>) -> Option<String> {
         let way = match row {
+            Row::Line(_, line) if line.cost == DeletionCost::Records && self.ends_with_active_segment(line) => {
+                return Some(
+                    self.line_remark(line).map_or_else(|| "all records".to_owned(), |it| format!("all records, {it}")),
+                );
+            }
             Row::Line(_, line) => return self.line_remark(line).map(str::to_owned),
             Row::Way(_, way) => way,
         };
@@ -202,6 +207,14 @@ impl<'a> List<'a> {
             (_, Some(RecordRisk::SoleCopyUnread)) => Some("only known copy"),
             _ => None,
         }
+    }
+
+    /// Checks whether the marked part of a line, or all of it if it is not marked, leaves its partition empty.
+    fn ends_with_active_segment(&self, line: &FreeLine) -> bool {
+        let name = DirName::parse(&line.dir_name);
+        let active = self.candidates.zip(name.partition()).and_then(|(all, it)| all.others.active.get(it));
+        let end = line.next_start().or_else(|| line.pieces.last()?.next_offset);
+        active.is_some_and(|base_offset| end > Some(*base_offset))
     }
 
     fn is_deleted_by_leader(&self, line: &FreeLine) -> bool {

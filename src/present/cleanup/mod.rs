@@ -270,6 +270,7 @@ pub(crate) fn cleanup_command(request: &CleanupRequest, choices: &Choices) -> Bu
     rows.dedup();
     let kinds: Vec<_> = choices.also.iter().map(|it| it.name()).collect();
     base_command(request, None)
+        .each(&choices.volumes, |line, goal| line.and_free(goal.to_string()))
         .when(!kinds.is_empty(), |line| line.also(kinds.join(",")))
         .when(choices.is_lossless, Builder::<Cleanup>::lossless)
         .each(&choices.topic, Builder::<Cleanup>::from_topic)

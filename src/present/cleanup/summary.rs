@@ -6,9 +6,9 @@ use super::request::CleanupAsk;
 use super::short_dir;
 use crate::log::UsageKind;
 use crate::plan::Class;
-use crate::plan::cleanup::{CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, StaleFiles, StaleProof};
+use crate::plan::cleanup::{CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, Obstacle, StaleFiles, StaleProof};
 use crate::present::text::{bytes, plural};
-use crate::terms::Order;
+use crate::terms::{Order, shell};
 
 /// Deletions of one kind, added up over partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -153,7 +153,7 @@ pub(crate) fn headline(freed: u64, class: Option<Class>) -> String {
 /// Returns the answer for a plan that deletes nothing. `has_exceptions` says that something was left out or is unknown.
 pub(crate) fn empty_headline(ask: &CleanupAsk, has_exceptions: bool) -> &'static str {
     match ask {
-        _ if has_exceptions => "This plan deletes nothing. See below for what was left out.",
+        _ if has_exceptions => "This plan deletes nothing, because nothing is proved safe to delete. See below.",
         CleanupAsk::Leftovers => "Nothing to delete: there are no stale files.",
         CleanupAsk::Strays => "Nothing to delete: there are no stray partitions.",
         CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_) => {
@@ -161,6 +161,23 @@ pub(crate) fn empty_headline(ask: &CleanupAsk, has_exceptions: bool) -> &'static
         }
         CleanupAsk::Free(_) | CleanupAsk::Marked(_) => "This plan deletes nothing.",
     }
+}
+
+/// Says why `size` bytes of a topic stay. The text follows a colon.
+pub(crate) fn obstacle_text(obstacle: Obstacle, topic: &str, size: u64) -> String {
+    let why = match obstacle {
+        Obstacle::Active => &format!(
+            "is in active segments. To give up their records on a stopped broker, use {}",
+            shell::quote_option("--from-topic", topic)
+        ),
+        Obstacle::Unexpired => "is valid records, which --lossless keeps",
+        Obstacle::Protected => "is compacted or internal data, which krescue never deletes",
+        Obstacle::Tiered => "is not proved to be in tiered storage",
+        Obstacle::UnknownSettings => "has an unknown cleanup.policy",
+        Obstacle::Uncommitted => "is not known to be below the high watermark",
+        Obstacle::Unproved => "has unknown replicas, is in use or needs a recovery",
+    };
+    format!("{} of {topic} {why}.", bytes(size))
 }
 
 #[cfg(test)]

@@ -181,6 +181,7 @@ grammar! {
         free "--free" ["20GiB"],
         on "--on" ["/data1"],
         quarantine "--quarantine" ["none"],
+        and_free "--and-free" ["20GiB:/data2"],
         also "--also" ["backups,moves,replicas"],
         lossless "--lossless",
         from_topic "--from-topic" ["orders"],

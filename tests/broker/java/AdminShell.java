@@ -263,6 +263,13 @@ public final class AdminShell {
                 admin.incrementalAlterConfigs(changes).all().get();
                 return "";
             }
+            // producers TOPIC: the id, the epoch and the last sequence of each producer that partition 0 knows
+            case "producers" -> {
+                TopicPartition partition = new TopicPartition(words[1], 0);
+                return admin.describeProducers(List.of(partition)).partitionResult(partition).get().activeProducers().stream()
+                    .map(it -> it.producerId() + " " + it.producerEpoch() + " " + it.lastSequence())
+                    .collect(Collectors.joining(","));
+            }
             // state TOPIC PARTITION: leader and ISR
             case "state" -> {
                 var info = admin.describeTopics(List.of(words[1])).allTopicNames().get().get(words[1]).partitions()

@@ -14,7 +14,7 @@ use crate::support::tools::can_mount_image;
 
 const EVERYTHING: &str = "--free 1g --quarantine none";
 
-fn shell(broker: &Broker, script: &str) {
+pub(super) fn shell(broker: &Broker, script: &str) {
     let ran = Command::new("sh").args(["-ec", script]).current_dir(broker.path("")).output().unwrap();
     assert!(ran.status.success(), "{script}: {ran:?}");
 }
@@ -33,7 +33,7 @@ fn enlarge(broker: &Broker) {
 }
 
 /// Returns a broker whose log dirs are made by `mkdir` on one new file system, which is mounted on `disk`.
-fn on_file_system(mkfs: &str, mkdir: &str) -> Option<Broker> {
+pub(super) fn on_file_system(mkfs: &str, mkdir: &str) -> Option<Broker> {
     if !needs_root() || !inside() || !can_mount_image(mkfs) {
         return None;
     }

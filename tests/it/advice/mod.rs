@@ -2,6 +2,7 @@
 
 mod acceptance;
 mod acknowledged;
+mod active_segments;
 mod any_damage;
 #[cfg(feature = "tui")]
 mod banner;
@@ -12,6 +13,7 @@ mod damage;
 mod free_list;
 mod free_while_running;
 mod freed_space;
+mod full_broker;
 mod hand_over;
 mod judge;
 mod logs;

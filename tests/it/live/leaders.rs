@@ -49,15 +49,20 @@ pub(super) fn remote(cluster: &Scripted, line: &str) -> RunOutput {
 
 /// Adds `t-0` to the stopped broker's metadata log, with the ISR that the broker last knew.
 pub(crate) fn assign(cluster: &Scripted, isr: &[i32]) {
+    assign_partitions(cluster, isr, 1);
+}
+
+/// Works like [`assign`], for `count` partitions.
+pub(crate) fn assign_partitions(cluster: &Scripted, isr: &[i32], count: i32) {
     let id = Uuid::parse(TOPIC_ID).unwrap().0;
     let ids = |all: &[i32]| list(all.iter().copied().map(int));
     let (replicas, epochs) = (ids(&cluster.script().replicas), [0; 8]);
     let version = fields![[1, 12, 0], text("metadata.version"), [0, 21]];
     let topic = fields![[1, 2, 0], text("t"), id];
-    let partition = fields![[1, 3, 0], int(0), id, replicas, ids(isr), [1, 1], int(1), epochs];
+    let partition = |number| fields![[1, 3, 0], int(number), id, replicas, ids(isr), [1, 1], int(1), epochs];
     let file = "d1/__cluster_metadata-0/00000000000000000000.log";
     cluster.tree.edit(&cluster.tree.path(file), |log| {
-        for (offset, value) in (2..).zip([version, topic, partition]) {
+        for (offset, value) in (2..).zip([version, topic].into_iter().chain((0..count).map(partition))) {
             log.extend(metadata_batch(offset, &value));
         }
     });

@@ -26,6 +26,8 @@ const EPOCHS: &str = "t-0/leader-epoch-checkpoint";
 struct Host {
     root: tempfile::TempDir,
     keeps: bool,
+    /// How many segments the cleanup deletes. The fourth is active.
+    deleted: usize,
 }
 
 impl Host {
@@ -47,13 +49,13 @@ impl Host {
         }
         let root = fast_tempdir();
         copy_tree(&tree.path("d1"), &root.path().join("d1"));
-        Self { root, keeps }
+        Self { root, keeps, deleted: 2 }
     }
 
     fn copy(&self) -> Self {
         let root = fast_tempdir();
         copy_tree(&self.path("d1"), &root.path().join("d1"));
-        Self { root, keeps: self.keeps }
+        Self { root, keeps: self.keeps, deleted: self.deleted }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -73,7 +75,8 @@ impl Host {
             let name = format!("d1/t-0/{:020}.log", segment.base_offset.0);
             self.path(&name).exists()
         };
-        let segments: Vec<_> = [0, 1000].map(segment).into_iter().filter(is_there).collect();
+        let segments: Vec<_> =
+            [0, 1000, 2000, 3000].map(segment).into_iter().take(self.deleted).filter(is_there).collect();
         (!segments.is_empty()).then(|| FreeableLog {
             log_dir: self.path("d1"),
             dir_name: "t-0".to_owned(),
@@ -245,4 +248,57 @@ fn a_power_cut_during_a_cleanup_leaves_an_intact_log() {
         assert!(failures.is_empty(), "{cuts}\n{}", failures.join("\n"));
         assert!(cuts > sweep::share(20, CUTS_ONE_IN), "{cuts}");
     }
+}
+
+/// Returns the end of the last segment of the partition in `dir`. A segment has 1000 offsets or none.
+fn end_offset(files: &Files, dir: &str) -> i64 {
+    let is_log = |path: &Path| path.starts_with(dir) && path.extension().is_some_and(|it| it == "log");
+    let (path, bytes) = files.iter().rfind(|(path, _)| is_log(path)).unwrap();
+    assert!([0, SEGMENT].contains(&bytes.len()), "{}: {} bytes", path.display(), bytes.len());
+    let base: i64 = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
+    if bytes.is_empty() { base } else { base + 1000 }
+}
+
+#[test]
+fn the_deletion_of_an_active_segment_can_be_resumed_or_undone_after_any_kill() {
+    let first = Host { deleted: 4, ..Host::new([false, true]) };
+    let (whole, storage) = (first.copy(), StoppingStorage::never());
+    assert_eq!(apply(&storage, &whole.path("state"), &whole.plan()), JobOutcome::Done);
+    assert_eq!(whole.files()[Path::new(EPOCHS)], b"0\n1\n5 4000\n");
+    for stop in sweep::slice(0..storage.changes(), 4) {
+        for resumes in [true, false] {
+            let host = first.copy();
+            let plan = host.plan();
+            assert_ne!(
+                apply(&StoppingStorage::in_the_middle_after(stop), &host.path("state"), &plan),
+                JobOutcome::Done
+            );
+            assert_eq!(end_offset(&host.files(), "t-0"), 4000, "killed after {stop}");
+            if resumes {
+                assert_eq!(host.apply(&plan), JobOutcome::Done, "killed after {stop}");
+                assert!(host.files() == whole.files(), "killed after {stop}");
+            }
+            let partition = |host: &Host| contents(&host.path("d1/t-0"));
+            if partition(&host) != partition(&first) {
+                let undo = plan_undo(&host.path("state"), &plan.hash, NOW).unwrap();
+                let undo = PlanStore::new(&host.path("state")).save(undo).unwrap();
+                assert_eq!(host.apply(&undo), JobOutcome::Done, "killed after {stop}");
+                assert!(partition(&host) == partition(&first), "killed after {stop}");
+            }
+        }
+    }
+}
+
+#[test]
+fn no_power_cut_during_the_deletion_of_an_active_segment_lowers_the_end() {
+    let host = Host { deleted: 4, ..Host::new([true, false]) };
+    let plan = host.plan();
+    let storage = RecordingStorage::new(host.root.path());
+    assert_eq!(apply(&storage, &host.path("state"), &plan), JobOutcome::Done);
+    let mut cuts = 0;
+    storage.into_recording().cuts(7, |cut, files| {
+        cuts += 1;
+        assert_eq!(end_offset(&files, "d1/t-0"), 4000, "{cut}");
+    });
+    assert!(cuts > sweep::share(20, CUTS_ONE_IN), "{cuts}");
 }

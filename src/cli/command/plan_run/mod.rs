@@ -190,7 +190,7 @@ impl<'a> PlanRun<'a> {
             Some(next) => next,
             None if has_work(plan) => self.offer(shown, is_stored)?,
             None => {
-                let next = self.live_step.take().unwrap_or(NextStep::NOTHING);
+                let next = self.live_step.take().or(self.better_step.take()).unwrap_or(NextStep::NOTHING);
                 self.with_text(shown, |text| write_next_step(text.out, &next))?;
                 next
             }
@@ -327,7 +327,7 @@ impl<'a> PlanRun<'a> {
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
         if matches!(self.request, Request::Cleanup { .. }) && !plan.is_outside_only() {
-            super::cleanup::warn_if_still_full(self, shown.host)?;
+            super::cleanup::report_afterwards(self, shown.host, plan)?;
         }
         self.out.flush()?;
         if let Some(error) = self.failure(stored, &applied) {

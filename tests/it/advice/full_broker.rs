@@ -1,0 +1,130 @@
+//! A stopped broker with two full volumes gets one change on its cluster, and one cleanup.
+
+use std::fs;
+use std::time::{Duration, SystemTime};
+
+use serde_json::Value;
+
+use super::broker::next_command;
+use super::free_list::{APPLY, free_bytes};
+use crate::live::scripted::Scripted;
+use crate::support::apply::copy_tree;
+use crate::support::fixture::{file_name, set_modified};
+use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::program::run;
+use crate::support::volumes::remount_tmpfs;
+
+/// Returns a broker whose volumes were filled by topic `t`, with a segment of 112 KiB every `seconds`.
+fn flooded(seconds: u64) -> Scripted {
+    let cluster = Scripted::start();
+    cluster.script().settings = vec![("cleanup.policy", "delete"), ("segment.bytes", "115100")];
+    cluster.script().ends = [40_000; 2];
+    cluster.script().epoch_end = Some(40_000);
+    cluster.script().replica_bytes = 40 * 115_100;
+    crate::live::leaders::assign_partitions(&cluster, &[2, 3], 2);
+    let tree = &cluster.tree;
+    fs::rename(tree.path("d1/__cluster_metadata-0"), tree.path("metadata")).unwrap();
+    for (number, dir) in [(0, "d1"), (1, "d2")] {
+        mount_tmpfs(&tree.path(dir), "size=12m");
+        tree.add_log_dir(dir, number + 1);
+        tree.add_partition(dir, &format!("t-{number}"), 40);
+        for name in ["recovery-point", "replication"] {
+            tree.write(&format!("{dir}/{name}-offset-checkpoint"), format!("0\n1\nt {number} 40000\n"));
+        }
+        for at in 0..40_i64 {
+            let path = tree.path(&format!("{dir}/t-{number}")).join(file_name(at * 1000, "log"));
+            set_modified(&path, SystemTime::now() - Duration::from_secs(at.abs_diff(39) * seconds));
+        }
+    }
+    copy_tree(&tree.path("metadata"), &tree.path("d1/__cluster_metadata-0"));
+    let config = fs::read_to_string(tree.path("server.properties")).unwrap();
+    tree.write(
+        "server.properties",
+        format!("{},{}\nlog.retention.ms=-1\n", config.trim_end(), tree.path("d2").display()),
+    );
+    for dir in ["d1", "d2"].map(|it| tree.path(it)) {
+        remount_tmpfs(&dir, &format!("size={}", (12 << 20) - free_bytes(&dir)));
+    }
+    cluster
+}
+
+fn verdict(cluster: &Scripted) -> Value {
+    cluster.run("preflight --json").summary()
+}
+
+fn follow(cluster: &Scripted, verdict: &Value) {
+    let command = next_command(verdict).unwrap_or_else(|| panic!("{verdict}"));
+    let words: Vec<&str> = command.iter().map(String::as_str).chain(APPLY.split(' ')).collect();
+    run(&cluster.tree.path("."), &words).exits(0);
+}
+
+/// Follows the one cleanup that must be left, and checks that it ends the lack of space.
+#[track_caller]
+fn frees_both_volumes(cluster: &Scripted) {
+    let step = verdict(cluster);
+    assert_eq!(step["next_code"], "no_space", "{step}");
+    follow(cluster, &step);
+    for (number, dir) in ["d1", "d2"].into_iter().enumerate() {
+        assert!(free_bytes(&cluster.tree.path(dir)) > 200_000, "{dir}: {step}");
+        assert!(cluster.tree.path(&format!("{dir}/t-{number}")).join(file_name(39_000, "log")).exists());
+    }
+    let after = verdict(cluster);
+    assert!(after["verdict"] != "do_not_start" && next_command(&after).is_none(), "{after}");
+}
+
+#[test]
+fn the_flooding_topic_gets_its_limit_and_then_one_plan_frees_both_volumes() {
+    if !inside() {
+        return;
+    }
+    let cluster = flooded(120);
+    let first = verdict(&cluster);
+    assert_eq!(first["next_code"], "limit_topic", "{first}");
+    cluster.script().settings.push(("retention.bytes", "3000000"));
+    frees_both_volumes(&cluster);
+}
+
+#[test]
+fn a_flood_that_is_faster_than_a_limit_gets_a_quota_in_its_place() {
+    if !inside() {
+        return;
+    }
+    let cluster = flooded(2);
+    let first = verdict(&cluster);
+    assert_eq!(first["next_code"], "slow_producers", "{first}");
+    follow(&cluster, &first);
+    frees_both_volumes(&cluster);
+}
+
+#[test]
+fn no_producer_is_slowed_for_a_file_that_is_not_kafkas() {
+    if !inside() {
+        return;
+    }
+    let cluster = flooded(2);
+    let full = cluster.tree.path("d1");
+    remount_tmpfs(&cluster.tree.path("d2"), "size=2g");
+    remount_tmpfs(&full, "size=40m");
+    cluster.tree.write("d1/export.tar", vec![1; usize::try_from(free_bytes(&full)).unwrap()]);
+    let step = verdict(&cluster);
+    assert!(step["next_code"] == "no_space" || step["next_code"] == "other_files", "{step}");
+}
+
+#[test]
+fn no_partition_is_moved_to_a_volume_that_is_filling() {
+    if !inside() {
+        return;
+    }
+    let cluster = flooded(2);
+    // An hour of the flood takes 200 MiB.
+    for (size, has_move) in [("size=30m", false), ("size=2g", true)] {
+        remount_tmpfs(&cluster.tree.path("d2"), size);
+        let listed = cluster.run("cleanup --free 1MiB --on d1 --also moves --lossless --json").out;
+        assert_eq!(listed.contains("move:t-0"), has_move, "{listed}");
+    }
+}
+
+#[test]
+fn a_volume_cannot_have_two_amounts() {
+    Scripted::start().run("cleanup --free 1MiB --on d1 --and-free 2MiB:d1").exits(2);
+}
