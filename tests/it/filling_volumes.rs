@@ -295,14 +295,14 @@ fn a_flood_is_seen_right_after_a_cleanup_and_a_restart() {
         return;
     }
     let host = Host::plain();
-    host.log("b/d/bulk-0", 2, 16, 0);
-    File::create(host.path("b/d/bulk-0/partition.metadata"))
+    host.log("a/d/bulk-0", 2, 16, 0);
+    File::create(host.path("a/d/bulk-0/partition.metadata"))
         .unwrap()
         .set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(NOW - 90_000))
         .unwrap();
     let index = |ages: [u64; 2]| {
         let entries = ages.map(|age| [&((NOW - age) * 1000).to_be_bytes()[..], &[0; 4]].concat());
-        let path = host.path("b/d/bulk-0/00000000000000000001.timeindex");
+        let path = host.path("a/d/bulk-0/00000000000000000001.timeindex");
         fs::write(path, entries.concat()).unwrap();
     };
     index([32, 16]);
@@ -386,4 +386,74 @@ fn a_faster_topic_that_had_stopped_writing_is_not_the_flood() {
     host.log("a/d/bulk-0", 14, 8, 0);
     host.locks.clear();
     host.assert_prints("preflight", "topic bulk grew most");
+}
+
+/// Returns a host whose three topics keep 3 hours, and have filled 60 of 100 MiB in 100 minutes.
+fn growing() -> Host {
+    let host = Host::plain();
+    let topics = [("orders", 30), ("clicks", 20), ("audit", 10)];
+    for (topic, count) in topics {
+        host.log(&format!("b/d/{topic}-0"), count, 6_000 / count, 0);
+    }
+    fs::write(host.path("topics"), topics.map(|it| format!("{} retention.ms=10800000\n", it.0)).concat()).unwrap();
+    host
+}
+
+#[test]
+fn ordinary_growth_gets_one_plan_for_the_topics_that_are_not_left_out() {
+    if !inside() {
+        return;
+    }
+    let host = growing();
+    host.assert_prints("status", "No single topic is the cause");
+    let dir = host.path("b/d").display().to_string();
+    fs::write(host.path("a/filler"), vec![1; 17 * MIB]).unwrap();
+    let cleanup = |more: &[&str]| host.run(&[&["cleanup", "--free", "60MiB", "--on", &dir, "--json"], more].concat());
+    // 80 MiB hold 133 minutes of all topics, less the 6 minutes of Kafka's delay and a segment of each.
+    for (more, kept) in [(&[][..], [Some(7_200); 3]), (&["--except-topic", "audit"], [Some(6_600), Some(6_600), None])]
+    {
+        let best = cleanup(more).kind("live_way").into_iter().find(|it| it["best"] == true).unwrap();
+        let limits: Vec<_> = best["topics"].as_array().unwrap().iter().map(|it| it["new_seconds"].as_u64()).collect();
+        assert_eq!((best["what"].as_str(), limits), (Some("fit"), kept.to_vec()), "{best}");
+        assert!((139..145).contains(&(best["needed_size"].as_u64().unwrap() >> 20)), "{best}");
+    }
+    cleanup(&["--except-topic", "adit"]).exits(2);
+}
+
+#[test]
+fn the_text_the_json_and_the_metrics_give_the_same_level() {
+    if !inside() {
+        return;
+    }
+    let host = Host::new("", "retention.ms=3600000");
+    host.log("b/d/bulk-0", 30, 60, 0);
+    // An hour and Kafka's delay of 6 minutes are 66 MiB, and the active segment adds up to one.
+    let projection = host.run(&["volumes", "--json"]).kind("volume").remove(1)["projection"].take();
+    assert_eq!(projection["outlook"], "levels_off", "{projection}");
+    assert_eq!(projection["level_percent"], 67, "{projection}");
+    host.assert_prints("volumes", "levels off at 67% in ");
+    let file = host.path("krescue.prom");
+    host.run(&["status", "--prometheus", file.to_str().unwrap()]);
+    let metrics = fs::read_to_string(file).unwrap();
+    let sample = format!("b/d\"}} {}", projection["level_bytes"]);
+    assert!(
+        metrics.lines().any(|it| it.starts_with("krescue_volume_level_bytes") && it.ends_with(&sample)),
+        "{metrics}"
+    );
+}
+
+#[test]
+fn refetched_records_are_dated_by_their_own_times() {
+    if !inside() {
+        return;
+    }
+    for (step, health) in [(6, "disk_filling"), (43_200, "running")] {
+        let host = Host::plain();
+        host.log("a/d/bulk-0", 10, 6, 0);
+        for number in 1..=10 {
+            let entry = [&((NOW - (10 - number) * step) * 1000).to_be_bytes()[..], &[0; 4]].concat();
+            fs::write(host.path(&format!("a/d/bulk-0/{number:020}.timeindex")), entry).unwrap();
+        }
+        assert_eq!(host.status()["health"], health);
+    }
 }

@@ -221,7 +221,7 @@ impl Score {
 }
 
 fn simulate(days: &[f64]) -> [(&'static str, Score); 4] {
-let [mut calm, mut filling, mut time_left, mut level] = [(); 4].map(|()| Score::default());
+    let [mut calm, mut filling, mut time_left, mut level] = [(); 4].map(|()| Score::default());
     for (seed, event) in (0..HOSTS).zip(EVENTS.into_iter().cycle()) {
         let mut random = Random(seed);
         let case = std::iter::repeat_with(|| Case::new(event, days, &mut random)).flatten().next().unwrap();
@@ -260,7 +260,7 @@ let [mut calm, mut filling, mut time_left, mut level] = [(); 4].map(|()| Score::
         );
     }
     assert!(scores.iter().all(|it| it.1.hosts >= 200));
-scores
+    scores
 }
 
 #[test]

@@ -165,8 +165,8 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         state.view.segments.last_read.after_job = Some(state.now);
         segments::read(state, effects);
     }
-    // A limit or the end of a quota can end an alarm that rests on the last walk.
-    if state.view.volumes.loads.needs_walk {
+    // A limit, a move or a quota changes where a volume is heading.
+    if state.view.volumes.loads.has_writes() {
         super::volumes::read(state, effects);
     }
     // The verdict on a stopped broker depends on the leaders.

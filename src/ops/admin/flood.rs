@@ -8,6 +8,7 @@ use crate::ops::Context;
 use crate::ops::admin::next_step::change_step;
 use crate::plan::AdminRequest;
 use crate::plan::cleanup::Inflow;
+use crate::plan::retention::segment_size::fitting_segment_bytes;
 use crate::present::cleanup::live::kept_remark;
 use crate::present::text::bytes;
 
@@ -42,19 +43,21 @@ pub(crate) async fn limit_topic(context: &Context, client: &Client, inflow: &Inf
     let values = topic_values(client, topic).await.ok()?;
     let value = |key: &str| values.get(key)?.value.as_deref();
     let number = |key: &str| value(key)?.parse::<u64>().ok();
-    let limit = inflow.retention_bytes(number("segment.bytes")?)?;
+    // Retention deletes no active segment, so a limit alone cannot bound segments that are too large.
+    let segment_bytes = number("segment.bytes")?;
+    let smaller = fitting_segment_bytes(inflow.total, inflow.flood.as_ref()?.partitions, segment_bytes);
+    let limit = inflow.retention_bytes(smaller.unwrap_or(segment_bytes))?;
     // The margin keeps the growth of the other topics from asking for a new limit at once.
     let is_limited = number(RETENTION_BYTES).is_some_and(|it| it <= limit.saturating_add(limit / 8));
     // The limit of a tiered topic would delete its remote segments too.
     let is_plain = value("cleanup.policy") == Some("delete") && value("remote.storage.enable") != Some("true");
-    if is_limited || !is_plain {
+    if is_limited && smaller.is_none() || !is_plain {
         return None;
     }
-    let request = AdminRequest::Configs {
-        topic: topic.to_owned(),
-        set: vec![(RETENTION_BYTES.to_owned(), limit.to_string())],
-        reset: Vec::new(),
-    };
+    let limit = number(RETENTION_BYTES).map_or(limit, |current| current.min(limit));
+    let mut set = vec![(RETENTION_BYTES.to_owned(), limit.to_string())];
+    set.extend(smaller.map(|it| ("segment.bytes".to_owned(), it.to_string())));
+    let request = AdminRequest::Configs { topic: topic.to_owned(), set, reset: Vec::new() };
     trial(context, client, &request).await?;
     let action = format!(
         "limit each partition of {topic} to {}{}, beyond which Kafka deletes its oldest records",

@@ -44,7 +44,8 @@ impl SegmentQuery<'_> {
         };
         let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits))?;
         let is_here = |topic: &str| read.host.logs.iter().any(|it| it.facts.topic_partition.topic == topic);
-        if let Some(topic) = self.topics().find(|it| !is_here(it)) {
+        if let Some(topic) = self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|it| !is_here(it))
+        {
             return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
                 .hint(format!("{} lists its topics.", CommandLine::segments())));
         }

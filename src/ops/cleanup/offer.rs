@@ -136,6 +136,9 @@ impl CleanupInspection {
             }
             Some((obstacle, topic, bytes)) => obstacle_text(obstacle, topic, bytes),
             None if self.is_served => "the running broker uses Kafka's files.".to_owned(),
+            None if !choices.topics.is_empty() => {
+                "the other records belong to the topics of --except-topic.".to_owned()
+            }
             None => {
                 let owner = choices.topic.map_or_else(|| "Kafka".to_owned(), |it| format!("topic {it}"));
                 format!("{owner} has no more records on the volume of {}.", part.goal.dir.display())

@@ -133,8 +133,7 @@ impl WayFinder<'_> {
             let is_offline = self.host.offline_dirs().any(|it| it == dir);
             (is_other && !is_offline).then(|| {
                 let spare = need.free.saturating_sub(need.needed() + reserve);
-                let lasts = super::inflow_on(self.context, self.host, self.needs, dir).lasts(0);
-                let growth = lasts.map_or(0, |seconds| spare.saturating_mul(GROWTH_SECONDS) / seconds.max(1));
+                let growth = super::inflow_on(self.context, self.host, self.needs, dir).curve.need(GROWTH_SECONDS);
                 MoveDestination { dir: dir.clone(), bytes: spare.saturating_sub(growth) }
             })
         };

@@ -72,7 +72,7 @@ impl Advisor<'_> {
         let (list, chosen) = (cleanup.list(), &cleanup.selection);
         // Only the name of a topic can be missing from a request that allows a loss and frees nothing.
         let lacks_topic = chosen.is_empty() && !choices.is_lossless && choices.topic.is_none();
-        if !(chosen.deletes_records() || lacks_topic) || !choices.volumes.is_empty() {
+        if !(chosen.deletes_records() || lacks_topic) || !choices.volumes.is_empty() || !choices.topics.is_empty() {
             return None;
         }
         let best = list.propose(target, 0, &Choices::all(true));

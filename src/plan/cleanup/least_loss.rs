@@ -172,8 +172,8 @@ impl Candidates<'_> {
         ways(&mut selector, Also::Moves);
         ways(&mut selector, Also::Replicas);
         if !choices.is_lossless {
-            selector.fill_with_records(choices.topic.as_deref());
-            if let Some(topic) = &choices.topic {
+            selector.fill_with_records(choices);
+            if let Some(topic) = choices.topic.as_ref().filter(|it| !choices.spares(it)) {
                 selector.fill_with_active_segments(topic);
             }
         }
@@ -363,13 +363,13 @@ impl<'a> Selector<'a> {
 
     /// Takes segments of valid records one at a time, by risk and then by age. Only a prefix of a log can be deleted, so
     /// a segment ranks by the newest timestamp in it or before it.
-    fn fill_with_records(&mut self, topic: Option<&str>) {
+    fn fill_with_records(&mut self, choices: &Choices) {
         if self.is_done() {
             return;
         }
         let mut order = Vec::new();
         for (at, log) in self.all.logs.iter().enumerate() {
-            if topic.is_some_and(|it| it != log.topic_partition.topic) {
+            if choices.spares(&log.topic_partition.topic) {
                 continue;
             }
             let mut newest = Timestamp(i64::MIN);

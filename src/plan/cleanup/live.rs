@@ -38,6 +38,8 @@ pub(crate) enum LiveStep {
     /// Closes the active segments, so that compaction and retention reach them.
     Roll {
         topic: String,
+        /// A lower `segment.bytes`, if the segments are too large for the volume.
+        segment_bytes: Option<u64>,
     },
     /// Shortens `retention.ms` of the large topics by the same share.
     Fit(Fit),
@@ -114,7 +116,11 @@ impl LiveWay {
                 AdminRequest::Move { partition, broker, to: Some(to.display().to_string()) }
             }
             LiveStep::LocalRetention { topic, bytes } => set(topic, "local.retention.bytes", bytes.to_string()),
-            LiveStep::Roll { topic } => set(topic, "segment.ms", ROLL_MS.to_string()),
+            LiveStep::Roll { topic, segment_bytes } => {
+                let mut set = vec![("segment.ms".to_owned(), ROLL_MS.to_string())];
+                set.extend(segment_bytes.map(|it| ("segment.bytes".to_owned(), it.to_string())));
+                AdminRequest::Configs { topic, set, reset: Vec::new() }
+            }
             LiveStep::Retention { topic, bytes, .. } => set(topic, "retention.bytes", bytes.to_string()),
             LiveStep::DeleteRecords { partition, before } => {
                 AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) }
@@ -157,9 +163,9 @@ impl LiveWay {
         match &self.action {
             LiveStep::Files(_) | LiveStep::Balance { .. } | LiveStep::Fit(_) => None,
             LiveStep::Move { partition, .. } | LiveStep::DeleteRecords { partition, .. } => Some(&partition.topic),
-            LiveStep::LocalRetention { topic, .. } | LiveStep::Roll { topic } | LiveStep::Retention { topic, .. } => {
-                Some(topic)
-            }
+            LiveStep::LocalRetention { topic, .. }
+            | LiveStep::Roll { topic, .. }
+            | LiveStep::Retention { topic, .. } => Some(topic),
         }
     }
 
@@ -172,20 +178,21 @@ impl LiveWay {
     pub(crate) fn is_harmless(&self) -> bool {
         match &self.action {
             // Internal topics have few keys. The compaction of another topic may need more space than it frees.
-            LiveStep::Roll { topic } => is_internal(topic),
+            LiveStep::Roll { topic, .. } => is_internal(topic),
             _ => !self.loses_records() && !self.may_be_needed(),
         }
     }
 }
 
 /// Returns the size of an active segment that holds most of its log, if Kafka can shrink it once it is closed.
-pub(super) fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
+/// A topic that `fills` the volume gets a limit afterwards.
+pub(super) fn freed_by_roll(log: &RetainedLog, fills: bool) -> Option<u64> {
     let (active, limits) = (log.facts.segments.last()?, &log.limits);
     let shrinks = if limits.policy.compacts() {
         limits.cleaner_enabled && !limits.cleaner_gave_up
     } else {
         let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
-        limits.deletes() && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
+        limits.deletes() && (fills || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
     };
     (shrinks && active.bytes > log.facts.bytes() / 2).then_some(active.allocated.min(active.freed))
 }

@@ -40,7 +40,7 @@ impl Candidates<'_> {
         for RetainedLog { facts, limits, .. } in logs {
             let topic = facts.topic_partition.topic.as_str();
             let is_taken_whole = || selection.marked().any(|it| it.takes(&facts.log_dir, &facts.dir_name));
-            if choices.topic.as_ref().is_some_and(|it| it != topic) || is_taken_whole() {
+            if choices.spares(topic) || is_taken_whole() {
                 continue;
             }
             let (taken, offered) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::live::{LiveStep, LiveWay, LiveWays, ROLL_MS, freed_by_roll};
 use super::{Choices, Inflow, Way, can_shorten, freeable};
 use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad};
+use crate::plan::retention::segment_size::oversized_segments;
 use crate::plan::retention::{HostRetention, LogRole, RetainedLog, StaleSegmentKind, WhatIf, plan_retention};
 use crate::plan::volumes::{GOAL_PERCENT, NEARLY_FULL, Pressure, SpaceFacts};
 use crate::terms::{Order, Timestamp, TopicPartition};
@@ -247,10 +248,13 @@ impl ServedVolume<'_> {
     /// Returns the roll of the active segments that hold most of their log, if Kafka can shrink them once closed.
     fn roll(&self, of: &TopicLogs<'_>, amount: u64, floods: bool) -> Option<LiveWay> {
         let logs = of.logs.iter().filter(|it| it.limits.segment_ms > ROLL_MS);
-        let freed: u64 = logs.filter_map(|it| freed_by_roll(it, floods)).sum();
+        let oversized = oversized_segments(of.logs.iter().copied(), self.pressure.space.total);
+        let segment_bytes = oversized.first().map(|it| it.segment_bytes);
+        let fills = floods || segment_bytes.is_some() && self.pressure.is_tight();
+        let freed: u64 = logs.filter_map(|it| freed_by_roll(it, fills)).sum();
         let least = (self.pressure.space.total / STEP_DIVISOR).min(amount);
         (freed >= least.max(MIB)).then(|| LiveWay {
-            action: LiveStep::Roll { topic: of.name.to_owned() },
+            action: LiveStep::Roll { topic: of.name.to_owned(), segment_bytes },
             freed,
             within_ms: None,
             brokers: (self.holders)(of.name, None),

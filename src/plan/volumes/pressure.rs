@@ -175,13 +175,15 @@ impl Pressure {
     }
 
     /// Returns what uses up the free space of a volume that is filling. A flood or a dead cleaner comes before a busier
-/// topic whose segments are only deleted later.
+    /// topic whose segments are only deleted later.
     pub(crate) fn fastest(&self) -> Option<&Share> {
         self.time_left()?;
         let first = self.shares.iter().rev().filter(|it| it.bytes_per_s > 0).max_by_key(|it| it.until_full)?;
-        let is_uncleaned = |it: &&Share| matches!(it.cause, Cause::DeadCleaner(_)) && it.until_full > first.until_full / 4;
-let unbounded = self.flood().map(|it| it.1).filter(|it| it.bytes_per_s > 0).or(self.shares.iter().find(is_uncleaned));
-Some(unbounded.filter(|_| matches!(first.cause, Cause::Topic(_))).unwrap_or(first))
+        let is_uncleaned =
+            |it: &&Share| matches!(it.cause, Cause::DeadCleaner(_)) && it.until_full > first.until_full / 4;
+        let unbounded =
+            self.flood().map(|it| it.1).filter(|it| it.bytes_per_s > 0).or(self.shares.iter().find(is_uncleaned));
+        Some(unbounded.filter(|_| matches!(first.cause, Cause::Topic(_))).unwrap_or(first))
     }
 
     /// Returns the topics that fill the volume together, if no single one is the cause.

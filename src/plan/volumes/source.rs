@@ -69,7 +69,7 @@ impl Source {
     pub(super) fn of_copy(cause: Cause, replicas: &[&ReplicaLoad], until: Timestamp) -> Self {
         let end = float(replicas.iter().map(|it| it.incoming).sum());
         let traces = replicas.iter().map(|it| it.trace(until));
-let rate: f64 = traces.map(|it| it.rate(0.0..it.span().min(COPY_WINDOW))).sum();
+        let rate: f64 = traces.map(|it| it.rate(0.0..it.span().min(COPY_WINDOW))).sum();
         Self { end, ..Self::new(cause, Rate::known(if rate > 0.0 { rate } else { end / HOUR })) }
     }
 

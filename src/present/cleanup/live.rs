@@ -24,7 +24,10 @@ pub(crate) fn what(way: &LiveWay) -> String {
         LiveStep::LocalRetention { topic, bytes } => {
             format!("limit {topic} to {} on disk per partition", text::bytes(*bytes))
         }
-        LiveStep::Roll { topic } => format!("roll the active segments of {topic}"),
+        LiveStep::Roll { topic, segment_bytes } => {
+            let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
+            format!("roll the active segments of {topic}{}", size.unwrap_or_default())
+        }
         LiveStep::Fit(fit) => match (fit.shortened().next(), fit.shortened().count()) {
             (None, _) => "make the volume fit, which needs more of these topics".to_owned(),
             (Some((topic, seconds)), count) => {

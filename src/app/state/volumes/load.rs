@@ -83,6 +83,11 @@ impl Loads {
         self.pressures.iter().chain(&self.provisional).find(|it| it.holds(dir))
     }
 
+    /// Checks whether anything was being written at the last projection.
+    pub(crate) fn has_writes(&self) -> bool {
+        self.pressures.iter().any(|it| it.bytes_per_s() > 0)
+    }
+
     /// Returns after how many seconds the projections of a running broker should be renewed, if any may change soon.
     pub(crate) fn renewal_pause(&self) -> Option<u64> {
         let pause = |(dir, used): (&PathBuf, &Sizes)| {

@@ -87,6 +87,6 @@ fn a_burst_raises_no_alarm_before_the_retention_limits_are_read() {
     session.later(4_000);
     measure(&mut session, 2_990);
     assert!(!has_forecast(&mut session));
-    write(&mut session, 2_990, 2);
+    write(&mut session, 2_990, 20);
     assert!(has_forecast(&mut session));
 }

@@ -1,5 +1,6 @@
 //! The Volumes pane, on the overview and in full.
 
+mod fit;
 mod forecast;
 mod free_space;
 
@@ -152,16 +153,16 @@ fn with_volumes(volumes: Vec<VolumeFacts>) -> Session {
 
 /// Lets the first volume fill at 1 MiB/s, with `seconds` left at the end.
 pub(super) fn fill_in(session: &mut Session, seconds: u64) {
-    let volumes = vec![volume(0, seconds + 16, orders(1_000))];
+    let volumes = vec![volume(0, seconds, orders(1_000))];
     session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
-    measure(session, seconds + 16);
-    session.later(4_000);
-    measure(session, seconds + 12);
-    session.later(12_000);
-    measure(session, seconds);
+    // The rate must have held for a twentieth of the time left.
+    for step in (0..=3).rev() {
+        measure(session, seconds + step * seconds / 50);
+        session.later(if step > 0 { seconds.cast_signed() * 20 } else { 0 });
+    }
 }
 
 fn start_broker(session: &mut Session) {
@@ -351,7 +352,7 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
     assert_eq!(text, "data1 will be full in 3 h (55.6 GiB free, +17.5 GiB/h)");
     session.type_keys("4");
     for size in SIZES {
-        let texts = [headline, "USED  measured", "• +17.5 GiB/h", "10 min ago"];
+        let texts = [headline, "USED  measured", "• full in 3 h", "10 min ago"];
         assert_shows(&mut session, size, &texts);
     }
     keep("volumes-filling", &mut session);
