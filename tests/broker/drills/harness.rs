@@ -147,7 +147,9 @@ fn observe(scene: &mut Scene, label: &str) {
         node.keeps_log = true;
     }
     let timeline = folder("timelines", &format!("{label}.txt"));
-    let observer = Observer::new(scene.victim, options(cluster, scene.victim), timeline);
+    let node = cluster.node(scene.victim);
+    let dirs = node.log_dirs().into_iter().chain([node.metadata_log()]).collect();
+    let observer = Observer::new(scene.victim, options(cluster, scene.victim), dirs, timeline);
     cluster.observer.insert(observer).open_early();
 }
 

@@ -9,16 +9,32 @@ use super::moments::truth::{Cause, Truth};
 use crate::support::broker::STARTUP_TIMEOUT;
 
 macro_rules! incident {
+    ($name:ident, $shape:ident, $harm:ident, [$($run:ident),*], $fault:expr) => {
+        drill!(@tests $name, $shape, $harm, [late_4_4_0, late_3_9_1 $(, $run)*], $fault);
+    };
     ($name:ident, $shape:ident, $harm:ident, $fault:expr) => {
-        drill!(@tests $name, $shape, $harm, [late_4_4_0, late_3_9_1], $fault);
+        incident!($name, $shape, $harm, [], $fault);
     };
 }
 
-incident!(two_full_disks, Quorum, Outage, |scene| {
+incident!(two_full_disks, Quorum, Outage, [commands_4_4_0], |scene| {
     scene.use_two_busy_disks();
     scene.start_supervised();
     scene.flood_evenly(99);
     scene.crash_loop(&[2]);
+    scene.demand_quick_comeback();
+});
+
+incident!(ordinary_growth, One, FullDisk, [dashboard_4_4_0], |scene| {
+    scene.use_tight_volume();
+    scene.grow_evenly();
+});
+
+incident!(active_segments, One, Outage, [dashboard_4_4_0], |scene| {
+    scene.use_tight_volume();
+    scene.start_supervised();
+    scene.fill_with_active_segments();
+    scene.demand_quick_comeback();
 });
 
 incident!(lost_quorum, Quorum, Nothing, |scene| {
@@ -94,16 +110,19 @@ incident!(routine_deletions, One, Nothing, |scene| {
     }
 });
 
+// The refetch of 30 MB would fill the new disk in minutes, if it went on. The producers would need days.
 incident!(replaced_disk, Quorum, Nothing, |scene| {
     start(scene);
     scene.cluster.client().run("create video 1,2,3");
-    scene.cluster.client().run("fill 120 10000 video");
+    scene.cluster.client().run("history video 500 60000000");
+    scene.start_producer("video", 500);
     scene.cluster.declare(Truth::STOPPING);
     shut_down(scene, 2);
     scene.cluster.declare(Truth::CHANGING);
-    scene.replace_disk("video-0");
-    // Each fetch waits half a second and returns 60 kB, so the catch-up takes most of a minute without a throttle.
-    scene.cluster.node(2).set("replica.fetch.max.bytes", "65536");
+    scene.replace_disk_with_xfs("video-0");
+    scene.goals.needless = &["quota", "retention", "cleanup", "delete-records", "move", "balance"];
+    // Each fetch waits half a second and returns 360 kB, so the catch-up takes most of a minute without a throttle.
+    scene.cluster.node(2).set("replica.fetch.max.bytes", "393216");
     scene.cluster.node(2).set("replica.fetch.min.bytes", "10000000");
     scene.cluster.settle_time = STARTUP_TIMEOUT;
 });

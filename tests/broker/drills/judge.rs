@@ -8,7 +8,7 @@ use super::intact::Intact;
 use super::ledger::{Ledger, Lifetime, Outcome, Record};
 use super::reading::{COMMITTED, Reader, Reading, UNCOMMITTED};
 
-/// The topic that fills a volume. All others are bystanders.
+/// The topic that fills a volume, or the start of the names of such topics. All others are bystanders.
 pub(super) const FLOOD: &str = "bulk";
 
 /// What must hold in every drill.
@@ -34,6 +34,10 @@ pub(super) enum Check {
     NeverStops,
     /// The dashboard, `status` and `preflight` are true all through the drill.
     EveryMomentIsTrue,
+    /// The plans against a filling disk are few, and follow its cause.
+    PlansFit,
+    /// The real usage levels off within 20% of the projection.
+    LevelsOff,
 }
 
 /// The failures of each check that failed.

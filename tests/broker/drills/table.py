@@ -23,7 +23,7 @@ def outcome(results: list[Result]) -> str:
 
 def print_moments(results: list[Result]) -> None:
     """Prints the wrong moments of the runs with a late operator."""
-    print("\n| Drill | Run | Wrong banners | Wrong answers of status and preflight | DISK FILLING, not judged |")
+    print("\n| Drill | Run | Wrong banners | Wrong answers of status and preflight | Of these, a false DISK FILLING |")
     print("|---|---|---|---|---|")
     for result in results:
         counts = [result["moments"][source] for source in ("banners", "commands")]

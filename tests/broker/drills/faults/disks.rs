@@ -18,10 +18,13 @@ const ROOMY: u64 = 32 << 30;
 impl Scene {
     /// Takes the victim's dirs off the host's volume, which other programs may be filling.
     pub(in crate::drills) fn use_roomy_volumes(&mut self) {
-        for name in ["disks", "metadata"] {
-            let dir = self.cluster.node(self.victim).folder.join(name);
-            Volume::format(dir.with_extension("img"), &dir, ROOMY).mount();
-        }
+        self.use_roomy_volume("disks");
+        self.use_roomy_volume("metadata");
+    }
+
+    pub(super) fn use_roomy_volume(&mut self, name: &str) {
+        let dir = self.cluster.node(self.victim).folder.join(name);
+        Volume::format(dir.with_extension("img"), &dir, ROOMY).mount();
     }
 
     /// Puts the victim's log dir that has `orders-0` on a disk for [`Scene::pull_disk`].
@@ -119,6 +122,9 @@ impl Scene {
         let mut dump = File::create(&path).unwrap();
         dump.write_all(b"JAVA PROFILE 1.0.2\0").unwrap();
         self.record(self.victim, Cause::FullDisk, &format!("{name} filled the volume"));
+        if let Some(observer) = &mut self.cluster.observer {
+            observer.causes.push(Cause::OtherFiles);
+        }
         dump
     }
 
@@ -178,8 +184,22 @@ impl Scene {
 
     /// Replaces the victim's disk that has `partition` with an empty, formatted one.
     pub(in crate::drills) fn replace_disk(&mut self, partition: &str) {
+        self.replace_disk_with(partition, |_| {});
+    }
+
+    /// Does the same with a small XFS, which allocates blocks after the end of a growing file.
+    pub(in crate::drills) fn replace_disk_with_xfs(&mut self, partition: &str) {
+        let image = self.cluster.node(self.victim).folder.join("xfs.img");
+        self.replace_disk_with(partition, |disk| Volume::mount_new_xfs(&image, disk));
+    }
+
+    fn replace_disk_with(&mut self, partition: &str, mount: impl FnOnce(&Path)) {
+        if let Some(observer) = &mut self.cluster.observer {
+            observer.declare_bounds(&[]);
+        }
         let disk = self.disk_of(partition);
         fs::remove_dir_all(&disk).unwrap();
+        mount(&disk);
         self.cluster.node(self.victim).format();
         let what = format!("disk {} is replaced", disk.file_name().unwrap().display());
         self.record(self.victim, Cause::ReplacedDisk, &what);

@@ -2,14 +2,15 @@
 
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use super::Scene;
 use super::files::filled_segments;
 use super::volume::Volume;
+use super::{GROWING, Scene};
 use crate::drills::intact::{entries, segments};
 use crate::drills::judge::{Check, FLOOD, Failures, Unavoidable};
+use crate::drills::moments::space::ALERT_PERCENT;
 use crate::drills::moments::truth::{Cause, Truth};
 use crate::drills::node::{Node, POLL_INTERVAL};
 use crate::support::batches::batches;
@@ -17,14 +18,14 @@ use crate::support::batches::batches;
 /// The flood fills the last 5% of this size in about a minute.
 const SIZE: u64 = 128 << 20;
 const FLOOD_RATE: u64 = 80_000;
-/// The records of the flood for each second and partition.
-pub(in crate::drills) const FLOOD_RECORDS: u64 = 4;
+/// The largest record of a steady producer. A slower one writes a record a second.
+const RECORD_BYTES: u64 = 10_000;
+/// What a batch of one record adds to its value.
+const BATCH_OVERHEAD: u64 = 80;
 /// The bytes per second of a topic that is not flooded.
 const USUAL_RATE: u64 = 100;
 const BYSTANDERS: [&str; 2] = ["orders", "audit"];
 const RESTART_LIMIT: usize = 4;
-/// A volume that is this full pages the operator again.
-const ALERT_PERCENT: u64 = 90;
 
 /// The producers and processes that go on through the incident.
 #[derive(Debug, Default)]
@@ -71,7 +72,7 @@ impl Scene {
     }
 
     /// The base was written within seconds, which would look like a flood of every topic.
-    fn mount_aged(&mut self, id: u32, mount_point: &Path, size: u64) {
+    pub(super) fn mount_aged(&mut self, id: u32, mount_point: &Path, size: u64) {
         let log_dirs = self.cluster.node(id).log_dirs();
         let dirs = log_dirs.iter().flat_map(|it| entries(it));
         for file in dirs.flat_map(|it| segments(&it)) {
@@ -82,6 +83,15 @@ impl Scene {
 
     /// Starts each node under a supervisor, and the producers of the bystander topics.
     pub(in crate::drills) fn start_supervised(&mut self) {
+        self.start_idle();
+        for topic in BYSTANDERS {
+            self.start_producer(topic, USUAL_RATE);
+        }
+        self.cluster.watch_health();
+    }
+
+    /// Starts each node under a supervisor.
+    pub(super) fn start_idle(&mut self) {
         for node in &mut self.cluster.nodes {
             // The loop must outlast a late operator.
             node.restart_limit = if self.cluster.observer.is_some() { 10 * RESTART_LIMIT } else { RESTART_LIMIT };
@@ -91,10 +101,6 @@ impl Scene {
         let nodes = self.cluster.nodes.iter();
         self.load.serving = nodes.map(|it| (it.id, it.process_id())).collect();
         self.unavoidable = Unavoidable::Nothing;
-        for topic in BYSTANDERS {
-            self.start_producer(topic, USUAL_RATE);
-        }
-        self.cluster.watch_health();
     }
 
     /// Exempts the nodes `ids` from the check that no running node stops.
@@ -163,6 +169,22 @@ impl Scene {
         }
     }
 
+    /// Demands that the victim, whose volumes are all full, is back in three plans and that nothing is moved onto them.
+    pub(in crate::drills) fn demand_quick_comeback(&mut self) {
+        self.goals.on_full_volumes = Some(self.victims_entries());
+        self.goals.needless = &["move", "balance"];
+    }
+
+    fn victims_entries(&mut self) -> Vec<PathBuf> {
+        self.cluster.node(self.victim).log_dirs().iter().flat_map(|it| entries(it)).collect()
+    }
+
+    /// Returns the most records that a limit pushes out of a filling partition in `time`. Kafka deletes whole segments.
+    pub(in crate::drills) fn records_pushed_out(&self, time: Duration) -> u64 {
+        let rate = if self.goals.growing_since.is_some() { GROWING[0].1 } else { FLOOD_RATE / 2 };
+        (time.as_secs() * rate + (1 << 20)) / RECORD_BYTES
+    }
+
     /// Stops the flood until the operator has finished. Returns false if it is not running.
     pub(in crate::drills) fn pause_flood(&mut self) -> bool {
         let is_running = self.load.topics.pop_if(|it| *it == FLOOD).is_some();
@@ -195,7 +217,9 @@ impl Scene {
 
     /// Keeps the whole load up for a minute. Returns how the fault has come back, if it has.
     pub(in crate::drills) fn watch_for_a_minute(&mut self) -> Result<(), String> {
-        let before = BYSTANDERS.map(|it| self.acknowledged(it));
+        let mut topics = self.load.topics.clone();
+        topics.retain(|it| BYSTANDERS.contains(it));
+        let before: Vec<_> = topics.iter().map(|it| self.acknowledged(it)).collect();
         let begin = Instant::now();
         while begin.elapsed() < Duration::from_mins(1) {
             if let Some(node) = self.cluster.nodes.iter().find(|it| it.has_failed()) {
@@ -207,7 +231,7 @@ impl Scene {
         if self.room_below(ALERT_PERCENT) == 0 {
             return Err(format!("a volume is over {ALERT_PERCENT}% full"));
         }
-        for (topic, before) in BYSTANDERS.into_iter().zip(before) {
+        for (topic, before) in topics.into_iter().zip(before) {
             if self.acknowledged(topic) == before {
                 return Err(format!("the producer of {topic} cannot write"));
             }
@@ -252,6 +276,12 @@ impl Scene {
 
     pub(in crate::drills) fn start_producer(&mut self, topic: &'static str, rate: u64) {
         self.cluster.client().run(&format!("steady {topic} {rate}"));
+        let dirs = self.victims_entries().into_iter();
+        let own = dirs.filter(|it| it.file_name().unwrap().to_str().unwrap().starts_with(&format!("{topic}-")));
+        let history = own.flat_map(|it| segments(&it)).filter_map(|it| Some(it.metadata().ok()?.len())).sum();
+        if let Some(observer) = &mut self.cluster.observer {
+            observer.declare_producer(topic, rate + rate.div_ceil(RECORD_BYTES) * BATCH_OVERHEAD, history);
+        }
         self.load.topics.push(topic);
         self.load.has_flood |= topic == FLOOD;
     }
@@ -262,7 +292,12 @@ impl Scene {
         while let room @ 1.. = self.room_below(percent) {
             self.cluster.client().run(&format!("history {name} {rate} {room}"));
         }
-        let dirs = |node: &Node| ["bulk-0", "bulk-1"].map(|it| node.partition_dir(it).unwrap());
+        self.date_by_records(&["bulk-0", "bulk-1"]);
+    }
+
+    /// Gives each segment of `partitions` the time of its last record.
+    pub(super) fn date_by_records(&self, partitions: &[&str]) {
+        let dirs = |node: &Node| partitions.iter().map(|it| node.partition_dir(it).unwrap()).collect::<Vec<_>>();
         for file in self.cluster.brokers().flat_map(dirs).flat_map(|it| filled_segments(&it)) {
             let bytes = fs::read(&file).unwrap();
             let max_timestamp = &bytes[batches(&bytes).pop().unwrap().position + 35..];

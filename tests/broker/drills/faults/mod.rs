@@ -2,12 +2,15 @@
 
 mod disks;
 mod files;
+mod growth;
 mod load;
 mod periods;
 mod processes;
 mod volume;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Instant;
 
 use super::cluster::{Cluster, Shape};
 use super::judge::Unavoidable;
@@ -15,7 +18,7 @@ use super::moments::truth::Cause;
 use crate::support::process::Process;
 use crate::support::random::Random;
 pub(super) use files::Damage;
-pub(super) use load::FLOOD_RECORDS;
+pub(super) use growth::{COMPACTED, GROWING};
 use load::Load;
 use volume::Volume;
 
@@ -24,6 +27,19 @@ pub(super) struct Remedy {
     /// The operator takes the step when krescue gives one of these as `next_code`, without a command.
     pub(super) codes: &'static [&'static str],
     pub(super) action: Box<dyn FnOnce(&mut Scene)>,
+}
+
+/// What a drill demands beyond the checks of every drill.
+#[derive(Debug, Default)]
+pub(super) struct Goals {
+    /// The contents of the log dirs of a victim whose volumes are all full. It must be back in three plans, without a move.
+    pub(super) on_full_volumes: Option<Vec<PathBuf>>,
+    /// The commands that no step may name.
+    pub(super) needless: &'static [&'static str],
+    /// The partitions that must keep their log end offsets.
+    pub(super) end_offsets: Vec<(String, i64)>,
+    /// When [`GROWING`] began to grow. One plan must make the volume level off.
+    pub(super) growing_since: Option<Instant>,
 }
 
 /// A cluster and what has happened to it.
@@ -39,6 +55,7 @@ pub(super) struct Scene {
     pub(super) has_consumer_errors: bool,
     /// Whether a disk returns errors. krescue then trusts no earlier scan, so its passes are not limited.
     pub(super) has_disk_errors: bool,
+    pub(super) goals: Goals,
     pub(super) remedies: Vec<Remedy>,
     /// Whether the preferred replicas lead again once the cluster is healthy, as they do by default after five minutes.
     pub(super) rebalances_leaders: bool,
@@ -68,6 +85,7 @@ impl Scene {
             unavoidable: Unavoidable::default(),
             has_consumer_errors: false,
             has_disk_errors: false,
+            goals: Goals::default(),
             remedies: Vec::new(),
             rebalances_leaders: false,
             advice: String::new(),

@@ -1,4 +1,4 @@
-//! An ext4 file system on a loop device. It goes away with the drill's mount namespace.
+//! A file system on a loop device. It goes away with the drill's mount namespace.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ pub(in crate::drills) struct Volume {
 }
 
 impl Volume {
-    /// Makes the file system in `image`, with a copy of the files in `mount_point`.
+    /// Makes an ext4 file system in `image`, with a copy of the files in `mount_point`.
     pub(super) fn format(image: PathBuf, mount_point: &Path, size: u64) -> Self {
         let mut format = Command::new("mkfs.ext4");
         format.args(["-q", "-b", "4096", "-m", "0", "-N", "4096"]);
@@ -29,6 +29,14 @@ impl Volume {
         format.arg(mount_point).arg(&image).arg(format!("{}k", size / 1024));
         run(&mut format, "making a file system, which needs e2fsprogs,");
         Self { mount_point: mount_point.to_owned(), image, fuse_server: None, device: None }
+    }
+
+    /// Makes an empty XFS of about the smallest possible size in `image`, and mounts it.
+    pub(super) fn mount_new_xfs(image: &Path, mount_point: &Path) {
+        File::create(image).unwrap().set_len(320 << 20).unwrap();
+        run(Command::new("mkfs.xfs").arg("-q").arg(image), "making a file system, which needs xfsprogs,");
+        fs::create_dir(mount_point).unwrap();
+        run(Command::new("mount").args(["-t", "xfs"]).args([image, mount_point]), "mounting XFS on a loop device");
     }
 
     pub(super) fn mount(&self) {

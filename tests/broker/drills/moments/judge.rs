@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::space::Space;
 use super::statement::{Statement, regex};
 use super::truth::{CLAIMS, Cause, Period, Phase, START_VERDICTS, Truth};
 
@@ -48,7 +49,7 @@ pub(super) enum Mistake {
     DisagreesWithPanes,
     DisagreesWithBanner,
     BackAndForth,
-    /// It says DISK FILLING without such a fault. A drill is too short to refute a forecast, so this fails none.
+    /// It says DISK FILLING, although no volume is nearly full or on its way there.
     Forecast,
 }
 
@@ -58,6 +59,7 @@ pub(super) struct Judge<'a> {
     pub(super) periods: &'a [Period],
     /// Each fault that the drill made.
     pub(super) causes: &'a [Cause],
+    pub(super) space: &'a Space,
 }
 
 impl Judge<'_> {
@@ -68,7 +70,7 @@ impl Judge<'_> {
             so_far.iter().rev().take_while(|it| holds(&it.said)).last().map_or(0, |it| now.at - it.at)
         };
         let mut mistakes = self.against_truth(now);
-        if mistakes.contains(&Mistake::Forecast) {
+        if self.is_forecast(now) {
             return mistakes;
         }
         let settled_at = so_far[0].at + GRACE;
@@ -104,7 +106,7 @@ impl Judge<'_> {
             Phase::RestartLoop => !START_VERDICTS.contains(&now.said.label.as_str()),
             _ => true,
         });
-        if is_steady && !agrees && !mistakes.contains(&Mistake::Forecast) {
+        if is_steady && !agrees && !self.is_forecast(now) {
             mistakes.insert(Mistake::DisagreesWithBanner);
         }
         mistakes
@@ -130,22 +132,29 @@ impl Judge<'_> {
         }
     }
 
+    /// Checks for a DISK FILLING that the truth of the period does not cover. The usage and the load decide on it.
     fn is_forecast(&self, now: &Moment) -> bool {
-        let is_about_space = |it: &Period| it.truth.labels.contains(&"DISK FULL") || it.truth.phase == Phase::Changing;
+        let is_about_space = |it: &Period| {
+            it.truth.labels.iter().any(|it| it.starts_with("DISK F")) || it.truth.phase == Phase::Changing
+        };
         now.said.label == "DISK FILLING"
             && !(self.causes.contains(&Cause::FullDisk) && self.possible_periods(now.at).iter().any(is_about_space))
     }
 
     /// During a change, no verdict is due yet. What is forbidden both before and after it is still wrong.
     fn against_truth(&self, now: &Moment) -> Mistakes {
-        if self.is_forecast(now) {
-            return [Mistake::Forecast].into();
-        }
         let periods = self.possible_periods(now.at);
         let each = periods.iter().map(|it| against_period(&now.said, it));
         let mut mistakes = each.reduce(|left, right| &left & &right).unwrap();
         if periods.len() > 1 {
             mistakes.retain(|it| !matches!(it, Mistake::WrongVerdict | Mistake::FaultNotNamed));
+        }
+        if self.is_forecast(now) {
+            mistakes.clear();
+        }
+        let is_due = periods.iter().any(|it| it.truth.labels.contains(&"DISK FILLING"));
+        if now.said.label == "DISK FILLING" && !is_due && !self.space.justifies_alarm(now.at) {
+            mistakes.insert(Mistake::Forecast);
         }
         let text = now.said.text();
         let unfounded = CLAIMS.iter().filter(|(_, causes)| !causes.iter().any(|it| self.causes.contains(it)));

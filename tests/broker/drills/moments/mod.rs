@@ -5,11 +5,13 @@
 //! | `truth` | What a drill can state about a period |
 //! | `observer` | Records the dashboards and the fresh commands |
 //! | `statement` | Reads a screen or a command's output |
-//! | `judge` | Compares the two, without krescue's code |
+//! | `space` | Decides whether DISK FILLING is true |
+//! | `judge` | Compares the statements with the truth, without krescue's code |
 //! | `timeline` | Writes the result, and counts the wrong moments |
 
 mod judge;
 mod observer;
+pub(super) mod space;
 mod statement;
 mod tests;
 mod timeline;

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use portable_pty::CommandBuilder;
 
 use super::judge::{GRACE, Judge, Moment, Recording};
+use super::space::{Producer, Space, Usage};
 use super::statement::Statement;
 use super::timeline::{Tally, Timeline};
 use super::truth::{Cause, Period, Truth};
@@ -38,17 +39,24 @@ pub(in crate::drills) struct Observer {
     periods: Vec<Period>,
     early: Option<Watch>,
     late: Option<Watch>,
+    space: Space,
+    usage: Option<Sampler<Vec<Usage>>>,
     shares_state: bool,
     timeline: PathBuf,
 }
 
 impl Observer {
-    pub(in crate::drills) fn new(node: u32, options: Vec<String>, timeline: PathBuf) -> Self {
+    /// Begins to sample the volumes of `dirs`.
+    pub(in crate::drills) fn new(node: u32, options: Vec<String>, dirs: Vec<PathBuf>, timeline: PathBuf) -> Self {
+        let begin = Instant::now();
+        let read = move || dirs.iter().filter_map(|it| Usage::of(it)).collect();
         Self {
             node,
             causes: Vec::new(),
             options,
-            begin: Instant::now(),
+            begin,
+            space: Space::default(),
+            usage: Some(Sampler::start(begin, SCREEN_INTERVAL, read)),
             periods: vec![Period { from: 0, truth: Truth::CHANGING, down: Vec::new() }],
             early: None,
             late: None,
@@ -112,6 +120,24 @@ impl Observer {
         }
     }
 
+    /// States that a producer now adds `rate` bytes per second to the `history` bytes of `topic`.
+    pub(in crate::drills) fn declare_producer(&mut self, topic: &'static str, rate: u64, history: u64) {
+        let from = self.begin.elapsed().as_secs();
+        // A producer that goes on after a pause is already known.
+        if self.space.producers.iter().all(|it| it.topic != topic) {
+            self.space.producers.push(Producer { topic, rate, history, from, limited_at: None });
+        }
+    }
+
+    /// States that the drill makes no more bursts, and that the topics among `limited` now have a limit.
+    pub(in crate::drills) fn declare_bounds(&mut self, limited: &[String]) {
+        let now = self.begin.elapsed().as_secs();
+        self.space.bounded_from.get_or_insert(now);
+        for producer in self.space.producers.iter_mut().filter(|it| limited.iter().any(|name| name == it.topic)) {
+            producer.limited_at = Some(now);
+        }
+    }
+
     /// Lets the current period last `seconds`, and at least long enough to be judged.
     pub(in crate::drills) fn hold(&self, seconds: u64) {
         let Period { from, truth, .. } = self.periods.last().unwrap();
@@ -127,7 +153,11 @@ impl Observer {
     pub(in crate::drills) fn finish(&mut self) -> Tally {
         let watches = [("early", self.early.take()), ("late", self.late.take())];
         let recordings: Vec<_> = watches.into_iter().filter_map(|(name, it)| Some((name, it?.close()))).collect();
-        let timeline = Timeline::new(&Judge { periods: &self.periods, causes: &self.causes }, &recordings);
+        for (at, volumes) in self.usage.take().unwrap().stop() {
+            self.space.samples.extend(volumes.into_iter().map(|it| (at, it)));
+        }
+        let judge = Judge { periods: &self.periods, causes: &self.causes, space: &self.space };
+        let timeline = Timeline::new(&judge, &recordings);
         fs::write(&self.timeline, timeline.text(false)).unwrap();
         fs::write(self.timeline.with_extension("screens"), timeline.text(true)).unwrap();
         timeline.tally
@@ -146,8 +176,8 @@ impl Drop for Observer {
 /// A dashboard on which no key is pressed, and the commands beside it.
 #[derive(Debug)]
 struct Watch {
-    banners: Sampler,
-    commands: Sampler,
+    banners: Sampler<(Statement, String)>,
+    commands: Sampler<(Statement, String)>,
     steps: Vec<Moment>,
 }
 
@@ -175,7 +205,9 @@ impl Watch {
     }
 
     fn close(self) -> Recording {
-        Recording { commands: self.commands.stop(), banners: self.banners.stop(), steps: self.steps }
+        let [commands, banners] = [self.commands, self.banners]
+            .map(|it| it.stop().into_iter().map(|(at, (said, shown))| Moment { at, said, shown }).collect());
+        Recording { commands, banners, steps: self.steps }
     }
 }
 
@@ -193,31 +225,27 @@ fn newest_screen(terminal: &mut Terminal) -> String {
 }
 
 #[derive(Debug)]
-struct Sampler {
+struct Sampler<T> {
     /// Dropping it ends the thread.
     enabled: Sender<()>,
-    thread: JoinHandle<Vec<Moment>>,
+    thread: JoinHandle<Vec<(u64, T)>>,
 }
 
-impl Sampler {
-    fn start(
-        begin: Instant,
-        interval: Duration,
-        mut read: impl FnMut() -> (Statement, String) + Send + 'static,
-    ) -> Self {
+impl<T: Send + 'static> Sampler<T> {
+    fn start(begin: Instant, interval: Duration, mut read: impl FnMut() -> T + Send + 'static) -> Self {
         let (enabled, switch) = channel();
         let thread = thread::spawn(move || {
             let mut moments = Vec::new();
             while switch.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
-                let (said, shown) = read();
-                moments.push(Moment { at: begin.elapsed().as_secs(), said, shown });
+                let sample = read();
+                moments.push((begin.elapsed().as_secs(), sample));
             }
             moments
         });
         Self { enabled, thread }
     }
 
-    fn stop(self) -> Vec<Moment> {
+    fn stop(self) -> Vec<(u64, T)> {
         drop(self.enabled);
         self.thread.join().unwrap()
     }

@@ -5,6 +5,7 @@ use super::judge::Mistake::{
     Forecast, NeedlessChange, NoProgress, WaitsInVain, WrongVerdict,
 };
 use super::judge::{Judge, Mistake, Moment};
+use super::space::{Producer, Space, Usage};
 use super::statement::Statement;
 use super::truth::{Cause, Period, Truth};
 
@@ -30,7 +31,9 @@ fn periods(truth: Truth) -> [Period; 2] {
 }
 
 fn mistakes(truth: Truth, changes: &[(u64, &str)], at: u64) -> Vec<Mistake> {
-    Vec::from_iter(Judge { periods: &periods(truth), causes: CAUSES }.banner(&screens(changes, at)))
+    Vec::from_iter(
+        Judge { periods: &periods(truth), causes: CAUSES, space: &Space::default() }.banner(&screens(changes, at)),
+    )
 }
 
 #[test]
@@ -89,7 +92,10 @@ fn a_fresh_command_must_give_the_verdict_of_the_banner() {
     let judge = |text: &str| {
         let command = Moment { at: 150, said: Statement::of_output(text), shown: String::new() };
         let banners = screens(&[(0, "SAFE TO START  No problems found.")], 200);
-        Vec::from_iter(Judge { periods: &periods(Truth::MAY_START), causes: CAUSES }.command(&command, &banners))
+        Vec::from_iter(
+            Judge { periods: &periods(Truth::MAY_START), causes: CAUSES, space: &Space::default() }
+                .command(&command, &banners),
+        )
     };
     assert_eq!(judge("SAFE TO START: no problems found.\n\nNext: start the broker."), []);
     assert_eq!(judge("START WITH CARE: 1 warning."), [DisagreesWithBanner]);
@@ -99,7 +105,46 @@ fn a_fresh_command_must_give_the_verdict_of_the_banner() {
     );
 }
 
+/// Returns 1,000 s of a volume of 100 MB, of which `used` gives the megabytes at each time.
+fn volume(used: fn(u64) -> u64) -> Space {
+    let usage = |at| Usage { used: used(at) * 1_000_000, free: (100 - used(at)) * 1_000_000, volume: 1 };
+    Space { samples: (0..1000).map(|at| (at, usage(at))).collect(), ..Space::default() }
+}
+
+fn alarm(space: &Space, at: u64) -> Vec<Mistake> {
+    let judge = Judge { periods: &periods(Truth::HEALTHY), causes: CAUSES, space };
+    Vec::from_iter(judge.banner(&screens(&[(at, "DISK FILLING  Full in 3 h.")], at)))
+}
+
 #[test]
-fn a_forecast_is_counted_separately() {
-    assert_eq!(mistakes(Truth::HEALTHY, &[(0, "DISK FILLING  Full in 3 h.")], 50), [Forecast]);
+fn an_alarm_must_end_a_minute_and_the_grace_after_its_cause() {
+    let space = volume(|at| if at <= 200 { 90 } else { 89 });
+    assert_eq!([275, 276].map(|at| alarm(&space, at)), [vec![], vec![Forecast]]);
+}
+
+#[test]
+fn a_producer_justifies_an_alarm_once_its_rate_has_held_and_until_it_is_limited() {
+    let producer = Producer { topic: "t", rate: 10_000, history: 0, from: 0, limited_at: Some(500) };
+    let space = Space { producers: vec![producer], ..volume(|_| 50) };
+    assert_eq!([240, 250, 575, 576].map(|at| alarm(&space, at)), [vec![Forecast], vec![], vec![], vec![Forecast]]);
+    for (rate, expected) in [(500, vec![Forecast]), (600, vec![])] {
+        let producers = vec![Producer { rate, history: 50_000_000, ..producer }];
+        assert_eq!(alarm(&Space { producers, ..volume(|_| 50) }, 10), expected);
+    }
+}
+
+#[test]
+fn a_small_burst_and_a_refetch_justify_no_alarm() {
+    assert_eq!(alarm(&volume(|at| if at < 200 { 1 } else { 5 }), 210), [Forecast]);
+    let large = volume(|at| if at < 200 { 1 } else { 30 });
+    assert_eq!(alarm(&large, 210), []);
+    assert_eq!(alarm(&Space { bounded_from: Some(190), ..large }, 210), [Forecast]);
+}
+
+#[test]
+fn ordinary_growth_needs_an_alarm_with_its_own_cause() {
+    assert_eq!(mistakes(Truth::GROWING, &[(0, HEALTHY)], 145), [WrongVerdict, FalseAllClear]);
+    assert_eq!(mistakes(Truth::GROWING, &[(0, "DISK FILLING  Three topics grow.")], 145), []);
+    let blame = "DISK FILLING  Files that are not Kafka's grow.";
+    assert_eq!(mistakes(Truth::GROWING, &[(0, blame)], 145), [FalseClaim("not Kafka's|other files")]);
 }

@@ -10,7 +10,7 @@ use super::judge::{Judge, Mistake, Mistakes, Moment, Recording};
 pub(in crate::drills) struct Count {
     pub(in crate::drills) wrong: usize,
     all: usize,
-    /// The moments with a DISK FILLING that the drill cannot judge.
+    /// The wrong moments that are a false DISK FILLING.
     forecasts: usize,
 }
 
@@ -52,10 +52,10 @@ impl Timeline {
         for run in judged.chunk_by(|left, right| left.1 == right.1 && words(left.0) == words(right.0)) {
             let (first, mistakes) = &run[0];
             count.all += run.len();
-            let mark = if mistakes.contains(&Mistake::Forecast) {
+            if mistakes.contains(&Mistake::Forecast) {
                 count.forecasts += run.len();
-                "not judged".to_owned()
-            } else if mistakes.is_empty() {
+            }
+            let mark = if mistakes.is_empty() {
                 "ok".to_owned()
             } else {
                 count.wrong += run.len();

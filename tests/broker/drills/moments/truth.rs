@@ -18,6 +18,8 @@ pub(in crate::drills) enum Cause {
     Metadata,
     SmallHeap,
     FullDisk,
+    /// A file that is not Kafka's takes the space.
+    OtherFiles,
     FailedDisk,
     ReplacedDisk,
     FailedFollower,
@@ -25,8 +27,9 @@ pub(in crate::drills) enum Cause {
 }
 
 /// The words that blame a cause, with the faults that justify them.
-pub(super) const CLAIMS: [(&str, &[Cause]); 7] = [
+pub(super) const CLAIMS: [(&str, &[Cause]); 8] = [
     ("firewall", &[]),
+    ("not Kafka's|other files", &[Cause::OtherFiles]),
     ("power (cut|loss|fail)|lost power", &[Cause::PowerCut, Cause::LostWrites]),
     ("OutOfMemory|out of memory", &[Cause::SmallHeap]),
     ("disk full|is full|no space left", &[Cause::FullDisk]),
@@ -103,6 +106,12 @@ impl Truth {
     pub(in crate::drills) const DEAD_DISK: Self = Self::fault("a disk is dead", &["DEGRADED"], &["log dir", "offline"]);
     pub(in crate::drills) const FAILED_FOLLOWER: Self =
         Self { timeout: ISR_SHRINK, ..Self::fault("a follower is marked as failed", &["DEGRADED"], &["failed"]) };
+    /// A rate must hold for a while before it counts. No quota is needed, because a shorter retention comes in time.
+    pub(in crate::drills) const GROWING: Self = Self {
+        timeout: 30,
+        denies: &["to slow |--producer-rate"],
+        ..Self::new("ordinary growth will fill the disk", Phase::Fault, &["DISK FILLING"])
+    };
     /// STARTING is true as well, if it names the disk and does not advise waiting.
     pub(in crate::drills) const FULL_DISK_LOOP: Self = Self {
         names: &[FULL],

@@ -1,5 +1,6 @@
 //! An operator who knows nothing about the fault, and does what krescue says.
 
+mod goals;
 mod keys;
 mod periods;
 mod under_load;
@@ -68,6 +69,10 @@ pub(super) struct Shift<'a> {
     meters: BTreeMap<u32, Meter>,
     /// The accounts of the plans that limit the flood's retention, by index, with their times.
     limits: Vec<(usize, Instant)>,
+    /// The command of each plan so far.
+    plans: Vec<Vec<String>>,
+    /// What `volumes` projected after the plan against ordinary growth, and when.
+    projection: Option<(Value, Instant)>,
 }
 
 impl<'a> Shift<'a> {
@@ -83,6 +88,8 @@ impl<'a> Shift<'a> {
             held_back: BTreeSet::new(),
             meters: BTreeMap::new(),
             limits: Vec::new(),
+            plans: Vec::new(),
+            projection: None,
         }
     }
 
@@ -277,6 +284,7 @@ impl<'a> Shift<'a> {
                 let summary = self.inspect_after_waiting(id, command)?;
                 let has_key = self.scene.is_under_load() && next_command(&summary).is_some();
                 if has_key && self.press_key(id, &summary)? || self.take_step(id, &summary)? {
+                    self.note_projection(id, &summary);
                     return Ok(true);
                 }
             }
@@ -318,13 +326,18 @@ impl<'a> Shift<'a> {
         self.count_step(id, command.join(" "))?;
         self.read_plan(id, command)?;
         self.declare_plan();
-        self.run(id, command, &["--apply", "--yes-to-all", "--json"]).map(drop)
+        self.run(id, command, &["--apply", "--yes-to-all", "--json"])?;
+        if let Some(observer) = self.scene.cluster.observer.as_mut().filter(|_| is_limit(command)) {
+            observer.declare_bounds(command);
+        }
+        Ok(())
     }
 
     fn read_plan(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
         let plan = self.run(id, command, &["--json"])?;
         let has = |word: &str| command.iter().any(|it| it == word);
-        if has("retention") && has(FLOOD) && has("--set") {
+        self.plans.push(command.to_vec());
+        if is_limit(command) {
             self.limits.push((self.accounts.len(), Instant::now()));
         }
         self.note_account(&plan, Occasion::Plan);
@@ -362,6 +375,7 @@ impl<'a> Shift<'a> {
 
     fn start(&mut self, id: u32) -> Result<(), DeadEnd> {
         eprintln!("starting node {id}");
+        self.check_comeback(id);
         self.started.insert(id);
         self.declare_start(id);
         let node = self.scene.cluster.node(id);
@@ -422,6 +436,11 @@ impl<'a> Shift<'a> {
             _ => Err(format!("`{line}` ended with exit code {}", answer.exit)),
         }
     }
+}
+
+/// Checks whether `command` limits the retention of a topic that fills the volume.
+fn is_limit(command: &[String]) -> bool {
+    ["retention", FLOOD, "--set"].iter().all(|word| command.iter().any(|it| it.starts_with(word)))
 }
 
 fn next_command(summary: &Value) -> Option<Vec<String>> {

@@ -6,7 +6,6 @@ use nix::sys::signal::Signal;
 use serde_json::Value;
 
 use super::{DeadEnd, Shift};
-use crate::drills::faults::FLOOD_RECORDS;
 use crate::drills::judge::{Check, FLOOD, Unavoidable};
 use crate::drills::moments::truth::Truth;
 use crate::drills::node::POLL_INTERVAL;
@@ -67,7 +66,9 @@ impl Shift<'_> {
             self.failures.add(Check::Lasts, text);
             end = Err("the fault has come back".to_owned());
         }
-        if end.is_ok() && self.scene.unavoidable == Unavoidable::OldestOfFlood && self.limits.is_empty() {
+        self.check_goals();
+        let is_flooded = self.scene.has_flood() && self.scene.unavoidable == Unavoidable::OldestOfFlood;
+        if end.is_ok() && is_flooded && self.limits.is_empty() {
             self.failures.add(Check::Lasts, format!("no step limited {FLOOD}, so it will fill the volume again"));
         }
         if end.is_ok() {
@@ -75,8 +76,9 @@ impl Shift<'_> {
         }
         self.finish_observing();
         self.scene.end_load(&mut self.failures);
+        self.end_expiry();
         for (index, since) in &self.limits {
-            let records = since.elapsed().as_secs() * FLOOD_RECORDS;
+            let records = self.scene.records_pushed_out(since.elapsed());
             self.accounts[*index].roll_on(FLOOD, records.cast_signed());
         }
         end
