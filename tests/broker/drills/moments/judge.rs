@@ -49,7 +49,7 @@ pub(super) enum Mistake {
     DisagreesWithPanes,
     DisagreesWithBanner,
     BackAndForth,
-    /// It says DISK FILLING, although no volume is nearly full or on its way there.
+    /// It says that a disk is filling, although no volume is nearly full or on its way there.
     Forecast,
 }
 
@@ -153,7 +153,8 @@ impl Judge<'_> {
             mistakes.clear();
         }
         let is_due = periods.iter().any(|it| it.truth.labels.contains(&"DISK FILLING"));
-        if now.said.label == "DISK FILLING" && !is_due && !self.space.justifies_alarm(now.at) {
+        let is_alarm = now.said.label == "DISK FILLING" || regex("Also: .* will be full in").is_match(&now.said.reason);
+        if is_alarm && !is_due && !self.space.justifies_alarm(now.at) {
             mistakes.insert(Mistake::Forecast);
         }
         let text = now.said.text();

@@ -139,6 +139,8 @@ fn a_small_burst_and_a_refetch_justify_no_alarm() {
     let large = volume(|at| if at < 200 { 1 } else { 30 });
     assert_eq!(alarm(&large, 210), []);
     assert_eq!(alarm(&Space { bounded_from: Some(190), ..large }, 210), [Forecast]);
+    let aside = "CATCHING UP  1 replica is not in sync yet. Also: data will be full in 5 h.";
+    assert_eq!(mistakes(Truth::CATCHING_UP, &[(100, aside)], 120), [Forecast]);
 }
 
 #[test]
