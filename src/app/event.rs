@@ -207,6 +207,8 @@ pub(crate) enum AppEvent {
     Sampled(HostSample),
     /// What fills each volume, after a walk.
     Pressures(Vec<Pressure>),
+    /// A walk has begun that ends with [`Self::Pressures`].
+    ProjectionBegun,
     HostChanged,
     /// A row was clicked in a summary or a preview, which has no cursor.
     RowClicked {

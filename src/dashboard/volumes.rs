@@ -43,6 +43,7 @@ pub(super) fn read_volumes(
 ) {
     let (context, messages) = (with_current_time(context), messages.clone());
     let failures = Arc::clone(failures);
+    send(&messages, AppEvent::ProjectionBegun);
     std::thread::spawn(move || {
         let host = opened.for_pane(&context);
 
@@ -68,7 +69,7 @@ pub(super) fn read_volumes(
         send_progress(&walk, &messages);
         let dirs = walk.facts.into_iter().map(|facts| facts.dir);
         send(&messages, measure(dirs, with_current_time(&context).now));
-        let pressures = read_pressures(&context, &host, Examine::Always);
+        let pressures = read_pressures(&context, &host, Examine::Once);
         send(&messages, AppEvent::Pressures(pressures));
     });
 }

@@ -42,7 +42,7 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::Absent(Membership::Fenced) => "The process is up, but the cluster sees this broker as down.",
         HealthCause::Absent(_) => "The process is up, but this broker does not answer requests.",
         HealthCause::Stuck(None) => "The replicas here do not catch up.",
-        HealthCause::Awaited => "The broker is running.",
+        HealthCause::Awaited | HealthCause::Projecting => "The broker is running.",
         HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
         HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
         HealthCause::NotListed => "All replicas are in sync, but the cluster does not list this node as a broker.",
@@ -134,6 +134,7 @@ fn details(cause: &HealthCause) -> Vec<String> {
             [cause_text(&worst.1)].into_iter().chain(urgent.as_ref().map(|it| filling_state(&it.0, &it.1))).collect()
         }
         HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
+        HealthCause::Projecting => vec!["Measuring how its volumes grow.".to_owned()],
         HealthCause::Awaited => vec!["Asking the cluster about its replicas.".to_owned()],
         _ => Vec::new(),
     }
@@ -201,7 +202,9 @@ pub(crate) fn cause_step(cause: &HealthCause) -> NextStep {
             "nothing to do. Stopping this broker takes {} offline.",
             plural(*only, "partition", "partitions")
         )),
-        HealthCause::Awaited | HealthCause::InSync { only_here: None, .. } => StepKind::Nothing,
+        HealthCause::Awaited | HealthCause::Projecting | HealthCause::InSync { only_here: None, .. } => {
+            StepKind::Nothing
+        }
     };
     kind.into()
 }

@@ -140,6 +140,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
         check: world.logs.startup_check(),
         startup_losses: boot.map_or(0, Boot::losses),
         dirs: dirs.collect(),
+        is_projecting: state.view.volumes.loads.is_awaited,
         cluster: match health(world) {
             Some(health) => ClusterAnswer::Current(health),
             None => lost.map_or(ClusterAnswer::Awaited, |(_, why)| ClusterAnswer::Unreachable(why)),

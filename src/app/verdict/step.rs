@@ -7,6 +7,7 @@ use crate::check::verdict::StartVerdict;
 use crate::plan::ClusterRequest;
 use crate::plan::preflight::ProblemKind;
 use crate::present::findings::code_name;
+use crate::present::health::cause_step;
 use crate::present::next_step::stop_now;
 use crate::present::startup::last_stop::remedy_then_start;
 use crate::terms::shell;
@@ -26,8 +27,13 @@ pub(super) fn specific(state: &State, general: NextStep) -> NextStep {
         general.kind,
         StepKind::FreeSpace { is_served: false } | StepKind::SeeDamage | StepKind::RepairDisk { is_offline: true }
     );
-    // The samples of the other brokers are newer than the report.
-    advised(state).filter(|it| needs_check && !it.has_code(NextStep::OTHER_REPLICAS)).cloned().unwrap_or(general)
+    // The samples of the other brokers and of the startup are newer than the report.
+    let health = state.shown().logs.report().and_then(|it| it.health.as_ref());
+    let was_starting = health.is_some_and(|it| cause_step(&it.cause).kind == StepKind::FollowStartup);
+    advised(state)
+        .filter(|it| needs_check && !was_starting && !it.has_code(NextStep::OTHER_REPLICAS))
+        .cloned()
+        .unwrap_or(general)
 }
 
 /// Words `step`. A step that leads to a pane has other words while that pane is open.

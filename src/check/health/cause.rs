@@ -132,6 +132,7 @@ pub(crate) enum HealthCause {
     },
     Damaged(DiskDamage),
     Awaited,
+    Projecting,
     Unreachable,
     /// This listed broker does not answer, so the ISR may be old.
     UnconfirmedIsr(i32),
@@ -172,7 +173,7 @@ impl HealthCause {
             | Self::EmergencySetting { .. }
             | Self::Damaged(_) => usual(Label::Degraded),
             Self::CatchingUp { .. } | Self::CatchingUpOnDisk(_) => usual(Label::CatchingUp),
-            Self::Awaited => usual(Label::Checking),
+            Self::Awaited | Self::Projecting => usual(Label::Checking),
             Self::Unreachable | Self::UnconfirmedIsr(_) | Self::HiddenTopics | Self::NotListed => usual(Label::Unknown),
             Self::InSync { .. } => usual(Label::Healthy),
         }

@@ -82,6 +82,8 @@ pub(crate) struct HealthFacts<'a> {
     /// How many data losses Kafka reported in this process's startup.
     pub(crate) startup_losses: u64,
     pub(crate) dirs: Vec<DirSample>,
+    /// Whether the first projection of the volumes is under way.
+    pub(crate) is_projecting: bool,
     pub(crate) cluster: ClusterAnswer<'a>,
     /// Whether only a cluster is known, and no broker on this host.
     pub(crate) is_remote: bool,

@@ -288,7 +288,7 @@ fn damaged(known: Known<'_>) -> Option<HealthCause> {
     known.facts.damage.cloned().or_else(|| DiskDamage::of(known.problems?)).map(HealthCause::Damaged)
 }
 
-/// HEALTHY needs a current and complete answer from the cluster.
+/// HEALTHY needs a current and complete answer from the cluster, and the projection of the volumes.
 fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
     match facts.cluster {
         ClusterAnswer::Awaited => HealthCause::Awaited,
@@ -296,6 +296,7 @@ fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
         ClusterAnswer::Current(it) if let Some(peer) = it.silent_peer => HealthCause::UnconfirmedIsr(peer),
         ClusterAnswer::Current(_) if facts.has_hidden_topics => HealthCause::HiddenTopics,
         ClusterAnswer::Current(it) if !facts.is_remote && it.membership != Membership::Active => HealthCause::NotListed,
+        ClusterAnswer::Current(_) if facts.is_projecting => HealthCause::Projecting,
         ClusterAnswer::Current(it) => HealthCause::InSync {
             partitions: it.sums.partitions,
             only_here: (!facts.is_remote).then_some(it.sums.only_here),

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::{ListedVolume, record_times};
-use super::watch::{has_history, watch, watch_until_decided};
+pub(crate) use super::watch::Examine;
+use super::watch::{has_history, watch};
 use crate::cluster::ConfigSource;
 use crate::engine::LiveStore;
 use crate::host::{Host, TopicSettings};
@@ -17,17 +18,6 @@ use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::volumes::{Cause, NEARLY_FULL, Pressure, Projection, SizeLimits, VolumeLoad};
 use crate::terms::Order;
-
-/// When the volumes of a running broker are sampled.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Examine {
-    /// If one may fill by the times of its files, and while an emergency quota is in effect.
-    IfTight,
-    #[cfg(feature = "tui")]
-    Always,
-    /// Always, and for up to half a minute if a flood may just have begun.
-    UntilDecided,
-}
 
 /// Returns the state of each volume, worst first. It is read once for a host.
 pub(crate) fn pressures(context: &Context, host: &Host) -> Vec<Pressure> {
@@ -57,8 +47,7 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
             let may_wait = starting_process(host).is_err();
             let may_fill = |it: &ListedVolume| it.load.is_served && Projection::of(&it.load).may_fill();
             if may_wait && is_live(context) && (is_wanted || volumes.iter().any(may_fill)) {
-                let sample = if examine == Examine::UntilDecided { watch_until_decided } else { watch };
-                sample(&mut volumes);
+                watch(&mut volumes, examine);
             }
             for volume in &mut volumes {
                 if may_wait && !volume.load.is_served {

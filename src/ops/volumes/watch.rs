@@ -23,6 +23,19 @@ const SEARCH_PAUSE: Duration = Duration::from_secs(20);
 const MAX_FOLDERS: usize = 8;
 const MAX_FOLDER_ENTRIES: usize = 10_000;
 
+/// When the volumes of a running broker are sampled, and for how long.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Examine {
+    /// If one may fill by the times of its files, or an emergency quota is in effect. Without a recent sample, that
+    /// takes 3 seconds.
+    IfTight,
+    /// Once, by a caller that comes back for more.
+    #[cfg(feature = "tui")]
+    Once,
+    /// For 3 seconds, and then while writes that have just begun may be a flood.
+    UntilDecided,
+}
+
 #[derive(Default)]
 struct Watched {
     samples: VolumeSamples,
@@ -42,26 +55,23 @@ pub(super) fn has_history(load: &VolumeLoad) -> bool {
     lock(&SEEN).contains_key(&load.dirs)
 }
 
-/// Samples the served volumes until their rates are known. Without a recent sample, that takes 3 seconds.
-pub(super) fn watch(volumes: &mut [ListedVolume]) {
-    sample_while(volumes, |_, is_current| !is_current);
+fn is_undecided(pressure: &Pressure) -> bool {
+    !pressure.is_soon_full() && pressure.projection.lasts_under_new_writes().is_some_and(|left| left < URGENT_SECONDS)
 }
 
-/// Works like [`watch`], and goes on while writes that have just begun may be a flood.
-pub(super) fn watch_until_decided(volumes: &mut [ListedVolume]) {
-    let is_undecided = |it: Pressure| {
-        !it.is_soon_full() && it.projection.lasts_under_new_writes().is_some_and(|left| left < URGENT_SECONDS)
-    };
-    sample_while(volumes, |load, is_current| !is_current || is_undecided(Pressure::of(load)));
-}
-
-fn sample_while(volumes: &mut [ListedVolume], goes_on: impl Fn(&VolumeLoad, bool) -> bool) {
+/// Samples the served volumes, and adds all that this process has seen of them.
+pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
     let begun = Instant::now();
     loop {
         let mut is_done = true;
         for volume in volumes.iter_mut().filter(|it| it.load.is_served && it.load.replicas.is_some()) {
             let is_current = sample(volume);
-            is_done &= !goes_on(&volume.load, is_current);
+            is_done &= match examine {
+                Examine::IfTight => is_current,
+                #[cfg(feature = "tui")]
+                Examine::Once => true,
+                Examine::UntilDecided => is_current && !is_undecided(&Pressure::of(&volume.load)),
+            };
         }
         if is_done || begun.elapsed() > MAX_WATCH {
             return;

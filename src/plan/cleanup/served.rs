@@ -99,9 +99,10 @@ impl ServedVolume<'_> {
         // The projection has counted what Kafka is already deleting, but not the moves. Topics do not pay for other growth.
         let is_ordinary = self.pressure.fastest().is_none_or(|it| it.cause.topic().is_some());
         let may_fit = self.pressure.is_tight() && is_ordinary && leaving.is_empty();
-        let best = best
-            .filter(|_| missing > 0)
-            .or_else(|| find(&|it| may_fit && it.fit().is_some() && it.request().is_some()));
+        let lowers_segments = |it: &LiveWay| matches!(it.action, LiveStep::Roll { segment_bytes: Some(_), .. });
+        let is_lasting =
+            |it: &LiveWay| lowers_segments(it) && source.is_none() || it.fit().is_some() && it.request().is_some();
+        let best = best.filter(|_| missing > 0).or_else(|| find(&|it| may_fit && is_lasting(it)));
         let rolling = topics.iter().find(|of| {
             let logs = of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS);
             logs.filter_map(|it| freed_by_roll(it, true)).sum::<u64>() >= worth.max(MIB)

@@ -441,3 +441,13 @@ fn the_cluster_is_logged_only_when_it_changes() {
     ];
     assert_eq!(log_lines(&mut session), expected);
 }
+
+#[test]
+fn a_broker_is_not_healthy_before_its_volumes_are_projected() {
+    let mut session = running();
+    session.event(AppEvent::ProjectionBegun);
+    sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
+    assert!(verdict(&session).starts_with("CHECKING"));
+    session.event(AppEvent::Pressures(Vec::new()));
+    assert!(verdict(&session).starts_with("HEALTHY"));
+}

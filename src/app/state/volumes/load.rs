@@ -25,9 +25,20 @@ pub(crate) struct Loads {
     pressures: Vec<Pressure>,
     /// The projections from the used bytes alone, for volumes whose segments are not known.
     provisional: Vec<Pressure>,
+    /// Whether a walk is under way, and no projection of a running broker is known yet.
+    pub(crate) is_awaited: bool,
 }
 
 impl Loads {
+    pub(crate) fn on_walk_begun(&mut self) {
+        self.is_awaited = !self.pressures.iter().any(|it| it.is_served);
+    }
+
+    pub(crate) fn on_walked(&mut self, pressures: &[Pressure]) {
+        self.is_awaited = false;
+        self.on_pressures(pressures);
+    }
+
     /// Takes the projections of a walk or of a check, unless newer ones are known.
     pub(crate) fn on_pressures(&mut self, pressures: &[Pressure]) {
         let time = |all: &[Pressure]| all.iter().map(|it| it.at).max();
@@ -96,9 +107,11 @@ impl Loads {
             let unexpected = free.checked_div(rate).filter(|_| rate / 2 > known.bytes_per_s());
             let times = [unexpected, known.projection.lasts_under_new_writes(), known.forecast.sustained.lasts(free)];
             let pauses = times.into_iter().flatten().filter(|it| *it <= SOON_SECONDS).map(|it| it / RENEWALS);
-            let is_busy = known.incoming > 0 || known.time_left().is_some() || !known.is_served;
+            let is_busy = known.incoming > 0 || known.time_left().is_some();
             pauses.chain(is_busy.then_some(MAX_BUSY_PAUSE)).min()
         };
-        self.used.iter().filter_map(pause).min()
+        // The projections from before a start say nothing about the running broker.
+        let has_started = !self.used.is_empty() && self.pressures.iter().map(|it| it.is_served).max() == Some(false);
+        self.used.iter().filter_map(pause).chain(has_started.then_some(0)).min()
     }
 }
