@@ -83,7 +83,7 @@ fn apply(hash: String) -> AppEffect {
 }
 
 fn in_force(all: Vec<TemporaryChange>) -> AppEvent {
-    AppEvent::ChangesListed(ActiveChanges { all, lasting: Vec::new() })
+    AppEvent::ChangesListed(ActiveChanges { combined: Vec::new(), all, lasting: Vec::new() })
 }
 
 /// Answers the question of the plan on screen.
