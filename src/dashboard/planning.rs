@@ -281,7 +281,7 @@ impl Observer for Progress<'_> {
             if matches!(it.ask, CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_)));
         let warnings = read.warnings.iter().filter(|_| is_by_retention).cloned();
         let too_full = read.missing_after(made);
-        let too_full = too_full.filter_map(|it| still_missing("After this cleanup", it, ""));
+        let too_full = too_full.filter_map(|it| still_missing("After this cleanup", it, "", false));
         let sizes = made.made.plan.partitions().flat_map(|it| &it.findings);
         let sizes = sizes.filter(|it| it.code == crate::log::FindingCode::Volume && !is_by_retention).cloned();
         let why_empty = read.shortfall_text().filter(|_| read.selection.is_empty());

@@ -38,17 +38,17 @@ fn retention_deletes_what_segments_says_for_4_4_0() {
 }
 
 #[test]
-fn a_cleanup_leaves_to_kafka_the_active_segments_alone_3_9_1() {
+fn a_cleanup_deletes_what_kafka_would_3_9_1() {
     cleaned("3.9.1");
 }
 
 #[test]
-fn a_cleanup_leaves_to_kafka_the_active_segments_alone_4_0_2() {
+fn a_cleanup_deletes_what_kafka_would_4_0_2() {
     cleaned("4.0.2");
 }
 
 #[test]
-fn a_cleanup_leaves_to_kafka_the_active_segments_alone_4_4_0() {
+fn a_cleanup_deletes_what_kafka_would_4_4_0() {
     cleaned("4.4.0");
 }
 

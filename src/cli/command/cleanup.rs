@@ -112,7 +112,7 @@ fn write_offer(
     offer.notes.extend(shortfall.take_if(|_| run.json || !cleanup.selection.is_empty()));
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
     let too_full = cleanup.missing_after(made).filter_map(|(need, missing)| {
-        let finding = still_missing("After this cleanup", (need, missing), &program)?;
+        let finding = still_missing("After this cleanup", (need, missing), &program, offer.target > 0)?;
         Some((need.dirs.first()?.as_path(), finding))
     });
     let too_full: Vec<_> = too_full.collect();
@@ -182,21 +182,24 @@ fn file_finding(way: &Way) -> Option<Finding> {
 }
 
 /// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
-/// Then names the settings that keep them from filling in the same way.
+/// It also names the settings that keep them from filling in the same way.
 pub(super) fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
     let Request::Cleanup { request, choices, .. } = &run.request else {
         return Ok(());
     };
     let on = dirs_of_volume(host, request.on.as_deref().filter(|_| choices.volumes.is_empty()))?;
+    let is_for_amount = matches!(request.ask, CleanupAsk::Free(_));
+    for finding in plan.partitions().flat_map(|it| &it.findings).filter(|it| it.code == FindingCode::Volume) {
+        run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
+    }
     let needs = space_needs(host, &host.startup());
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
     for need in needs.iter().filter(|it| it.dirs.iter().any(|dir| on.contains(dir))) {
-        if let Some(it) = still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &program) {
+        if let Some(it) =
+            still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &program, is_for_amount)
+        {
             run.note(&format!("{} {}", it.text, it.next))?;
         }
-    }
-    for finding in plan.partitions().flat_map(|it| &it.findings).filter(|it| it.code == FindingCode::Volume) {
-        run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
     }
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! Puts an empty segment at the end of a log, so that a cleanup can delete the active one.
 //!
 //! The name of the new segment holds the log end offset, so it is durable before the old one is deleted. A full volume
-//! may have no inode for it, and XFS creates no file there. So the old offset index is emptied and renamed, and the time
-//! index gives up its place in the directory. Kafka rebuilds both if it starts before the old segment is deleted.
+//! may have no inode for it, and XFS creates no file there. So the old offset index is emptied and renamed. Kafka
+//! rebuilds it if it starts before the old segment is deleted.
 //!
 //! No producer snapshot is written. At startup, Kafka deletes one at the log start offset without reading it, also after
 //! its own retention has emptied a log.
@@ -18,6 +18,9 @@ use crate::plan::cleanup::FreeableSegment;
 use crate::plan::{Content, Quarantine, Step, StepAction};
 use crate::terms::Offset;
 
+/// A directory that is shorter than this has no block of its own.
+const MIN_BLOCK: u64 = 1024;
+
 /// The roll of one active segment.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Roll {
@@ -26,6 +29,9 @@ pub(super) struct Roll {
     pub(super) end: Offset,
     /// Whether the offset index is a file that no other name leads to.
     owns_index: bool,
+    /// Whether the directory is stored in its inode. XFS then renames without space only after an entry has made room.
+    /// In a larger directory that removal would do harm, because XFS moves the rest into the inode as soon as it fits.
+    is_dir_inline: bool,
 }
 
 impl Roll {
@@ -46,6 +52,7 @@ impl Roll {
         Self {
             base_offset,
             end: end.filter(|it| *it > base_offset).unwrap_or(active.next_offset),
+            is_dir_inline: dir.metadata().is_ok_and(|it| it.len() < MIN_BLOCK),
             owns_index: path(FileKind::Index).symlink_metadata().is_ok_and(|it| it.is_file() && it.nlink() == 1),
         }
     }
@@ -58,8 +65,8 @@ impl Roll {
             let at = files.iter().position(|it| it.name == name)?;
             Some((name, files.remove(at).stat.len))
         };
-        let mut steps =
-            Vec::from_iter(take(FileKind::TimeIndex).map(|(name, len)| step(name, StepAction::Remove { len })));
+        let makes_room = self.is_dir_inline.then(|| take(FileKind::TimeIndex)).flatten();
+        let mut steps = Vec::from_iter(makes_room.map(|(name, len)| step(name, StepAction::Remove { len })));
         match self.owns_index.then(|| take(FileKind::Index)).flatten() {
             Some((name, from)) => {
                 steps.extend((from > 0).then(|| step(name.clone(), StepAction::SetLen { from, to: 0 })));

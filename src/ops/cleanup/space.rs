@@ -99,14 +99,21 @@ pub(crate) fn headroom(dir: &Path) -> u64 {
 
 /// Returns a warning if a volume is `missing` bytes short. `program` is `krescue` with its global options.
 ///
-/// It names no cleanup, because only a trial can show that one would free more.
-pub(crate) fn still_missing(lead: &str, (need, missing): (&SpaceNeed, u64), program: &str) -> Option<Finding> {
+/// After a cleanup that `is_for_amount`, it names the check: only a trial can show that another amount frees more.
+pub(crate) fn still_missing(
+    lead: &str,
+    (need, missing): (&SpaceNeed, u64),
+    program: &str,
+    is_for_amount: bool,
+) -> Option<Finding> {
     let dir = need.dirs.first().filter(|_| missing > 0)?;
     let text = format!("{lead} the volume of {} is still {} short. {}.", dir.display(), bytes(missing), need.text());
-    let next = format!(
-        "Enlarge the volume, or find a way to free more: {program} {}",
-        CommandLine::preflight().build().arguments_text()
-    );
+    let command = if is_for_amount {
+        CommandLine::preflight().build()
+    } else {
+        CommandLine::cleanup().free(missing).on(dir).also("backups,moves,replicas").build()
+    };
+    let next = format!("Enlarge the volume, or find a way to free more: {program} {}", command.arguments_text());
     Some(Finding::new(FindingCode::SpaceStillMissing, Severity::Warning, text).next(next))
 }
 

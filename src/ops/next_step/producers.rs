@@ -34,11 +34,10 @@ async fn restraint(context: &Context, client: &Client, inflow: &Inflow, gain: u6
     let value = |key: &str| values.get(key)?.value.as_deref();
     let number = |key: &str| value(key)?.parse::<u64>().ok();
     // The space of a limit comes back after the next retention check and the delay of the deletion.
-    let delay_ms = retention_check_interval(client).await.zip(number("file.delete.delay.ms"));
-    let is_late = match delay_ms.zip(inflow.lasts(gain)) {
-        Some(((check, deletion), seconds)) => seconds < check.saturating_add(deletion) / 1000,
-        None => inflow.is_short(gain),
-    };
+    let delays = [retention_check_interval(client).await, number("file.delete.delay.ms")];
+    let delay_ms = delays.into_iter().flatten().fold(0, u64::saturating_add);
+    let is_late = inflow.lasts(gain).is_some_and(|seconds| seconds < delay_ms / 1000)
+        || delays.contains(&None) && inflow.is_short(gain);
     if is_late && let Some(quota) = slow_producers(context, client, inflow).await {
         return Restraint::Step(quota.into());
     }

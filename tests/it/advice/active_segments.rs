@@ -78,11 +78,21 @@ fn it_needs_no_inode_and_names_the_segment_size_afterwards() {
 }
 
 #[test]
-fn it_works_on_an_xfs_that_can_create_no_file() {
+fn it_works_on_a_full_xfs_whose_partition_dir_has_a_block() {
+    on_xfs_that_can_create_no_file(":");
+}
+
+#[test]
+fn it_works_on_a_full_xfs_whose_partition_dir_fills_its_inode() {
+    on_xfs_that_can_create_no_file("rm data2/one-segment-0/*.snapshot");
+}
+
+fn on_xfs_that_can_create_no_file(preparation: &str) {
     let Some(broker) = on_file_system("mkfs.xfs", "mkdir") else {
         return;
     };
     let end = end_of(&broker, ONLY_ACTIVE);
+    shell(&broker, preparation);
     shell(
         &broker,
         "fallocate -n -l 40M data2/one-segment-0/*.log; : > disk/filler
@@ -100,7 +110,8 @@ fn segments_names_the_size_for_the_consumer_offsets() {
         return;
     }
     let broker = full_of("__consumer_offsets-1");
-    broker.write("../topics", "__consumer_offsets cleanup.policy=compact segment.bytes=104857600\n");
+    // The recorded broker has tiny segments. This is the default of the topic.
+    broker.write("../topics", "__consumer_offsets cleanup.policy=compact,internal.segment.bytes=104857600\n");
     let finding = broker.run("--topic-config topics segments --json").finding("volume");
     // A tenth of the volume is shared by three partitions.
     let command = finding["next"].as_str().unwrap();
@@ -131,23 +142,23 @@ fn a_plan_that_frees_nothing_begins_with_the_reason_and_does_not_propose_itself(
 fn a_torn_or_half_written_last_batch_does_not_count_for_the_end() {
     for is_short in [true, false] {
         let broker = Broker::sole();
-        let (path, intact) = (broker.file("plain-0", 179, "log"), end_of(&broker, "plain-0"));
+        let checkpoint = "data2/replication-offset-checkpoint";
+        broker.write(checkpoint, broker.read(checkpoint).replace("one-segment 0 391", "one-segment 0 251"));
+        let path = broker.file(ONLY_ACTIVE, 0, "log");
         edit(&path, |bytes| if is_short { bytes.truncate(bytes.len() - 9) } else { *bytes.last_mut().unwrap() ^= 1 });
-        let end = end_of(&broker, "plain-0");
-        assert!(end < intact);
-        cleanup(&broker, &whole(&broker, "plain-0"), &format!("--quarantine none {APPLY}")).exits(0);
-        assert_empty_at(&broker, "plain-0", end);
+        let end = end_of(&broker, ONLY_ACTIVE);
+        assert!((252..391).contains(&end));
+        cleanup(&broker, &whole(&broker, ONLY_ACTIVE), &format!("--quarantine none {APPLY}")).exits(0);
+        assert_empty_at(&broker, ONLY_ACTIVE, end);
     }
 }
 
 #[test]
 fn a_segment_that_ends_before_the_high_watermark_stays() {
     let broker = Broker::sole();
-    let path = broker.file("plain-0", 179, "log");
+    let path = broker.file(ONLY_ACTIVE, 0, "log");
     resize(&path, fs::read(&path).unwrap().len() - 9);
-    let checkpoint = "data1/replication-offset-checkpoint";
-    broker.write(checkpoint, broker.read(checkpoint).replace("plain 0 184", "plain 0 300"));
-    cleanup(&broker, &whole(&broker, "plain-0"), &format!("--quarantine none {APPLY}")).exits(2);
+    cleanup(&broker, &whole(&broker, ONLY_ACTIVE), &format!("--quarantine none {APPLY}")).exits(2);
 }
 
 #[test]

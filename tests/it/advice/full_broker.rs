@@ -14,8 +14,8 @@ use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::run;
 use crate::support::volumes::remount_tmpfs;
 
-/// Returns a broker whose volumes were filled by topic `t`, with a segment of 112 KiB every `seconds`.
-fn flooded(seconds: u64) -> Scripted {
+/// Returns a broker whose volumes were filled by topic `t`, with a segment of 112 KiB every two minutes.
+fn flooded() -> Scripted {
     let cluster = Scripted::start();
     cluster.script().settings = vec![("cleanup.policy", "delete"), ("segment.bytes", "115100")];
     cluster.script().ends = [40_000; 2];
@@ -33,7 +33,7 @@ fn flooded(seconds: u64) -> Scripted {
         }
         for at in 0..40_i64 {
             let path = tree.path(&format!("{dir}/t-{number}")).join(file_name(at * 1000, "log"));
-            set_modified(&path, SystemTime::now() - Duration::from_secs(at.abs_diff(39) * seconds));
+            set_modified(&path, SystemTime::now() - Duration::from_secs(at.abs_diff(39) * 120));
         }
     }
     copy_tree(&tree.path("metadata"), &tree.path("d1/__cluster_metadata-0"));
@@ -77,7 +77,7 @@ fn the_flooding_topic_gets_its_limit_and_then_one_plan_frees_both_volumes() {
     if !inside() {
         return;
     }
-    let cluster = flooded(120);
+    let cluster = flooded();
     let first = verdict(&cluster);
     assert_eq!(first["next_code"], "limit_topic", "{first}");
     cluster.script().settings.push(("retention.bytes", "3000000"));
@@ -89,7 +89,8 @@ fn a_flood_that_is_faster_than_a_limit_gets_a_quota_in_its_place() {
     if !inside() {
         return;
     }
-    let cluster = flooded(2);
+    let cluster = flooded();
+    cluster.script().settings.push(("file.delete.delay.ms", "86400000"));
     let first = verdict(&cluster);
     assert_eq!(first["next_code"], "slow_producers", "{first}");
     follow(&cluster, &first);
@@ -101,7 +102,7 @@ fn no_producer_is_slowed_for_a_file_that_is_not_kafkas() {
     if !inside() {
         return;
     }
-    let cluster = flooded(2);
+    let cluster = flooded();
     let full = cluster.tree.path("d1");
     remount_tmpfs(&cluster.tree.path("d2"), "size=2g");
     remount_tmpfs(&full, "size=40m");
@@ -115,9 +116,9 @@ fn no_partition_is_moved_to_a_volume_that_is_filling() {
     if !inside() {
         return;
     }
-    let cluster = flooded(2);
-    // An hour of the flood takes 200 MiB.
-    for (size, has_move) in [("size=30m", false), ("size=2g", true)] {
+    let cluster = flooded();
+    // The smaller volume has 7 MiB free. The partition takes 5 MiB, and an hour of the flood over 3 MiB.
+    for (size, has_move) in [("size=12m", false), ("size=2g", true)] {
         remount_tmpfs(&cluster.tree.path("d2"), size);
         let listed = cluster.run("cleanup --free 1MiB --on d1 --also moves --lossless --json").out;
         assert_eq!(listed.contains("move:t-0"), has_move, "{listed}");

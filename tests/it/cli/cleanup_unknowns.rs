@@ -109,7 +109,7 @@ fn the_limits_of_the_broker_need_known_and_valid_topic_overrides() {
     tree.write("topics", "Dynamic configs for topic t are:\n");
     let ran = cleanup(&tree.path("."), &with_topics).exits(0);
     assert_eq!(ran.summary()["class"], "B");
-    assert!(!tree.t0(2000, "log").exists() && tree.t0(3000, "log").exists());
+    assert!(!tree.t0(3000, "log").exists() && tree.t0(4000, "log").exists());
 }
 
 #[test]

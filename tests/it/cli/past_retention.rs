@@ -45,15 +45,15 @@ fn applying_deletes_the_planned_segments_and_moves_the_log_start() {
     assert_eq!(ran.summary()["class"], "B");
     let partition = ran.kind("partition").remove(0);
     assert_eq!(partition["verdict"], "delete");
-    assert_eq!(partition["log_start_offset"], 3000);
+    assert_eq!(partition["log_start_offset"], 4000);
     assert_eq!(partition["log_end_offset"], 4000);
     assert_eq!(partition["lost_bytes"], 0);
     assert_eq!(names(&tree).len(), 4);
     cleanup(&tree, &["--json", "--apply", "--yes-to-all"]).exits(0);
-    // The active segment is left to the broker, which rolls it first.
-    assert_eq!(names(&tree), ["00000000000000003000.log"]);
+    // The active segment has expired too, and an empty one keeps the log end offset.
+    assert_eq!(names(&tree), ["00000000000000004000.log"]);
     let starts = std::fs::read_to_string(tree.path("d1/log-start-offset-checkpoint")).unwrap();
-    assert_eq!(starts, "0\n1\nt 0 3000\n");
+    assert_eq!(starts, "0\n1\nt 0 4000\n");
     assert!(tree.path("d1/.kafka_cleanshutdown").exists());
 }
 
@@ -166,9 +166,9 @@ fn undo_restores_segments_from_a_quarantine_and_fails_without_one() {
     let kept = ["--quarantine", "kept"];
     let go = [&NAMED[..], &CLEANUP, &kept, &apply].concat();
     let ran = run(&tree.path("."), &go).exits(0);
-    assert_eq!(names(&tree), ["00000000000000003000.log"]);
+    assert_eq!(names(&tree), ["00000000000000004000.log"]);
     let epochs = std::fs::read(tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap();
-    assert_eq!(epochs, b"0\n1\n3 3000\n");
+    assert_eq!(epochs, b"0\n1\n3 4000\n");
     let hash = ran.summary()["plan"].as_str().unwrap().to_owned();
     run(&tree.path("."), &[&NAMED[..], &["undo", &hash], &apply].concat()).exits(0);
     assert_eq!(contents(&tree.path("d1")), before);

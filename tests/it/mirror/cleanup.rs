@@ -69,7 +69,11 @@ fn expired_records_that_the_mirror_may_lack_are_data_loss() {
     );
     let text = cleanup(&mirror, &["--past-retention", TOPIC]).out;
     assert!(text.contains("secondary may not have copied all deletable records of 1 partition"), "{text}");
-    let freed = cleanup(&mirror, &["--free", "1KiB", "--json"]).exits(3);
+    // The expired active segments of other topics come first.
+    let harmless = cleanup(&mirror, &["--free", "1GiB", "--lossless", "--json"]);
+    assert!(!harmless.kind("partition").iter().any(|it| it["topic"] == TOPIC && it["verdict"] == "delete"));
+    let amount = harmless.summary()["freed_bytes"].as_u64().unwrap() + 1024;
+    let freed = cleanup(&mirror, &["--free", &amount.to_string(), "--json"]).exits(3);
     assert_eq!(freed.summary()["class"], "C");
     freed.finding("not_mirrored");
 }
