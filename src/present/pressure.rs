@@ -95,8 +95,8 @@ pub(crate) fn cause_text(pressure: &Pressure) -> String {
     });
     let fastest = fastest.map(|it| {
         let ((subject, s), rate) = (subject(&it.cause), rate(it.bytes_per_s));
-        if let count @ 2.. = pressure.ordinary_growth().len() {
-            format!("No single topic is the cause: {count} grow faster than retention deletes.")
+        if let count @ 2.. = pressure.growing_topics() {
+            format!("No single topic is the cause: {count} topics are growing.")
         } else if it.cause.is_copy() {
             let end = if pressure.incoming > pressure.space.free { " and will not fit" } else { "" };
             format!("{subject} need{s} {} more{end}.", bytes(pressure.incoming))

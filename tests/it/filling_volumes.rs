@@ -9,7 +9,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::live::scripted::Scripted;
-use crate::support::fixture::set_modified;
+use crate::support::fixture::{set_modified, set_produced};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::{RunOutput, run};
@@ -353,7 +353,7 @@ fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
     let ago = |seconds| SystemTime::from(now - jiff::SignedDuration::from_secs(seconds));
     // At 115,100 bytes in 2 minutes, the free 7 MiB last 2 hours.
     for number in 0..40 {
-        set_modified(&tree.t0(number * 1000, "log"), ago((39 - number) * 120));
+        set_produced(&tree.t0(number * 1000, "log"), ago((39 - number) * 120));
     }
     for file in fs::read_dir(tree.path("d1/u-0")).unwrap() {
         set_modified(&file.unwrap().path(), ago(200_000));

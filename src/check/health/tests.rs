@@ -109,7 +109,7 @@ fn a_full_volume_outranks_an_unchecked_startup_a_fenced_broker_and_an_offline_di
         [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
     {
         let space = SpaceFacts { total: 1 << 40, free, free_root: free, inodes: None, free_inodes: None };
-        let pressure = Some(Pressure::of(&VolumeLoad::new(vec!["/d".into()], space, crate::terms::Timestamp(0))));
+        let pressure = Some(Pressure::of(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
         let dir =
             DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(free), pressure };
         let facts = HealthFacts { phase: ProcessPhase::Launching, check, dirs: vec![dir], ..HealthFacts::default() };

@@ -71,7 +71,7 @@ pub struct CleanupArgs {
         .required(true)
 )]
 pub(in crate::cli) struct CleanupChoiceArgs {
-    /// With --free, free this much on another volume in the same plan; can be repeated
+    /// Also free this much on another volume; can be repeated
     #[arg(
         long,
         value_name = "SIZE:DIR",
@@ -86,13 +86,13 @@ pub(in crate::cli) struct CleanupChoiceArgs {
     /// With --free, delete no valid record, even if that frees less
     #[arg(long, requires = "free")]
     lossless: bool,
-    /// With --free, delete valid records of this topic only, its active segments last
+    /// With --free, take only this topic's records, active segments too
     #[arg(long, value_name = "TOPIC", value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with = "lossless")]
     from_topic: Option<String>,
     /// With --free, delete no valid record of these topics
     #[arg(long, value_name = "TOPIC,..", value_delimiter = ',', value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with = "from_topic")]
     except_topic: Vec<String>,
-    /// With --free on a running broker, shorten these topics too, although they are compacted, internal or kept for ever
+    /// On a running broker, shorten these protected topics too
     #[arg(long, value_name = "TOPIC,..", value_delimiter = ',', value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with_all = ["from_topic", "lossless"])]
     also_topic: Vec<String>,
     /// Select this row of the list that --free prints; can be repeated

@@ -24,6 +24,7 @@ use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::cleanup::{RowName, StaleProof, Way};
 use crate::plan::{Class, RecoveryPlan};
+use crate::present::cleanup::lasting::shared_cost_text;
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 use crate::present::text::bytes;
@@ -108,6 +109,7 @@ fn write_offer(
     let dir = request.on.as_deref().or(first).unwrap_or(Path::new(""));
     let mut offer = cleanup.offer(run.context, host, made, dir);
     cleanup.add_alternatives(run.context, host, &mut offer);
+    offer.notes.extend(shared_cost_text(&cleanup.list(), &offer.lines));
     let mut shortfall = cleanup.shortfall_text();
     offer.notes.extend(shortfall.take_if(|_| run.json || !cleanup.selection.is_empty()));
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();

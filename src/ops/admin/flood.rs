@@ -9,11 +9,13 @@ use crate::ops::admin::next_step::change_step;
 use crate::plan::AdminRequest;
 use crate::plan::cleanup::Inflow;
 use crate::plan::retention::segment_size::fitting_segment_bytes;
-use crate::present::cleanup::live::kept_remark;
+use crate::plan::volumes::Fit;
+use crate::present::cleanup::live::{fit_action, kept_remark};
 use crate::present::text::bytes;
 
 const SLOW_PRODUCERS: &str = "slow_producers";
 const LIMIT_TOPIC: &str = "limit_topic";
+pub(crate) const MAKE_IT_FIT: &str = "make_it_fit";
 const RETENTION_BYTES: &str = "retention.bytes";
 
 /// Returns the highest rate that the quotas allow any producer, if every producer is known to have one.
@@ -65,4 +67,11 @@ pub(crate) async fn limit_topic(context: &Context, client: &Client, inflow: &Inf
         kept_remark(inflow.seconds_in(limit))
     );
     Some(change_step(context, &action, request, LIMIT_TOPIC))
+}
+
+/// Returns the step that shortens the large topics by the same share, unless the gate refuses it.
+pub(crate) async fn make_it_fit(context: &Context, client: &Client, fit: &Fit) -> Option<NextStep> {
+    let request = fit.request()?;
+    trial(context, client, &request).await?;
+    Some(change_step(context, &fit_action(fit), request, MAKE_IT_FIT))
 }

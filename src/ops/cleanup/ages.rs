@@ -54,8 +54,8 @@ impl CleanupInspection {
             let newest = before.max(self.read_age(&sources, log, index)?);
             let of_log = self.files.logs.get(log).filter(|it| !whole.contains(&it.topic_partition))?;
             let segment = of_log.segments.get(index)?;
-            let risk = self.list().risk(&of_log.topic_partition, segment.next_offset);
-            Some(Reverse((risk, newest, log, index, segment.freed)))
+            let rank = self.list().rank(&of_log.topic_partition, segment.next_offset, newest);
+            Some(Reverse((rank, newest, log, index, segment.freed)))
         };
         let logs = (0..sources.len()).filter(|_| missing > 0);
         let mut next: BinaryHeap<_> = logs.filter_map(|log| rank(log, 0, Timestamp(i64::MIN))).collect();

@@ -25,8 +25,9 @@ const RECENT_MS: i64 = 86_400_000;
 
 /// Returns what will be written to the volume of `dir` after a start.
 pub(crate) fn inflow_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir: &Path) -> Inflow {
-    pressure_on(context, host, dir)
-        .map_or_else(Inflow::default, |it| after_start(&it, needs).among(&pressures(context, host)))
+    pressure_on(context, host, dir).map_or_else(Inflow::default, |it| {
+        Inflow { ordinary: it.ordinary_growth(), ..after_start(&it, needs) }.among(&pressures(context, host))
+    })
 }
 
 fn after_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Inflow {

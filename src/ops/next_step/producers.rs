@@ -6,7 +6,7 @@ use super::{Advisor, Proposal, Situation};
 use crate::client::Client;
 use crate::ops::Context;
 use crate::ops::admin::facts::{retention_check_interval, topic_values};
-use crate::ops::admin::flood::{is_slowed, limit_topic, slow_producers};
+use crate::ops::admin::flood::{is_slowed, limit_topic, make_it_fit, slow_producers};
 use crate::ops::cleanup::{inflow_on, space_needs};
 use crate::plan::preflight::ProblemKind;
 
@@ -85,6 +85,14 @@ impl Advisor<'_> {
             Restraint::Step(step) => Some((*step).into()),
             Restraint::InEffect | Restraint::Unavailable => None,
         }
+    }
+
+    /// Returns the step that ends ordinary growth through the other brokers.
+    pub(super) fn fit_first(&self, inflow: &Inflow) -> Option<Proposal> {
+        let (context, fit) = (&self.context, inflow.ordinary.as_ref()?.fit.as_ref()?);
+        let found =
+            self.host.cluster()?.ask_again(context, |client| async move { make_it_fit(context, &client, fit).await });
+        found?.map(Proposal::from)
     }
 
     /// Puts the producers before `start`, the last step of a stopped broker, if they would soon fill a volume.

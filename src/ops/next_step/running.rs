@@ -10,7 +10,7 @@ use crate::client::Client;
 use crate::host::HostAccess;
 use crate::host::Presence;
 use crate::log::FindingCode;
-use crate::ops::admin::flood::{limit_topic, quota_in_effect, slow_producers};
+use crate::ops::admin::flood::{MAKE_IT_FIT, limit_topic, quota_in_effect, slow_producers};
 use crate::ops::admin::next_step::{change_step, trial};
 use crate::ops::cleanup::{files_request, is_served, live_ways, was_cleaned_up, way_command};
 use crate::ops::cluster::connection::{live_client, runtime};
@@ -26,8 +26,6 @@ use crate::present::cleanup::{live, size};
 use crate::present::findings::code_name;
 use crate::present::text::{bytes, sentence};
 use crate::terms::CommandLine;
-
-const MAKE_IT_FIT: &str = "make_it_fit";
 
 impl Advisor<'_> {
     /// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.

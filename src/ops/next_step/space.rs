@@ -152,6 +152,12 @@ impl Advisor<'_> {
         {
             return ControlFlow::Break(step);
         }
+        if more > 0
+            && loses
+            && let Some(step) = self.fit_first(&freeing.inflow)
+        {
+            return ControlFlow::Break(step);
+        }
         if loses && let Some(question) = self.ask_about_topic(dir, read, needed, more) {
             return ControlFlow::Break(question);
         }
@@ -297,7 +303,13 @@ fn action(plan: &RecoveryPlan, volumes: &[&Freeing]) -> String {
         _ if emptied > 0 => {
             format!("by deleting records{of}, which empties {}", plural(emptied, "partition", "partitions"))
         }
-        _ if selections().any(Selection::deletes_records) => format!("by deleting the oldest records{of}"),
+        _ if selections().any(Selection::deletes_records) => {
+            let is_shared = of.is_empty() && volumes.iter().any(|it| it.inflow.ordinary.is_some());
+            format!(
+                "by deleting the oldest records{}",
+                if is_shared { ", the same share of each large topic" } else { &of }
+            )
+        }
         0 if selections().any(|it| it.also().contains(&Also::Replicas)) => {
             "by dropping replicas that Kafka fetches again".to_owned()
         }

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::load::ListedVolume;
-use crate::client::{Client, OffsetSpec};
+use crate::client::{Client, ConfigResource, OffsetSpec, Recipient};
 use crate::cluster::MetadataImage;
 use crate::host::Host;
-use crate::ops::admin::facts::topic_values;
+
 use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::{Context, clock};
-use crate::plan::volumes::{Cause, Replication, SizeLimits, Trace};
+use crate::plan::volumes::{Cause, Replication, Trace};
 use crate::terms::{Timestamp, TopicPartition};
 
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -20,19 +20,19 @@ const CATCH_UP_WINDOWS: [i64; 3] = [120, 60, 15];
 const OUTAGE_WINDOWS: [i64; 4] = [3_600, 300, 60, 15];
 /// A search by time reads from the leader's disk, so only this many replicas of a volume are asked about.
 const MAX_REPLICAS: usize = 200;
-const MAX_TOPICS: usize = 20;
+const LIMITS: [&str; 4] = ["retention.ms", "retention.bytes", "segment.bytes", "segment.ms"];
 
 /// The size of a leader's log at each window's start and now, without what it has deleted.
 type LeaderSizes = BTreeMap<TopicPartition, Vec<(Timestamp, u64)>>;
 type ByLeader = BTreeMap<i32, Vec<TopicPartition>>;
 
-/// Marks the replicas of the served volumes that are in sync, and those that are catching up.
-pub(super) fn add_replication(volumes: &mut [ListedVolume], image: &MetadataImage, broker: i32) {
-    let served = volumes.iter_mut().filter(|it| it.load.is_served);
-    for (partition, replica) in served.flat_map(ListedVolume::replicas).filter(|it| it.1.cause != Cause::Move) {
+/// Marks the replicas that are in sync, and those that are catching up.
+pub(super) fn add_replication(volume: &mut ListedVolume, image: &MetadataImage, broker: i32) {
+    let is_served = volume.load.is_served;
+    for (partition, replica) in volume.replicas().filter(|it| it.1.cause != Cause::Move) {
         replica.replication = match image.partition(partition) {
             Some(known) if known.isr.contains(&broker) => Replication::InSync,
-            Some(known) if known.leader.is_some() => Replication::CatchingUp,
+            Some(known) if is_served && known.leader.is_some() => Replication::CatchingUp,
             _ => Replication::Unknown,
         };
     }
@@ -74,12 +74,7 @@ pub(super) fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: 
 pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Host) {
     let busiest: BTreeSet<_> = volume.load.busiest().iter().take(MAX_REPLICAS).map(|it| it.path.clone()).collect();
     let Some(cluster) = busiest.first().and_then(|_| host.cluster()) else { return };
-    let mut topics: Vec<String> = Vec::new();
-    for topic in volume.load.busiest().iter().filter_map(|it| it.cause.topic()) {
-        if topics.len() < MAX_TOPICS && topics.iter().all(|it| it != topic) {
-            topics.push(topic.to_owned());
-        }
-    }
+    let topics: BTreeSet<_> = volume.replicas().map(|it| ConfigResource::Topic(it.0.topic.clone())).collect();
     let mut wanted = ByLeader::new();
     for (partition, _) in volume.replicas().filter(|it| busiest.contains(&it.1.path)) {
         if let Some(copy) = cluster.leaders.get(partition) {
@@ -89,9 +84,7 @@ pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Ho
     let answer = cluster.ask_again(context, |client| async move {
         let (mut sizes, mut settings) = (LeaderSizes::new(), BTreeMap::new());
         let requests = async {
-            for topic in topics {
-                settings.extend(topic_values(&client, &topic).await.ok().map(|values| (topic, values)));
-            }
+            settings = client.configs(Recipient::Any, &Vec::from_iter(topics), &LIMITS).await.unwrap_or_default();
             read_sizes(&client, &wanted, &OUTAGE_WINDOWS, &mut sizes).await;
         };
         // Without an answer, the last writes and the metadata on this host count.
@@ -105,16 +98,14 @@ pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Ho
             sizes.iter().any(|(at, size)| *at > stop && sizes.last().is_some_and(|now| now.1 > *size))
         };
         replica.leader = sizes.get(partition).filter(has_grown).map(|it| Trace::of_sizes(it));
-        let number = |key: &str| settings.get(&partition.topic)?.get(key)?.value.as_deref()?.parse::<i64>().ok();
-        let limit = |key: &str, old: Option<u64>| number(key).map_or(old, |it| u64::try_from(it).ok());
-        if let Some(old) = replica.limits.as_mut().filter(|it| it.deletes && !it.is_tiered) {
-            let segment_bytes = limit("segment.bytes", None).unwrap_or(old.segment_bytes);
-            *old = SizeLimits {
-                ms: limit("retention.ms", old.ms),
-                bytes: limit("retention.bytes", old.bytes),
-                segment_bytes,
-                ..*old
-            };
+        let values = settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|it| it.as_ref().ok());
+        // A negative value is no limit.
+        let [ms, bytes, segment_bytes, segment_ms] =
+            LIMITS.map(|key| values?.get(key)?.value.as_deref()?.parse::<i64>().ok().map(u64::try_from));
+        if let Some(limits) = replica.limits.as_mut().filter(|it| it.deletes && !it.is_tiered) {
+            (limits.ms, limits.bytes) = (ms.map_or(limits.ms, Result::ok), bytes.map_or(limits.bytes, Result::ok));
+            limits.segment_bytes = segment_bytes.and_then(Result::ok).unwrap_or(limits.segment_bytes);
+            limits.segment_ms = segment_ms.and_then(Result::ok).unwrap_or(limits.segment_ms);
         }
     }
 }

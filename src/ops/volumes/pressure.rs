@@ -41,7 +41,9 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
             let topics = host.current_topics();
             add_limits(&mut volumes, host, topics);
             if let Some((image, broker)) = topics.image.as_ref().zip(host.node_id()) {
-                add_replication(&mut volumes, image, broker);
+                for volume in &mut volumes {
+                    add_replication(volume, image, broker);
+                }
             }
             // A startup may have to be stopped at once, so its verdict waits for no sample and no leader.
             let may_wait = starting_process(host).is_err();

@@ -18,8 +18,8 @@ const URGENT_SECONDS: u64 = 600;
 const MAX_WATCH: Duration = Duration::from_secs(35);
 /// A file is being written if it changed in the last this many ms.
 const WRITING_MS: i64 = 60_000;
-/// A search for growing files can cost 50,000 `stat` calls, so two are at least this far apart.
-const SEARCH_PAUSE: Duration = Duration::from_secs(20);
+/// A search for growing files can cost 50,000 `stat` calls, so the next one waits this many times as long as it took.
+const PAUSE_PER_SEARCH: u32 = 100;
 const MAX_FOLDERS: usize = 8;
 const MAX_FOLDER_ENTRIES: usize = 10_000;
 
@@ -39,7 +39,7 @@ pub(crate) enum Examine {
 #[derive(Default)]
 struct Watched {
     samples: VolumeSamples,
-    searched_at: Option<Instant>,
+    next_search: Option<Instant>,
 }
 
 /// What this process has seen of each volume, by its log dirs. The dashboard's threads open hosts of their own, and
@@ -86,10 +86,11 @@ fn sample(volume: &mut ListedVolume) -> bool {
     let mut watched = lock(&watched);
     let mut dirs: BTreeSet<PathBuf> = watched.samples.folders().map(Path::to_owned).collect();
     if watched.samples.has_unnamed_growth(volume.load.space.free)
-        && watched.searched_at.is_none_or(|at| at.elapsed() >= SEARCH_PAUSE)
+        && watched.next_search.is_none_or(|at| at <= Instant::now())
     {
+        let begun = Instant::now();
         dirs.extend(written_folders(&volume.load.dirs));
-        watched.searched_at = Some(Instant::now());
+        watched.next_search = Some(begun + begun.elapsed() * PAUSE_PER_SEARCH);
     }
     let now = clock::now();
     volume.refresh(now);

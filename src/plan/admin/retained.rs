@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::plan::volumes::is_proved_by;
+
 /// How far back a topic's records reach.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "by", content = "ms", rename_all = "snake_case")]
@@ -28,8 +30,7 @@ pub(crate) struct Retained {
 impl Retained {
     /// Checks whether the estimates look ahead too far for their history.
     pub(crate) fn is_rough(&self) -> bool {
-        const MAX_FACTOR: u64 = 20;
-        matches!(self.after, TimeKept::TimeLimit(ms) | TimeKept::SizeLimit(ms) if self.history_ms.is_some_and(|it| it < ms / MAX_FACTOR))
+        matches!(self.after, TimeKept::TimeLimit(ms) | TimeKept::SizeLimit(ms) if self.history_ms.is_some_and(|it| !is_proved_by(it, ms)))
     }
 }
 

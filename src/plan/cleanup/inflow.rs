@@ -1,6 +1,6 @@
 //! Turns the growth of a volume into decisions: how much to free, from which topic, and how long that lasts.
 
-use crate::plan::volumes::{Cause, Curve, Pressure};
+use crate::plan::volumes::{Cause, Curve, OrdinaryGrowth, Pressure};
 use crate::plan::{AdminRequest, QuotaLimit};
 
 /// A cleanup makes room for this many seconds of growth.
@@ -27,6 +27,8 @@ pub(crate) struct Inflow {
     pub(crate) least_share: Option<u64>,
     /// The topics that fill the volume together, internal ones too.
     pub(crate) growers: Vec<String>,
+    /// It is known only for a volume that a cleanup frees.
+    pub(crate) ordinary: Option<OrdinaryGrowth>,
 }
 
 /// The topic that fills a volume.
@@ -51,6 +53,7 @@ impl Inflow {
             curve: pressure.forecast.sustained.clone(),
             growers: pressure.growers(),
             least_share: None,
+            ordinary: None,
             flood: pressure.flood().map(|(topic, share)| Flood {
                 topic: topic.to_owned(),
                 bytes: share.bytes,
@@ -182,6 +185,7 @@ mod tests {
             curve: Curve::steady(128 * MIB),
             growers: Vec::new(),
             least_share: None,
+            ordinary: None,
             flood: Some(Flood {
                 topic: "bulk".to_owned(),
                 bytes: 800 * GIB,

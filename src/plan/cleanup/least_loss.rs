@@ -116,6 +116,13 @@ impl Candidates<'_> {
         }
     }
 
+    /// Returns the place of those records in the order of deletion, if the `newest` of them is from this time. After
+    /// ordinary growth, the large topics first lose the same share. Otherwise the risk decides, and then the age.
+    pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> (u64, RecordRisk) {
+        let cut = self.others.inflow.ordinary.as_ref().and_then(|it| it.cut(&partition.topic, newest));
+        (cut.unwrap_or(u64::MAX), self.risk(partition, end))
+    }
+
     /// Finds the rows with these names.
     ///
     /// # Errors
@@ -361,7 +368,7 @@ impl<'a> Selector<'a> {
         }
     }
 
-    /// Takes segments of valid records one at a time, by risk and then by age. Only a prefix of a log can be deleted, so
+    /// Takes segments of valid records one at a time, by rank and then by age. Only a prefix of a log can be deleted, so
     /// a segment ranks by the newest timestamp in it or before it.
     fn fill_with_records(&mut self, choices: &Choices) {
         if self.is_done() {
@@ -375,8 +382,8 @@ impl<'a> Selector<'a> {
             let mut newest = Timestamp(i64::MIN);
             for (index, segment) in self.all.closed(log).iter().enumerate() {
                 newest = newest.max(segment.largest_timestamp);
-                let risk = self.all.risk(&log.topic_partition, segment.next_offset);
-                order.push((risk, newest, at, index));
+                let rank = self.all.rank(&log.topic_partition, segment.next_offset, newest);
+                order.push((rank, newest, at, index));
             }
         }
         order.sort_unstable();

@@ -95,6 +95,15 @@ impl LiveWays {
     }
 }
 
+impl Fit {
+    /// Returns the request that sets its limits, if it has any.
+    pub(crate) fn request(&self) -> Option<ChangeRequest> {
+        let limit = |seconds: u64| vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
+        let topics: Vec<_> = self.shortened().map(|(topic, seconds)| (topic.name.clone(), limit(seconds))).collect();
+        (!topics.is_empty()).then(|| ChangeRequest::topic_configs(topics))
+    }
+}
+
 impl LiveWay {
     /// Returns its request to the cluster. Files have none, because a cleanup deletes them.
     pub(crate) fn request(&self) -> Option<ChangeRequest> {
@@ -105,12 +114,7 @@ impl LiveWay {
         };
         let request = match self.action.clone() {
             LiveStep::Files(_) => return None,
-            LiveStep::Fit(fit) => {
-                let limit = |seconds: u64| vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
-                let topics: Vec<_> =
-                    fit.shortened().map(|(topic, seconds)| (topic.name.clone(), limit(seconds))).collect();
-                return (!topics.is_empty()).then(|| ChangeRequest::topic_configs(topics));
-            }
+            LiveStep::Fit(fit) => return fit.request(),
             LiveStep::Balance { broker, .. } => AdminRequest::Balance { broker, tolerance: DEFAULT_TOLERANCE },
             LiveStep::Move { partition, broker, to } => {
                 AdminRequest::Move { partition, broker, to: Some(to.display().to_string()) }

@@ -101,7 +101,7 @@ impl ServedVolume<'_> {
         let may_fit = self.pressure.is_tight() && is_ordinary && leaving.is_empty();
         let lowers_segments = |it: &LiveWay| matches!(it.action, LiveStep::Roll { segment_bytes: Some(_), .. });
         let is_lasting =
-            |it: &LiveWay| lowers_segments(it) && source.is_none() || it.fit().is_some() && it.request().is_some();
+            |it: &LiveWay| lowers_segments(it) && source.is_none() || it.fit().is_some_and(|it| it.is_proportionate);
         let best = best.filter(|_| missing > 0).or_else(|| find(&|it| may_fit && is_lasting(it)));
         let rolling = topics.iter().find(|of| {
             let logs = of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS);

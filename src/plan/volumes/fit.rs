@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use super::rate::Reach;
 use super::source::Source;
-use super::trace::{DAY, HOUR, float, whole};
-use super::{Cause, Change, Projection};
+use super::trace::{DAY, HOUR, age, float, whole};
+use super::{Cause, Change, Pressure, Projection};
 use crate::plan::retention::WhatIf;
-use crate::terms::Order;
+use crate::terms::{Order, Timestamp};
 
 /// The volume should level off at this usage, in percent, or else at the second.
 pub(crate) const GOAL_PERCENT: u64 = 80;
@@ -17,6 +17,8 @@ const FALLBACK_PERCENT: u64 = 87;
 const LARGE_DIVISOR: u64 = 20;
 /// The topics keep at least this share of their bytes. Otherwise they are not what fills the volume.
 const MIN_KEPT: f64 = 0.25;
+/// They pay without being asked only if they hold one part in this many of the used space.
+const CAUSE_DIVISOR: u64 = 3;
 const MIN_SHARE: f64 = 0.000_1;
 /// A new limit is at least ten of one of these units, in seconds.
 const UNITS: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
@@ -43,6 +45,8 @@ pub(crate) struct FitTopic {
     pub(crate) is_chosen: bool,
     pub(crate) protection: Option<Protection>,
     bytes: u64,
+    /// The age of its oldest record in seconds.
+    age: u64,
     /// The size at which it levels off.
     level: u64,
 }
@@ -56,6 +60,43 @@ pub(crate) struct Fit {
     pub(crate) percent: u64,
     /// The size of a volume that needs no change.
     pub(crate) needed_size: u64,
+    /// Whether the operator chose the shortened topics, or they hold enough of the volume to be its problem.
+    pub(crate) is_proportionate: bool,
+}
+
+/// The topics that have filled a volume together, and share the cost of a cleanup.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OrdinaryGrowth {
+    pub(crate) at: Timestamp,
+    /// The seconds of records that each has.
+    pub(crate) kept: BTreeMap<String, u64>,
+    /// The limits that end the growth, unless the topics have them already.
+    pub(crate) fit: Option<Fit>,
+}
+
+impl OrdinaryGrowth {
+    /// Returns by how many thousandths `topic` is shortened if it loses its records until `time`, or `None` if that is
+    /// not its part.
+    pub(crate) fn cut(&self, topic: &str, time: Timestamp) -> Option<u64> {
+        let left = age(time, self.at) / float(*self.kept.get(topic)?).max(1.0);
+        (left >= MIN_KEPT).then(|| whole((1.0 - left) * 1000.0))
+    }
+}
+
+impl Pressure {
+    /// Returns the topics that share the cost, if the volume is tight and nothing else is the cause.
+    pub(crate) fn ordinary_growth(&self) -> Option<OrdinaryGrowth> {
+        if !self.is_tight() || self.bytes_per_s() == 0 || self.flood().is_some() || !self.growers().is_empty() {
+            return None;
+        }
+        let mut topics = self.projection.large_topics(&TopicChoices::new());
+        topics.retain(|it| it.is_chosen);
+        (topics.iter().map(|it| it.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| OrdinaryGrowth {
+            at: self.at,
+            kept: topics.into_iter().map(|it| (it.name, it.before.min(it.age))).collect(),
+            fit: self.projection.fit(&TopicChoices::new(), None).filter(|it| it.is_proportionate),
+        })
+    }
 }
 
 impl Fit {
@@ -95,7 +136,7 @@ impl Projection {
             whole(float(self.used) + curve.peak(from, from + (2.0 * float(longest)).max(HOUR)))
         };
         let part = |percent: u64| self.capacity / 100 * percent;
-        let mut fit = Fit { topics, percent: 0, needed_size: 0 };
+        let mut fit = Fit { topics, percent: 0, needed_size: 0, is_proportionate: false };
         let unchanged = Some(peak(&fit)).filter(|it| *it > part(GOAL_PERCENT))?;
         fit.needed_size = unchanged / GOAL_PERCENT * 100;
         let mut tried = fit.clone();
@@ -122,6 +163,7 @@ impl Projection {
             }
         }
         fit.shorten_to(enough);
+        fit.is_proportionate = !choices.is_empty() || bytes >= self.used / CAUSE_DIVISOR;
         fit.percent = peak(&fit).div_ceil(part(1).max(1));
         Some(fit)
     }
@@ -157,6 +199,7 @@ impl FitTopic {
             is_chosen: choices.get(name).copied().unwrap_or(protection.is_none()),
             protection,
             bytes: whole(source.bytes()),
+            age: whole(source.age()),
             level: whole(source.bytes().max(source.rate.sustained() * float(before))),
         })
     }

@@ -24,11 +24,12 @@ pub(crate) use curve::Curve;
 pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, VolumeFacts, Written,
 };
-pub(crate) use fit::{Fit, FitTopic, GOAL_PERCENT, Protection, TopicChoices};
+pub(crate) use fit::{Fit, FitTopic, GOAL_PERCENT, OrdinaryGrowth, Protection, TopicChoices};
 pub(crate) use forecast::{Forecast, Outlook};
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
 pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
 pub(crate) use projection::{Change, Projection};
+pub(crate) use rate::is_proved_by;
 pub(crate) use replica_load::{MIN_WRITING_MS, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
 pub use report::{VolumeReport, VolumeRow};
 pub(crate) use samples::{FolderSample, VolumeSamples};

@@ -186,18 +186,21 @@ impl Pressure {
         Some(unbounded.filter(|_| matches!(first.cause, Cause::Topic(_))).unwrap_or(first))
     }
 
-    /// Returns the topics that fill the volume together, if no single one is the cause.
-    pub(crate) fn ordinary_growth(&self) -> Vec<&Share> {
+    /// Counts the topics that use up the free space together, if no single one is the cause.
+    pub(crate) fn growing_topics(&self) -> usize {
         let first = self.fastest().filter(|it| matches!(it.cause, Cause::Topic(_)) && self.flood().is_none());
         let least = first.map_or(u64::MAX, |it| it.until_full / MIN_FLOOD_DIVISOR);
-        self.shares.iter().filter(|it| matches!(it.cause, Cause::Topic(_)) && it.until_full > least).collect()
+        self.shares.iter().filter(|it| matches!(it.cause, Cause::Topic(_)) && it.until_full > least).count()
     }
 
-    /// Returns the topics that have filled the volume, fastest first. Each has grown much, and they hold a quarter of the
+    /// Returns the topics that have filled the volume, fastest first. Each has doubled in a day, and they hold a quarter of the
     /// used space each, or half of it together.
     pub(crate) fn growers(&self) -> Vec<String> {
         let used = self.space.used();
-        let grown = self.shares.iter().filter(|it| it.growth().min(it.bytes) > self.space.total / MIN_FLOOD_DIVISOR);
+        let grown = self
+            .shares
+            .iter()
+            .filter(|it| it.growth().min(it.bytes) > (self.space.total / MIN_FLOOD_DIVISOR).max(it.bytes / 2));
         let is_joint = grown.clone().map(|it| it.bytes).sum::<u64>() > used / 2;
         grown.filter(|it| is_joint || it.bytes > used / 4).filter_map(|it| Some(it.cause.topic()?.to_owned())).collect()
     }

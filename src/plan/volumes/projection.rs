@@ -13,6 +13,8 @@ use crate::plan::retention::WhatIf;
 const RETURN_DELAY: f64 = 60.0;
 /// The seconds between the points of a curve that comes close to the size of its volume.
 const FINE_STEP: f64 = 300.0;
+/// Writes are new for this many seconds.
+const NEW_WRITES: f64 = 36.0;
 /// A level is judged over at most this many seconds.
 const MAX_VIEW: f64 = 120.0 * DAY;
 /// A source with less than this share of the writes and of the data does not decide how far that is.
@@ -41,6 +43,8 @@ pub(crate) struct Projection {
     /// The size without the blocks that are reserved for root.
     pub(super) capacity: u64,
     returning: u64,
+    /// The rate of the writes that have just begun, whether or not they count yet.
+    new_rate: u64,
 }
 
 // No rate or age is NaN.
@@ -68,6 +72,9 @@ impl Projection {
         let (rest, files): (Vec<_>, Vec<_>) = load.others.iter().partition(|it| it.0 == Cause::Unexplained);
         let files: Vec<_> = files.iter().map(|it| Source::new(it.0.clone(), Rate::of(&it.1, MIN_PAUSE))).collect();
         let named: f64 = files.iter().map(|it| it.rate.bytes_per_s).sum();
+        let unexplained = rest.first().map(|it| Rate::of(&it.1, MIN_PAUSE));
+        let new_rate =
+            whole(sources.iter().map(|it| &it.rate).chain(&unexplained).map(|it| it.newer_than(NEW_WRITES)).sum());
         // The rest includes the named files, so only one of the two counts.
         match rest.first().map(|it| Rate::persistent(&it.1)).filter(|it| it.bytes_per_s > 2.0 * named) {
             Some(rate) => sources.push(Source::new(Cause::Unexplained, rate)),
@@ -75,7 +82,7 @@ impl Projection {
         }
         let used = load.space.used();
         let returning = load.replicas().map(|it| it.returning).sum();
-        Self { sources, used, capacity: used.saturating_add(load.space.free), returning }
+        Self { sources, used, capacity: used.saturating_add(load.space.free), returning, new_rate }
     }
 
     /// Returns the future of the volume after `change`.
@@ -122,8 +129,7 @@ impl Projection {
 
     /// Returns how long the free space would last under the writes that began in the last half minute.
     pub(crate) fn lasts_under_new_writes(&self) -> Option<u64> {
-        let rate = self.sources.iter().map(|it| it.rate.newer_than(1.2 * MIN_PAUSE)).sum();
-        (self.capacity - self.used).checked_div(whole(rate))
+        (self.capacity - self.used).checked_div(self.new_rate)
     }
 
     /// Returns the longest time from reaching a limit to the removal of a file, in seconds.

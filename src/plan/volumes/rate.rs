@@ -9,11 +9,11 @@
 
 use std::ops::Range;
 
-use super::trace::{DAY, HOUR, MIN_PERIOD, Point, Trace};
+use super::trace::{DAY, HOUR, MIN_PERIOD, Point, Trace, float};
 use crate::terms::Order;
 
 /// A rate is extended over this many times as long as it has held.
-pub(super) const LOOK_AHEAD: f64 = 20.0;
+const LOOK_AHEAD: f64 = 20.0;
 /// Writes that were slower for fewer seconds than this have not ended.
 pub(super) const MIN_PAUSE: f64 = 30.0;
 /// A long pause is usual if there were this many like it.
@@ -25,6 +25,11 @@ const MIN_UNEXPLAINED: f64 = 25.0;
 const MIN_RISES: usize = 3;
 /// In a daily cycle, the current rate is that of this many seconds.
 const CURRENT_WINDOW: f64 = 600.0;
+
+/// Checks whether a history is long enough to look this far `ahead`. Both have the same unit.
+pub(crate) fn is_proved_by(history: u64, ahead: u64) -> bool {
+    float(history) * LOOK_AHEAD >= float(ahead)
+}
 
 /// How long the current rates are assumed to go on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

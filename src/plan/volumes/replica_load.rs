@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
-use super::{Cause, SegmentTimes, SpaceFacts};
+use super::{Cause, NEARLY_FULL, SegmentTimes, SpaceFacts};
 use crate::terms::{Order, Timestamp};
 
 /// Files that were all written within this many ms, as by a restore, show no rate.
@@ -120,9 +120,11 @@ impl VolumeLoad {
 
     /// Dates the busiest replicas by their records. `read` takes a replica and the base offset of one of its segments.
     pub(crate) fn date_by_records(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
-        let mut originals = 0;
+        let (mut originals, has_filled_up) = (0, !self.is_served && self.space.used_percent() >= NEARLY_FULL);
         for replica in self.busiest().into_iter().filter(|it| !it.is_copying()).take(MAX_DATED) {
-            originals = if replica.date_by_records(&read) == Some(true) { 0 } else { originals + 1 };
+            // A producer can write old records too, as a mirror does. Only a replica that is in sync can show that.
+            let is_produced = replica.replication == Replication::InSync && (has_filled_up || replica.keeps_its_rate());
+            originals = if replica.date_by_records(&read, is_produced) == Some(true) { 0 } else { originals + 1 };
             if originals == MAX_ORIGINALS {
                 break;
             }
@@ -225,20 +227,23 @@ impl ReplicaLoad {
         if trace.span() - trace.idle() < least { Trace::new([]) } else { trace }
     }
 
-    /// Checks whether it was seen to grow, while in sync, about as fast as the times of its files say. Then its old
-    /// records come from a producer, such as a mirror.
-    fn is_produced(&self) -> bool {
+    /// Checks whether it was seen to grow about as fast as the times of its files say.
+    fn keeps_its_rate(&self) -> bool {
         let (Some(first), Some(last)) = (self.samples.first(), self.samples.last()) else {
             return false;
         };
         let (trace, seen) = (self.trace(last.written_at), age(first.written_at, last.written_at));
         let whole = trace.rate(0.0..trace.span()).max(trace.rate(0.0..trace.span().min(MAX_LAG)));
-        self.replication == Replication::InSync && trace.rate(0.0..seen) > whole / 2.0
+        trace.rate(0.0..seen) > whole / 2.0
     }
 
     /// Finds when its first segment began, and gives copied segments the times of their records. Returns whether it
     /// has such segments.
-    fn date_by_records(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) -> Option<bool> {
+    fn date_by_records(
+        &mut self,
+        read: &impl Fn(&Self, i64) -> Option<RecordTimes>,
+        is_produced: bool,
+    ) -> Option<bool> {
         let (first, closed) = (*self.segments.first()?, self.segments.len() - 1);
         let head = read(self, first.base_offset)?;
         let newest = |index: usize| {
@@ -248,7 +253,7 @@ impl ReplicaLoad {
         };
         let tail = closed.checked_sub(1).and_then(newest);
         let tail_lag = tail.and_then(|(index, at)| Some(age(at, self.segments.get(index)?.written_at)));
-        let lag = match head.newest.filter(|_| closed > 0) {
+        let lag = match head.newest {
             Some(newest) => age(newest, first.written_at),
             None => self.begun.map_or(0.0, |begun| age(head.oldest, begun)),
         };
@@ -265,7 +270,7 @@ impl ReplicaLoad {
             self.is_blocked |= is_ahead && self.is_overdue(self.written_at()?);
             return Some(false);
         }
-        if self.is_produced() && (is_late || closed == 0) {
+        if is_produced && (is_late || closed == 0) {
             return Some(false);
         }
         let earlier = (0..closed.saturating_sub(1)).step_by(closed.div_ceil(PROBES).max(1));
@@ -273,12 +278,12 @@ impl ReplicaLoad {
         for (&(from, start), &(to, end)) in known.iter().zip(known.iter().skip(1).chain(known.last())) {
             // Segments that came after the copy have their own times.
             let is_original = self.segments.get(from).is_some_and(|it| age(start, it.written_at) < MIN_PERIOD);
+            if is_original && !is_late {
+                continue;
+            }
             let step = end.0.saturating_sub(start.0) / i64::try_from(to - from).unwrap_or(1).max(1);
-            let keeps_times = is_original && !is_late;
             for (count, segment) in (0..).zip(self.segments.iter_mut().take(to.max(from + 1)).skip(from)) {
-                if !keeps_times {
-                    segment.written_at = segment.written_at.min(Timestamp(start.0.saturating_add(step * count)));
-                }
+                segment.written_at = segment.written_at.min(Timestamp(start.0.saturating_add(step * count)));
             }
         }
         self.begun = begun;

@@ -117,7 +117,7 @@ impl Source {
 
     /// Returns the age of the oldest segment that a size limit of `bytes` keeps of its largest replica.
     pub(super) fn age_of_newest(&self, bytes: u64) -> Option<f64> {
-        let log = self.logs.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes()))?;
+        let log = self.logs.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes())).filter(|it| !it.is_blocked)?;
         log.segments.iter().rfind(|it| it.end <= log.bytes() - float(bytes)).map(|it| it.age)
     }
 
@@ -145,10 +145,14 @@ impl Source {
         };
         let moments: Vec<Moment> = curve.iter().map(|it| moment(it.time)).collect();
         let mut steps = vec![0.0; moments.len()];
-        for log in self.logs.iter().filter(|it| !is_moved(it) && (!it.is_blocked || limits != self.limits)) {
+        for log in self.logs.iter().filter(|it| !is_moved(it)) {
+            let kept = if log.is_blocked { f64::MAX } else { kept };
             let retention = Retention { log, limits, kept, rate: log.share * self.rate.newer_than(f64::MAX) };
             // What is overdue now waits for the next retention check.
             let is_overdue = log.segments.first().is_some_and(|it| retention.is_due(it, &moment(0.0)));
+            if is_overdue && log.is_blocked && limits.bytes == self.limits.bytes {
+                continue;
+            }
             let first = moments.partition_point(|it| it.time <= if is_overdue { delay } else { 0.0 });
             if let Some((moments, steps)) = moments.get(first..).zip(steps.get_mut(first..)) {
                 retention.delete_existing(moments, steps);
@@ -212,7 +216,8 @@ impl Retention<'_> {
         let mut deleted = 0.0;
         for (moment, step) in moments.iter().zip(steps) {
             let cleaned = if limits.is_compacted { moment.checked } else { f64::MIN };
-            let beyond = (log.share * moment.expired.max(cleaned)).max(self.excess(moment) - bytes) - until_roll;
+            let expired = if log.is_blocked { f64::MIN } else { moment.expired };
+            let beyond = (log.share * expired.max(cleaned)).max(self.excess(moment) - bytes) - until_roll;
             if beyond >= 0.0 {
                 let end = active + until_roll + (beyond / size).floor() * size;
                 let end = if limits.is_compacted { end.min(log.share * moment.checked) } else { end };
@@ -263,11 +268,14 @@ fn held_back(trace: &Trace, rate: &Rate, quota: f64) -> Option<Rate> {
     (wanted >= quota / 4.0).then(|| Rate::known(rate.sustained().max(wanted.min(quota))))
 }
 
-/// Without its settings, a topic that has lost its first segments is taken to be at its time limit.
+/// Without its settings, a topic that is being written and has lost its first segments is taken to be at its time limit.
 fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
     replicas.iter().find_map(|it| it.limits).unwrap_or_else(|| {
-        let oldest = replicas.iter().filter(|it| it.is_trimmed()).filter_map(|it| it.segments.first());
-        SizeLimits { ms: oldest.map(|it| whole(age(it.written_at, until) * 1000.0)).max(), ..SizeLimits::NONE }
+        let kept = |it: &&ReplicaLoad| {
+            let oldest = age(it.segments.first()?.written_at, until);
+            (it.is_trimmed() && age(it.written_at()?, until) < oldest / 2.0).then(|| whole(oldest * 1000.0))
+        };
+        SizeLimits { ms: replicas.iter().filter_map(kept).max(), ..SizeLimits::NONE }
     })
 }
 

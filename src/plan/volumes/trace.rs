@@ -140,27 +140,30 @@ impl Trace {
 
     /// Checks whether the `recent` rate is outside of the ups and downs of the day before it, back to `end` at most.
     fn differs(&self, recent: Range<f64>, end: f64) -> bool {
-        let (length, earlier) = (recent.end - recent.start, (end - recent.end).min(DAY));
-        let extremes = |count: u32| {
-            let edge = |slice: u32| recent.end + earlier * f64::from(slice) / f64::from(count);
+        // The change itself is somewhere between two points, so the interval before `recent` has some of both rates.
+        let next = self.0.get(self.0.partition_point(|it| it.age <= recent.end)).map(|it| it.age);
+        let from = next.filter(|age| *age < f64::midpoint(recent.end, end)).unwrap_or(recent.end);
+        let (length, earlier) = (recent.end - recent.start, (end - from).min(DAY));
+        let extremes = |from: f64, count: u32| {
+            let edge = |slice: u32| from + earlier * f64::from(slice) / f64::from(count);
             let rates = (0..count).map(|slice| self.rate(edge(slice)..edge(slice + 1)));
             rates.fold((f64::MAX, 0.0_f64), |(low, high), rate| (low.min(rate), high.max(rate)))
         };
-        let (rate, average) = (self.rate(recent.clone()), self.rate(recent.end..recent.end + earlier));
+        let (rate, average) = (self.rate(recent.clone()), self.rate(recent.end..from + earlier));
         let tolerance = if length < NOISY_PERIOD { 1.0 } else { TOLERANCE };
         if rate.max(average) <= rate.min(average) * (1.0 + tolerance) {
             return false;
         }
-        let (low, high) = extremes(SLICES);
+        let (low, high) = extremes(from, SLICES);
         // Less than a day may be one side of a daily cycle.
         let unseen = if earlier < DAY { high - low } else { 0.0 };
         let equally_long = (1..=SLICES).rfind(|count| f64::from(*count) * length <= earlier).unwrap_or(1);
         // A burst like those before it is part of the usual rate.
-        let starts = self.0.iter().map(|it| it.age).filter(|age| (recent.end..recent.end + earlier).contains(age));
+        let starts = self.0.iter().map(|it| it.age).filter(|age| (from..from + earlier).contains(age));
         let mut bursts = starts.map(|age| self.rate(age..age + length));
         rate > high + unseen.max(high * TOLERANCE) && bursts.all(|burst| rate > burst * (1.0 + TOLERANCE))
             || rate < low - unseen.max(low * TOLERANCE)
-            || rate < extremes(equally_long).0 / 3.0
+            || rate < extremes(recent.end, equally_long).0 / 3.0
     }
 }
 

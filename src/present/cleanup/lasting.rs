@@ -1,11 +1,17 @@
 //! Says how long freed space lasts, and what slows its use.
 
-use crate::plan::cleanup::Inflow;
+use std::collections::BTreeMap;
+
+use super::live::needed_size_text;
+use super::offer::FreeLine;
+use crate::plan::cleanup::{Candidates, DeletionCost, Inflow};
 use crate::present::pressure::rough_duration;
-use crate::present::text::bytes;
+use crate::present::text::{bytes, duration, plural};
 
 /// Recent growth says nothing about a longer time than this, in seconds.
 const MAX_SECONDS: u64 = 86_400;
+/// Up to this many topics are named.
+const MAX_TOPICS: usize = 3;
 
 /// Returns how long the volume lasts once it has gained `freed` bytes: `lasts about 40 min`.
 pub(crate) fn lasts_text(inflow: &Inflow, freed: u64) -> Option<String> {
@@ -31,4 +37,27 @@ pub(crate) fn lasts_sentence(inflow: &Inflow, freed: u64) -> Option<String> {
 pub(crate) fn producers(inflow: &Inflow) -> String {
     let topic = inflow.growing_topic().map(|it| format!(" of topic {it}"));
     format!("the producers{}", topic.unwrap_or_default())
+}
+
+/// Says how much time the topics keep that share the cost of the marked `lines`.
+pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Option<String> {
+    let (growth, mut newest) = (list.others.inflow.ordinary.as_ref()?, BTreeMap::new());
+    let losses = lines.iter().filter(|it| it.cost == DeletionCost::Records);
+    let starts: BTreeMap<_, _> =
+        losses.filter_map(|it| Some((&it.dir_name, it.pieces.get(it.marked.checked_sub(1)?)?.next_offset?))).collect();
+    for log in list.logs.iter().filter(|it| growth.kept.contains_key(&it.topic_partition.topic)) {
+        let start = starts.get(&log.dir_name);
+        for segment in log.segments.iter().take_while(|it| Some(&it.next_offset) <= start) {
+            let known = newest.entry(&log.topic_partition.topic).or_insert(segment.largest_timestamp);
+            *known = segment.largest_timestamp.max(*known);
+        }
+    }
+    let kept = newest.iter().take(MAX_TOPICS).filter_map(|(topic, time)| {
+        let (before, after) = (*growth.kept.get(*topic)?, growth.at.0.abs_diff(time.0) / 1000);
+        Some(format!("{} of {topic} (now {})", duration(after), duration(before.max(after))))
+    });
+    let more = newest.len().checked_sub(MAX_TOPICS).filter(|it| *it > 0);
+    let more = more.map(|it| format!("the same share of {}", plural(it as u64, "more topic", "more topics")));
+    let (list, size) = (kept.chain(more).collect::<Vec<_>>().join(", "), growth.fit.as_ref().map(needed_size_text));
+    (!newest.is_empty()).then(|| format!("This keeps {list}. {}", size.unwrap_or_default()).trim_end().to_owned())
 }

@@ -28,14 +28,7 @@ pub(crate) fn what(way: &LiveWay) -> String {
             let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
             format!("roll the active segments of {topic}{}", size.unwrap_or_default())
         }
-        LiveStep::Fit(fit) => match (fit.shortened().next(), fit.shortened().count()) {
-            (None, _) => "make the volume fit, which needs more of these topics".to_owned(),
-            (Some((topic, seconds)), count) => {
-                let others = plural(count as u64 - 1, "more topic", "more topics");
-                let others = if count > 1 { format!(", and the same share of {others}") } else { String::new() };
-                format!("keep {} of {} instead of {}{others}", kept(seconds), topic.name, kept_before(topic))
-            }
-        },
+        LiveStep::Fit(fit) => fit_text(fit),
         LiveStep::Retention { topic, bytes, kept_s } => {
             format!("limit {topic} to {} per partition{}", text::bytes(*bytes), kept_remark(*kept_s))
         }
@@ -43,6 +36,22 @@ pub(crate) fn what(way: &LiveWay) -> String {
             format!("delete {partition} before offset {}", text::offset(*before))
         }
     }
+}
+
+fn fit_text(fit: &Fit) -> String {
+    let Some((topic, seconds)) = fit.shortened().next() else {
+        return "make the volume fit, which needs more of these topics".to_owned();
+    };
+    let others = match fit.shortened().skip(1).count() as u64 {
+        0 => String::new(),
+        count => format!(", and the same share of {}", plural(count, "more topic", "more topics")),
+    };
+    format!("keep {} of {} instead of {}{others}", kept(seconds), topic.name, kept_before(topic))
+}
+
+/// Returns the action of the next step that makes a volume fit.
+pub(crate) fn fit_action(fit: &Fit) -> String {
+    format!("{} (a volume of {} would avoid that)", fit_text(fit), text::bytes(fit.needed_size))
 }
 
 /// Returns how much time a size limit keeps, in brackets after a space.
@@ -124,7 +133,7 @@ pub(crate) fn risk(way: &LiveWay) -> (&'static str, Class) {
 /// Returns a row as the action of a next step.
 pub(crate) fn action(way: &LiveWay) -> String {
     if let Some(fit) = way.fit() {
-        return format!("{} (a volume of {} would avoid that)", what(way), text::bytes(fit.needed_size));
+        return fit_action(fit);
     }
     let loss = if way.loses_records() { "deletes its oldest records and " } else { "" };
     format!("{}, which {loss}frees {} {}", what(way), frees(way), when(way))

@@ -9,7 +9,7 @@ use super::broker::next_command;
 use super::free_list::{APPLY, free_bytes};
 use crate::live::scripted::Scripted;
 use crate::support::apply::copy_tree;
-use crate::support::fixture::{file_name, set_modified};
+use crate::support::fixture::{file_name, set_produced};
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::run;
 use crate::support::volumes::remount_tmpfs;
@@ -33,7 +33,7 @@ fn flooded() -> Scripted {
         }
         for at in 0..40_i64 {
             let path = tree.path(&format!("{dir}/t-{number}")).join(file_name(at * 1000, "log"));
-            set_modified(&path, SystemTime::now() - Duration::from_secs(at.abs_diff(39) * 120));
+            set_produced(&path, SystemTime::now() - Duration::from_secs(at.abs_diff(39) * 120));
         }
     }
     copy_tree(&tree.path("metadata"), &tree.path("d1/__cluster_metadata-0"));
@@ -128,4 +128,32 @@ fn no_partition_is_moved_to_a_volume_that_is_filling() {
 #[test]
 fn a_volume_cannot_have_two_amounts() {
     Scripted::start().run("cleanup --free 1MiB --on d1 --and-free 2MiB:d1").exits(2);
+}
+
+#[test]
+fn after_ordinary_growth_each_topic_with_a_time_limit_loses_the_same_share() {
+    if !inside() {
+        return;
+    }
+    let cluster = Scripted::start();
+    let (tree, topics) = (&cluster.tree, [("week", 4), ("short", 2), ("archive", 24)]);
+    mount_tmpfs(&tree.path("d1"), "size=16m");
+    tree.add_log_dir("d1", 1);
+    for (topic, hours) in topics {
+        tree.add_partition("d1", &format!("{topic}-0"), 41);
+        for at in 0..=40_i64 {
+            let path = tree.path(&format!("d1/{topic}-0")).join(file_name(at * 1000, "log"));
+            set_produced(&path, SystemTime::now() - Duration::from_hours(at.abs_diff(40) * hours));
+        }
+    }
+    for name in ["recovery-point", "replication"] {
+        tree.write(&format!("d1/{name}-offset-checkpoint"), "0\n3\nweek 0 41000\nshort 0 41000\narchive 0 41000\n");
+    }
+    tree.write("topics", "week retention.ms=604800000\nshort retention.ms=302400000\narchive retention.ms=-1\n");
+    // That is the size of 20 segments.
+    let text = cluster.run("--topic-config topics cleanup --free 2400KiB --on d1 --apply --yes-to-all").exits(0).out;
+    let first =
+        |topic| (0..40).find(|at| tree.path(&format!("d1/{topic}-0")).join(file_name(at * 1000, "log")).exists());
+    assert_eq!(topics.map(|it| first(it.0).unwrap()), [10, 10, 0], "{text}");
+    assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains("5 d 4 h of week (now 6 d 16 h)"), "{text}");
 }

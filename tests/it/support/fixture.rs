@@ -149,6 +149,13 @@ pub(crate) fn set_modified(path: &Path, time: SystemTime) {
     fs::File::open(path).unwrap().set_modified(time).unwrap();
 }
 
+/// Makes a segment of [`Tree::add_partition`] look as if a producer had finished it at `time`, and not a copy.
+pub(crate) fn set_produced(log: &Path, time: SystemTime) {
+    let ms = u64::try_from(time.duration_since(SystemTime::UNIX_EPOCH).unwrap().as_millis()).unwrap();
+    fs::write(log.with_extension("timeindex"), [&ms.to_be_bytes()[..], &999_i32.to_be_bytes()].concat()).unwrap();
+    set_modified(log, time);
+}
+
 /// Returns the parts of a file that are no hole, each with its position. A preallocated index has a hole of 10 MiB.
 pub(crate) fn data_of(path: &Path) -> std::io::Result<Vec<(usize, Vec<u8>)>> {
     let file = fs::File::open(path)?;

@@ -48,9 +48,10 @@ impl Page<'_> {
                         way.fit().map_or_else(|| format!("{}, on {}", when(way), brokers(way)), needed_size_text);
                     body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)]).clickable(target);
                 }
-                LiveRow::Topic(_, topic) => {
+                LiveRow::Topic(index, topic) => {
+                    let chosen = if list.marked.contains(&index) { "[x]" } else { "[·]" };
                     let check = Span::styled(
-                        if topic.is_chosen { "[x]" } else { "[ ]" },
+                        if topic.is_chosen { chosen } else { "[ ]" },
                         if has_focus { theme.selected } else { theme.key },
                     );
                     let name = Span::raw(format!(" {:<20} ", cut_middle(&topic.name, 20)));

@@ -31,6 +31,7 @@ use crate::plan::Class;
 use crate::plan::cleanup::Way;
 use crate::present::cleanup::Note;
 use crate::present::cleanup::backup::obstacle_text;
+use crate::present::cleanup::lasting::shared_cost_text;
 
 use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
@@ -321,6 +322,9 @@ impl Page<'_> {
             spans.push(Span::styled(text, theme.warn));
         }
         pinned.line(spans);
+        if let Some(text) = all.and_then(|it| shared_cost_text(&it.list(), &form.lines)) {
+            pinned.text(text, theme.text);
+        }
         if let Some(missing) = missing {
             pinned.text(format!("{missing}."), theme.warn);
         }

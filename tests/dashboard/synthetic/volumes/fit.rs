@@ -86,7 +86,7 @@ fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
     assert_shows(
         &mut session,
         (80, 24),
-        &["keeps 4 d 18 h instead of 7 days", "A volume of 2.46 TiB", "levels off at 77%"],
+        &["keeps 4 d 18 h instead of 7 days", "A volume of 2.47 TiB", "levels off at 77%"],
     );
     keep("free-space-fit", &mut session);
     for _ in 0..3 {
