@@ -321,7 +321,7 @@ impl<'a> AdminPlanLine<'a> {
             ..LivePlanLine::of(&plan.hash, part, command)
         };
         match &plan.change {
-            AdminChange::Live(live) => Self::Live(line(live, kafka_line)),
+            AdminChange::Live(only) => Self::Live(line(only, kafka_line)),
             AdminChange::Combined(all) => match all.quota() {
                 Some(quota) => Self::Quota { line: line(quota, kafka_line), levels: &all.quotas },
                 None => Self::Topics {

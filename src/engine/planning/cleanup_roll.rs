@@ -23,6 +23,7 @@ const MIN_BLOCK: u64 = 1024;
 
 /// The roll of one active segment.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Roll {
     pub(super) base_offset: Offset,
     /// The log end offset, at which the new segment begins.

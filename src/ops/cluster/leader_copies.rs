@@ -46,9 +46,11 @@ async fn ask(
 ) -> Option<Vec<(TopicPartition, LeaderCopy)>> {
     let partitions: Vec<_> = ends.keys().cloned().collect();
     let offsets = |spec| client.offsets(leader, spec, &partitions);
+    // The sizes come first. If retention deletes in between, the catch-up is then overestimated and not underestimated.
+    let dirs = client.log_dirs_with(leader, Some(&partitions)).await.ok()?.into_iter();
     let starts = offsets(OffsetSpec::LogStart).await.ok()?;
     let local_starts = offsets(OffsetSpec::LocalLogStart).await.ok()?;
-    let dirs = client.log_dirs_with(leader, Some(&partitions)).await.ok()?.into_iter();
+
     let replicas = dirs.flat_map(|it| it.replicas).filter(|it| !it.is_future);
     let copies = replicas.filter_map(|it| {
         let copy = LeaderCopy {

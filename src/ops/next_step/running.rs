@@ -101,7 +101,11 @@ impl Advisor<'_> {
                 let Some(ChangeRequest::Live(request)) = found.change() else { return None };
                 (is_due || trial(context, client, request).await?.live()?.loss.records == Some(0)).then_some(found)
             };
-            let is_calm = ways.best.is_none() && ways.pending == 0;
+            // The limit lowers `segment.bytes` too, so it takes the place of a roll.
+            let rolls_flood = |it: &LiveWay| {
+                matches!(it.action, LiveStep::Roll { segment_bytes: Some(_), .. }) && it.topic() == inflow.topic()
+            };
+            let is_calm = ways.best_way().is_none_or(rolls_flood) && ways.pending == 0;
             let limit = is_calm.then(|| self.ask(limit)).flatten();
             let has_limit = limit.is_some() || ways.best_way().is_some_and(LiveWay::is_limit);
             let quota = needs_quota(&ways, has_limit)

@@ -102,7 +102,8 @@ pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Ho
         // A negative value is no limit.
         let [ms, bytes, segment_bytes, segment_ms] =
             LIMITS.map(|key| values?.get(key)?.value.as_deref()?.parse::<i64>().ok().map(u64::try_from));
-        if let Some(limits) = replica.limits.as_mut().filter(|it| it.deletes && !it.is_tiered) {
+        replica.new_limits = replica.limits.filter(|it| it.deletes && !it.is_tiered);
+        if let Some(limits) = &mut replica.new_limits {
             (limits.ms, limits.bytes) = (ms.map_or(limits.ms, Result::ok), bytes.map_or(limits.bytes, Result::ok));
             limits.segment_bytes = segment_bytes.and_then(Result::ok).unwrap_or(limits.segment_bytes);
             limits.segment_ms = segment_ms.and_then(Result::ok).unwrap_or(limits.segment_ms);

@@ -147,7 +147,7 @@ impl ReplicaDir {
             match name {
                 PartitionFile::Segment { offset, kind: FileKind::Log } => logs.push((offset.0, file)),
                 PartitionFile::Segment { offset, kind: FileKind::Snapshot } => {
-                    starts.push((Some(offset.0), modified(stat)))
+                    starts.push((Some(offset.0), modified(stat)));
                 }
                 PartitionFile::PartitionMetadata => starts.push((None, modified(stat))),
                 _ => {}

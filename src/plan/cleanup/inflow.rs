@@ -7,6 +7,8 @@ use crate::plan::{AdminRequest, QuotaLimit};
 const GOAL_SECONDS: u64 = 3600;
 /// Room for fewer seconds than this leaves no time to remove the cause.
 const SHORT_SECONDS: u64 = 900;
+/// A stopped broker is expected to run this many seconds after its cleanup was planned.
+const REPAIR_SECONDS: u64 = 300;
 /// A size limit leaves one part in this many of the volume free.
 const RESERVE_DIVISOR: u64 = 4;
 /// Quotas and size limits are multiples of this.
@@ -76,7 +78,10 @@ impl Inflow {
 
     /// Returns the bytes to free so that the volume has room for an hour.
     pub(crate) fn wanted(&self) -> u64 {
-        self.curve.shortage(self.free, self.startup, GOAL_SECONDS).min(self.total.saturating_sub(self.free))
+        // The leaders go on while the broker is repaired, and no limit shortens what it then has to fetch.
+        let backlog = self.startup.saturating_add(self.bytes_per_second.saturating_mul(REPAIR_SECONDS));
+        let least = if self.startup > 0 { backlog.saturating_sub(self.free) } else { 0 };
+        self.curve.shortage(self.free, self.startup, GOAL_SECONDS).max(least).min(self.total.saturating_sub(self.free))
     }
 
     /// Returns how much to free if `most` is possible. If even that is short, the hour is one of slowed producers.

@@ -217,7 +217,8 @@ impl Pressure {
         let jumped = self.shares.iter().filter(|it| it.has_jumped).max_by_key(|it| it.until_full);
         let jumped = jumped.filter(|it| self.time_left().is_some() && part(it, |it| it.until_full, 1) > FLOOD_SHARE);
         let grown = self.shares.iter().max_by_key(|it| it.growth()).filter(|it| {
-            let expected = if it.has_jumped { 0.0 } else { part(it, older, least) + DISPROPORTION };
+            let is_new = it.has_jumped || it.last_day > it.bytes / 2;
+            let expected = if is_new { 0.0 } else { part(it, older, least) + DISPROPORTION };
             it.growth() > least && part(it, Share::growth, 1) > FLOOD_SHARE.max(expected)
         });
         // While the flood of a nearly full volume pauses, any small topic can take the rest.

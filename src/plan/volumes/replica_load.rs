@@ -154,6 +154,8 @@ pub(crate) struct ReplicaLoad {
     pub(crate) leader: Option<Trace>,
     /// `None` if the topic's settings are unknown.
     pub(crate) limits: Option<SizeLimits>,
+    /// The limits that the cluster has now, which a stopped broker applies only once it runs.
+    pub(crate) new_limits: Option<SizeLimits>,
     /// Whether retention is known not to delete its oldest segment when that is due.
     pub(crate) is_blocked: bool,
 }
@@ -173,6 +175,7 @@ impl ReplicaLoad {
             incoming: 0,
             leader: None,
             limits: None,
+            new_limits: None,
             is_blocked: false,
         }
     }

@@ -7,7 +7,7 @@ use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, age, float};
 use super::{Cause, SegmentTimes, Trace, VolumeLoad};
 use crate::terms::Timestamp;
 
-/// Two samples that are kept are at least this share of their age apart.
+/// Beyond the recent ones, two samples that are kept are about this share of their age apart.
 const MIN_GAP: f64 = 0.15;
 /// A log that has not changed for this many seconds was idle, and not just between two batches.
 const IDLE: f64 = 10.0;
@@ -127,6 +127,6 @@ fn push<T>(samples: &mut Vec<T>, new: T, time: impl Fn(&T) -> Timestamp) {
     samples.retain(|it| time(it) < now);
     let outdated = samples.iter().skip(1).take_while(|it| age(time(it), now) > DETAILED_SPAN).count();
     samples.drain(..outdated);
-    samples.dedup_by(|later, kept| age(time(kept), time(later)) < MIN_GAP * age(time(later), now));
+    samples.dedup_by(|later, kept| age(time(kept), time(later)) < MIN_GAP * (age(time(later), now) - MAX_RECENT));
     samples.push(new);
 }

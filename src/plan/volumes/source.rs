@@ -79,6 +79,7 @@ impl Source {
         let mut traces: Vec<Trace> = replicas.iter().map(own).collect();
         let limits = limits_of(replicas, until);
         let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
+        let limits = replicas.iter().find_map(|it| it.new_limits).unwrap_or(limits);
         for (trace, replica) in traces.iter_mut().zip(replicas) {
             if let Some(leader) = &replica.leader {
                 trace.clone_from(leader);
@@ -282,7 +283,10 @@ fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
 /// Returns the growth of a replica in the last day. A time limit has deleted at about the rate of its oldest records.
 fn grown(replica: &ReplicaLoad, trace: &Trace, limits: SizeLimits, until: Timestamp) -> f64 {
     let span = trace.span();
-    if replica.is_copying() || limits.bytes.is_some_and(|it| replica.log_bytes() >= it) {
+    // A limit that was just set has not deleted anything yet.
+    let is_at_limit =
+        limits.bytes.is_some_and(|it| replica.log_bytes() >= it) && replica.is_trimmed() && !replica.is_overdue(until);
+    if replica.is_copying() || is_at_limit {
         0.0
     } else if replica.is_trimmed() && limits.ms.is_some_and(|ms| span >= float(ms) / 2000.0) {
         let window = DAY.min(span / 2.0);

@@ -33,7 +33,7 @@ fn flooded() -> Scripted {
         }
         for at in 0..40_i64 {
             let path = tree.path(&format!("{dir}/t-{number}")).join(file_name(at * 1000, "log"));
-            set_produced(&path, SystemTime::now() - Duration::from_secs(at.abs_diff(39) * 120));
+            set_produced(&path, SystemTime::from(jiff::Timestamp::now()) - Duration::from_secs(at.abs_diff(39) * 120));
         }
     }
     copy_tree(&tree.path("metadata"), &tree.path("d1/__cluster_metadata-0"));
@@ -81,6 +81,8 @@ fn the_flooding_topic_gets_its_limit_and_then_one_plan_frees_both_volumes() {
     let first = verdict(&cluster);
     assert_eq!(first["next_code"], "limit_topic", "{first}");
     cluster.script().settings.push(("retention.bytes", "3000000"));
+    let command = next_command(&verdict(&cluster)).unwrap().join(" ");
+    assert!(command.contains("--from-topic t"), "{command}");
     frees_both_volumes(&cluster);
 }
 
@@ -137,13 +139,21 @@ fn after_ordinary_growth_each_topic_with_a_time_limit_loses_the_same_share() {
     }
     let cluster = Scripted::start();
     let (tree, topics) = (&cluster.tree, [("week", 4), ("short", 2), ("archive", 24)]);
+    let id = |hours: u64| krescue::terms::Uuid([u8::try_from(hours).unwrap(); 16]);
+    crate::live::leaders::assign_topics(&cluster, &[1], 1, &topics.map(|it| (it.0, id(it.1))));
+    fs::rename(tree.path("d1/__cluster_metadata-0"), tree.path("metadata")).unwrap();
     mount_tmpfs(&tree.path("d1"), "size=16m");
     tree.add_log_dir("d1", 1);
+    copy_tree(&tree.path("metadata"), &tree.path("d1/__cluster_metadata-0"));
     for (topic, hours) in topics {
         tree.add_partition("d1", &format!("{topic}-0"), 41);
+        tree.write(&format!("d1/{topic}-0/partition.metadata"), format!("version: 0\ntopic_id: {}", id(hours)));
         for at in 0..=40_i64 {
             let path = tree.path(&format!("d1/{topic}-0")).join(file_name(at * 1000, "log"));
-            set_produced(&path, SystemTime::now() - Duration::from_hours(at.abs_diff(40) * hours));
+            set_produced(
+                &path,
+                SystemTime::from(jiff::Timestamp::now()) - Duration::from_hours(at.abs_diff(40) * hours),
+            );
         }
     }
     for name in ["recovery-point", "replication"] {

@@ -54,16 +54,24 @@ pub(crate) fn assign(cluster: &Scripted, isr: &[i32]) {
 
 /// Works like [`assign`], for `count` partitions.
 pub(crate) fn assign_partitions(cluster: &Scripted, isr: &[i32], count: i32) {
-    let id = Uuid::parse(TOPIC_ID).unwrap().0;
+    assign_topics(cluster, isr, count, &[("t", Uuid::parse(TOPIC_ID).unwrap())]);
+}
+
+/// Does the same for each of `topics`.
+pub(crate) fn assign_topics(cluster: &Scripted, isr: &[i32], count: i32, topics: &[(&str, Uuid)]) {
     let ids = |all: &[i32]| list(all.iter().copied().map(int));
     let (replicas, epochs) = (ids(&cluster.script().replicas), [0; 8]);
-    let version = fields![[1, 12, 0], text("metadata.version"), [0, 21]];
-    let topic = fields![[1, 2, 0], text("t"), id];
-    let partition = |number| fields![[1, 3, 0], int(number), id, replicas, ids(isr), [1, 1], int(1), epochs];
+    let mut records = vec![fields![[1, 12, 0], text("metadata.version"), [0, 21]]];
+    for &(name, Uuid(id)) in topics {
+        records.push(fields![[1, 2, 0], text(name), id]);
+        records.extend(
+            (0..count).map(|number| fields![[1, 3, 0], int(number), id, replicas, ids(isr), [1, 1], int(1), epochs]),
+        );
+    }
     let file = "d1/__cluster_metadata-0/00000000000000000000.log";
     cluster.tree.edit(&cluster.tree.path(file), |log| {
-        for (offset, value) in (2..).zip([version, topic].into_iter().chain((0..count).map(partition))) {
-            log.extend(metadata_batch(offset, &value));
+        for (offset, value) in (2..).zip(&records) {
+            log.extend(metadata_batch(offset, value));
         }
     });
 }

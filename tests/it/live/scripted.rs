@@ -299,8 +299,7 @@ impl Script {
             }
             OFFSET_FETCH => {
                 self.ends = self.later_ends.unwrap_or(self.ends);
-                let mut commits = self.commits.iter();
-                let commit = commits.find(|it| body(request).starts_with(&text(it.0)));
+                let commit = self.commits.iter().find(|it| body(request).starts_with(&text(it.0)));
                 let offset = long(commit.unwrap().1);
                 let partition = fields![int(0), offset, int(self.commit_epoch), text(""), short(0)];
                 [of_t(partition), short(0)].concat()
@@ -391,7 +390,7 @@ impl Script {
 
     fn metadata(&self, named: Option<Vec<String>>) -> Vec<u8> {
         let broker = |(id, port)| fields![int(id), text("127.0.0.1"), int(i32::from(port)), [0]];
-        let others = Vec::from_iter(self.several.iter().flat_map(|it| it.topics.keys().cloned()));
+        let others: Vec<_> = self.several.iter().flat_map(|it| it.topics.keys().cloned()).collect();
         let visible = Vec::from_iter(self.may_describe_topics.then(|| "t".to_owned()));
         let topics = named.unwrap_or_else(|| [visible, others.clone()].concat()).into_iter().map(|name| {
             let error = |code| fields![short(code), text(&name), [0; 17], list([]), int(0)];
