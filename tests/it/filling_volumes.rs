@@ -457,3 +457,26 @@ fn refetched_records_are_dated_by_their_own_times() {
         assert_eq!(host.status()["health"], health);
     }
 }
+
+#[test]
+fn a_change_of_the_rate_inside_the_active_segment_is_read_from_its_indexes() {
+    if !inside() {
+        return;
+    }
+    let host = Host::plain();
+    host.log("b/d/bulk-0", 1, 0, 0);
+    // Each second had one batch: of 64 KiB for 10 minutes, and then of 8 KiB for 2 minutes.
+    let (mut offsets, mut times, mut size) = (Vec::new(), Vec::new(), 0_u32);
+    for second in 1..=720_u32 {
+        offsets.extend([second, size].map(u32::to_be_bytes).concat());
+        times.extend([&((NOW - 720 + u64::from(second)) * 1000).to_be_bytes()[..], &second.to_be_bytes()].concat());
+        size += if second > 600 { 8 << 10 } else { 64 << 10 };
+    }
+    let log = host.path("b/d/bulk-0/00000000000000000001.log");
+    for (kind, entries) in [("index", offsets), ("timeindex", times)] {
+        fs::write(log.with_extension(kind), [entries, vec![0; 24_000]].concat()).unwrap();
+    }
+    fs::write(&log, vec![1; size as usize]).unwrap();
+    set_modified(&log, SystemTime::UNIX_EPOCH + Duration::from_secs(NOW));
+    host.assert_prints("status", "Topic bulk grows by 8.00 KiB/s");
+}

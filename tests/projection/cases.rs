@@ -131,3 +131,12 @@ fn the_operator_chooses_the_topics_and_small_ones_do_not_pay_for_all() {
     assert_eq!(shortened(&[("t2", false), ("t5", true)]), "t0 t1 t5");
     assert_eq!(shortened(&[("t0", false), ("t2", false)]), "");
 }
+
+#[test]
+fn topics_that_fill_a_volume_with_active_segments_get_smaller_ones_in_the_same_plan() {
+    let pressure = Observer::new(4.0 * GIB).inspect(&host(&[(1.0, WEEK); 3], 0.5));
+    let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
+    // Six segments fit in a tenth of the volume. Today's 1.5 GiB expire together, so 92% leave 17 hours for them.
+    assert_eq!((fit.segment_bytes, fit.shortened().count()), (Some(64 << 20), 3));
+    assert!(fit.shortened().all(|it| (16.0..=18.0).contains(&(it.1 as f64 / HOUR))), "{fit:?}");
+}

@@ -136,7 +136,12 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays
                 return Ok(());
             }
             let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
-            output::paragraph(out, 4, format!("{risk}. Frees {size} {when}. Affects {brokers}."))?;
+            let effect = if way.deletes_only_later() {
+                "No record here is that old yet".to_owned()
+            } else {
+                format!("Frees {size} {when}")
+            };
+            output::paragraph(out, 4, format!("{risk}. {effect}. Affects {brokers}."))?;
             let command = way_command(context, &list.dir, way);
             writeln!(out, "    {}", output::command(command))
         })?;

@@ -191,17 +191,13 @@ fn is_unfinished(boot: &Boot) -> bool {
     boot.end_if_gone() != BootEnd::Up && (boot.began.is_some() || is_loading || says_so)
 }
 
-/// Returns the last death on a full volume, if a startup died of that or two runs did. A run that the operator ended
-/// early does not hide the ones before it.
+/// Returns the last death on a full volume, unless a later run has lasted. A run that the operator ended early
+/// does not hide the ones before it.
 fn out_of_space_at(boots: &Boots) -> Option<LineTime> {
     const LASTING_RUN_MS: i64 = 60_000;
-    let mut last = None;
     for boot in boots.all().iter().rev() {
         if matches!(end_of_boot(boot, false).0, RunEnd::Error(cause) if CauseKind::of(&cause) == CauseKind::Volume) {
-            if last.is_some() || is_unfinished(boot) {
-                return last.or(boot.ended_at());
-            }
-            last = boot.ended_at();
+            return boot.ended_at();
         }
         if !is_unfinished(boot) && boot.ended_at()?.0 - boot.began?.0 > LASTING_RUN_MS {
             break;

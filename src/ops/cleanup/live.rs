@@ -75,6 +75,13 @@ pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Opt
         return None;
     }
     let dir = on.as_ref().filter(|dir| is_served(host, dir))?;
+    // The plan reports an unknown topic. No row may come before that, because it would not spare the one that was meant.
+    let volumes = pressures(context, host);
+    let is_known =
+        |topic: &String| volumes.iter().flat_map(|it| it.shares.iter()).any(|it| it.cause.topic() == Some(topic));
+    if !choices.topics.keys().all(is_known) {
+        return None;
+    }
     let mut ways = read_ways(context, host, dir, Some(*target), choices).ok()?;
     let by_hand = super::alternatives::without_data_loss(context, host, dir);
     ways.warnings.extend(by_hand.iter().map(|it| format!("{}: {}", capitalized(&it.text), it.next)));

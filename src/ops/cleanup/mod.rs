@@ -23,5 +23,5 @@ pub(crate) use live::{files_request, is_served, live_ways, spares_broker, way_co
 #[cfg(feature = "tui")]
 pub(crate) use planning::{backup_place, reclaimable};
 pub(crate) use planning::{check_real_clock, depends_on_given_time};
-pub(crate) use refill::{inflow_on, refill_problems, was_cleaned_up};
+pub(crate) use refill::{cleaned_up_topics, inflow_on, refill_problems};
 pub(crate) use space::{headroom, offline_problems, space_needs, still_missing};

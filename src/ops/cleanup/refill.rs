@@ -1,5 +1,6 @@
 //! Finds the volumes that the producers would fill again soon after a start or a cleanup.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::space::space_needs;
@@ -75,10 +76,10 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
     filling.filter_map(problem).collect()
 }
 
-/// Checks whether the audit log shows a recent cleanup that took unexpired records of `topic`.
-pub(crate) fn was_cleaned_up(context: &Context, host: &Host, topic: &str) -> bool {
+/// Returns the topics that a recent cleanup took unexpired records of, by the audit log.
+pub(crate) fn cleaned_up_topics(context: &Context, host: &Host) -> BTreeSet<String> {
     let Some(state_dir) = context.settings.state_dir.as_ref().map(|it| &it.value) else {
-        return false;
+        return BTreeSet::new();
     };
     let since = Timestamp(context.now.0.saturating_sub(RECENT_MS)).rfc3339();
     let is_cleanup = |hash: &str| {
@@ -87,15 +88,16 @@ pub(crate) fn was_cleaned_up(context: &Context, host: &Host, topic: &str) -> boo
             it.plan.act == PlanKind::CleanUp && dirs.any(|dir| host.log_dirs.contains(&dir.path))
         })
     };
-    let is_of_topic = |name: &str| DirName::parse(name).partition().is_some_and(|it| it.topic == topic);
     let cluster = host.identity.cluster_id.as_deref();
     let records = read_standing_records(state_dir, cluster).unwrap_or_default();
-    let mut recent = records.iter().filter(|it| it.entry.at >= since);
-    recent.any(|record| {
-        let mut lost = record.loss_account.iter().flat_map(|it| &it.entries);
-        let taken =
-            lost.find(|it| it.cause == Cause::Plan && it.state == RecordState::Valid && is_of_topic(&it.partition));
+    let mut topics = BTreeSet::new();
+    for record in records.iter().filter(|it| it.entry.at >= since) {
+        let is_here = std::cell::LazyCell::new(|| record.entry.plan.as_deref().is_some_and(is_cleanup));
+        let lost = record.loss_account.iter().flat_map(|it| &it.entries);
         // On a running cluster, a cleanup is a lower retention or a deletion of records.
-        taken.is_some_and(|it| it.on_all_replicas || record.entry.plan.as_deref().is_some_and(is_cleanup))
-    })
+        let taken = lost
+            .filter(|it| it.cause == Cause::Plan && it.state == RecordState::Valid && (it.on_all_replicas || *is_here));
+        topics.extend(taken.filter_map(|it| Some(DirName::parse(&it.partition).partition()?.topic.clone())));
+    }
+    topics
 }

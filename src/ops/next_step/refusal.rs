@@ -81,9 +81,13 @@ impl Advisor<'_> {
         }
         let has_chosen_files = chosen.marked().any(|it| it.also().is_none());
         let flood = best.choices.topic.as_ref().filter(|_| choices.topic.is_none());
+        let inflow = &list.others.inflow;
         let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
             let topics = list.logs.get(at).map(|it| &it.topic_partition.topic).zip(flood);
-            cost == DeletionCost::Records && topics.is_some_and(|(topic, flood)| topic != flood)
+            cost == DeletionCost::Records
+                && topics.is_some_and(|(topic, flood)| {
+                    topic != flood && (inflow.topic().is_some() || !inflow.growers.contains(topic))
+                })
         });
         let is_better = !best.choices.also.is_subset(&chosen.also())
             || !best.files.is_empty() && !has_chosen_files

@@ -12,7 +12,7 @@ use crate::host::Presence;
 use crate::log::FindingCode;
 use crate::ops::admin::flood::{MAKE_IT_FIT, limit_topic, quota_in_effect, slow_producers};
 use crate::ops::admin::next_step::{change_step, trial};
-use crate::ops::cleanup::{files_request, is_served, live_ways, was_cleaned_up, way_command};
+use crate::ops::cleanup::{cleaned_up_topics, files_request, is_served, live_ways, way_command};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::repeated_options;
@@ -97,7 +97,7 @@ impl Advisor<'_> {
                 let found = limit_topic(context, client, inflow).await?;
                 let is_due = pressure.is_soon_full()
                     || quota_in_effect(client).await.is_some_and(|quota| inflow.is_held_back_by(quota))
-                    || was_cleaned_up(context, host, inflow.topic()?);
+                    || cleaned_up_topics(context, host).contains(inflow.topic()?);
                 let Some(ChangeRequest::Live(request)) = found.change() else { return None };
                 (is_due || trial(context, client, request).await?.live()?.loss.records == Some(0)).then_some(found)
             };

@@ -9,7 +9,7 @@ use crate::plan::PlanKind;
 use crate::plan::preflight::SpaceNeed;
 use crate::terms::Timestamp;
 
-/// Returns the free bytes that `volume` needs, if it is as full as when startups failed on it.
+/// Returns the free bytes that `volume` needs, if it is as full as when Kafka failed on it.
 pub(crate) fn need_after_failures(host: &Host, volume: &SpaceNeed) -> Option<u64> {
     // The server log is read only for a full volume.
     let needed = unmet_threshold(volume)?;

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use crate::disk::{DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
-use crate::format::time_index;
+
 use crate::host::Host;
 use crate::log::UsageKind;
-use crate::plan::volumes::{Cause, MIN_WRITING_MS, RecordTimes, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad};
+use crate::plan::volumes::{Cause, MIN_WRITING_MS, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// Kafka writes its high watermarks this often by default, in ms.
@@ -194,20 +194,6 @@ fn date_before_repairs(replica: &mut ReplicaLoad, checkpoint: Timestamp) {
     {
         last.written_at = last.written_at.min(stop);
     }
-}
-
-/// Reads the first and the last entry of a time index.
-pub(super) fn record_times(replica: &ReplicaLoad, base_offset: i64) -> Option<RecordTimes> {
-    let path = replica.path.join(format!("{base_offset:020}.timeindex"));
-    let stat = RealStorage.stat(&path).ok().filter(|it| it.kind == EntryKind::File)?;
-    let last = stat.len.checked_sub(time_index::ENTRY_LEN as u64)?;
-    let file = RealStorage.open(&path).ok()?;
-    let read = |position| {
-        let mut entry = [0; time_index::ENTRY_LEN];
-        file.fill(&mut entry, position).ok()?;
-        time_index::decode(&entry).next().map(|it| it.timestamp).filter(|it| it.0 > 0)
-    };
-    Some(RecordTimes { oldest: read(0)?, newest: read(last) })
 }
 
 fn preallocated(stat: &FileStat) -> u64 {

@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod growable;
+mod indexes;
 mod leaders;
 pub(crate) mod load;
 pub(crate) mod pressure;

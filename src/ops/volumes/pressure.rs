@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::indexes::{add_earlier_samples, record_times};
 use super::leaders::{add_catch_ups, add_outage, add_replication};
-use super::load::{ListedVolume, record_times};
+use super::load::ListedVolume;
 pub(crate) use super::watch::Examine;
 use super::watch::{has_history, watch};
 use crate::cluster::ConfigSource;
 use crate::engine::LiveStore;
 use crate::host::{Host, TopicSettings};
+use crate::ops::cleanup::cleaned_up_topics;
 use crate::ops::retention::EffectiveConfig;
 use crate::ops::retention::host_logs::cleaner_log;
 use crate::ops::startup::probe::starting_process;
@@ -51,6 +53,7 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
             if may_wait && is_live(context) && (is_wanted || volumes.iter().any(may_fill)) {
                 watch(&mut volumes, examine);
             }
+            let cleaned_up = std::cell::LazyCell::new(|| cleaned_up_topics(context, host));
             for volume in &mut volumes {
                 if may_wait && !volume.load.is_served {
                     add_outage(volume, context, host);
@@ -58,6 +61,11 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
                     add_catch_ups(volume, context, host, image);
                 }
                 volume.load.date_by_records(record_times);
+                if examine == Examine::UntilDecided || is_short(&volume.load) || Projection::of(&volume.load).may_fill()
+                {
+                    add_earlier_samples(&mut volume.load);
+                    volume.load.cleaned_up.clone_from(&cleaned_up);
+                }
             }
         }
         let mut all: Vec<Pressure> = volumes.iter().map(|it| Pressure::of(&it.load)).collect();

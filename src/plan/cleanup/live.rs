@@ -98,8 +98,13 @@ impl LiveWays {
 impl Fit {
     /// Returns the request that sets its limits, if it has any.
     pub(crate) fn request(&self) -> Option<ChangeRequest> {
-        let limit = |seconds: u64| vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
-        let topics: Vec<_> = self.shortened().map(|(topic, seconds)| (topic.name.clone(), limit(seconds))).collect();
+        let topics = self.shortened().map(|(topic, seconds)| {
+            let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
+            let smaller = self.segment_bytes.filter(|it| *it < topic.segment_bytes);
+            set.extend(smaller.map(|it| ("segment.bytes".to_owned(), it.to_string())));
+            (topic.name.clone(), set)
+        });
+        let topics: Vec<_> = topics.collect();
         (!topics.is_empty()).then(|| ChangeRequest::topic_configs(topics))
     }
 }
@@ -137,7 +142,7 @@ impl LiveWay {
     #[cfg(feature = "tui")]
     pub(crate) fn added_to(&self, mut change: Change) -> Change {
         match &self.action {
-            LiveStep::Fit(fit) => change.limits.extend(fit.change().limits),
+            LiveStep::Fit(fit) => change = fit.change(),
             LiveStep::Retention { topic, bytes, .. } | LiveStep::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
@@ -148,6 +153,11 @@ impl LiveWay {
             }
         }
         change
+    }
+
+    /// Checks whether it is a limit that no record has reached yet.
+    pub(crate) fn deletes_only_later(&self) -> bool {
+        self.fit().is_some() && self.freed == 0
     }
 
     /// Checks whether it also ends the growth.
@@ -189,14 +199,14 @@ impl LiveWay {
 }
 
 /// Returns the size of an active segment that holds most of its log, if Kafka can shrink it once it is closed.
-/// A topic that `fills` the volume gets a limit afterwards.
-pub(super) fn freed_by_roll(log: &RetainedLog, fills: bool) -> Option<u64> {
+/// A topic that `floods` the volume gets a limit afterwards.
+pub(super) fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
     let (active, limits) = (log.facts.segments.last()?, &log.limits);
     let shrinks = if limits.policy.compacts() {
         limits.cleaner_enabled && !limits.cleaner_gave_up
     } else {
         let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
-        limits.deletes() && (fills || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
+        limits.deletes() && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
     };
     (shrinks && active.bytes > log.facts.bytes() / 2).then_some(active.allocated.min(active.freed))
 }

@@ -99,10 +99,9 @@ impl ServedVolume<'_> {
         // The projection has counted what Kafka is already deleting, but not the moves. Topics do not pay for other growth.
         let is_ordinary = self.pressure.fastest().is_none_or(|it| it.cause.topic().is_some());
         let may_fit = self.pressure.is_tight() && is_ordinary && leaving.is_empty();
-        let lowers_segments = |it: &LiveWay| matches!(it.action, LiveStep::Roll { segment_bytes: Some(_), .. });
-        let is_lasting =
-            |it: &LiveWay| lowers_segments(it) && source.is_none() || it.fit().is_some_and(|it| it.is_proportionate);
-        let best = best.filter(|_| missing > 0).or_else(|| find(&|it| may_fit && is_lasting(it)));
+        let best = best
+            .filter(|_| missing > 0)
+            .or_else(|| find(&|it| may_fit && it.fit().is_some_and(|fit| fit.is_proportionate)));
         let rolling = topics.iter().find(|of| {
             let logs = of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS);
             logs.filter_map(|it| freed_by_roll(it, true)).sum::<u64>() >= worth.max(MIB)
@@ -251,8 +250,8 @@ impl ServedVolume<'_> {
         let logs = of.logs.iter().filter(|it| it.limits.segment_ms > ROLL_MS);
         let oversized = oversized_segments(of.logs.iter().copied(), self.pressure.space.total);
         let segment_bytes = oversized.first().map(|it| it.segment_bytes);
-        let fills = floods || segment_bytes.is_some() && self.pressure.is_tight();
-        let freed: u64 = logs.filter_map(|it| freed_by_roll(it, fills)).sum();
+
+        let freed: u64 = logs.filter_map(|it| freed_by_roll(it, floods)).sum();
         let least = (self.pressure.space.total / STEP_DIVISOR).min(amount);
         (freed >= least.max(MIB)).then(|| LiveWay {
             action: LiveStep::Roll { topic: of.name.to_owned(), segment_bytes },

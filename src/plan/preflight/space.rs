@@ -221,7 +221,7 @@ pub(crate) struct SpaceNeed {
     pub(crate) startup: u64,
     /// The bytes that the followers write until they have caught up, as far as their leaders have answered.
     pub(crate) catch_up: u64,
-    /// The bytes that must be free, because startups have failed with less.
+    /// The bytes that must be free, because Kafka has failed with less.
     pub(crate) after_failures: u64,
     /// The least that Kafka's own startup needs.
     minimum: u64,

@@ -8,6 +8,7 @@ use super::source::Source;
 use super::trace::{DAY, HOUR, age, float, whole};
 use super::{Cause, Change, Pressure, Projection};
 use crate::plan::retention::WhatIf;
+use crate::plan::retention::segment_size::fitting_segment_bytes;
 use crate::terms::{Order, Timestamp};
 
 /// The volume should level off at this usage, in percent, or else at the second.
@@ -19,6 +20,10 @@ const LARGE_DIVISOR: u64 = 20;
 const MIN_KEPT: f64 = 0.25;
 /// They pay without being asked only if they hold one part in this many of the used space.
 const CAUSE_DIVISOR: u64 = 3;
+/// Until their current segments have expired, the usage may be this many percent above the goal.
+const OVERSHOOT_PERCENT: u64 = 12;
+/// Their segments are made smaller if one of each partition takes one part in this many of the volume.
+const SEGMENTS_DIVISOR: u64 = 4;
 const MIN_SHARE: f64 = 0.000_1;
 /// A new limit is at least ten of one of these units, in seconds.
 const UNITS: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
@@ -44,6 +49,8 @@ pub(crate) struct FitTopic {
     pub(crate) after: Option<u64>,
     pub(crate) is_chosen: bool,
     pub(crate) protection: Option<Protection>,
+    pub(crate) segment_bytes: u64,
+    partitions: u64,
     bytes: u64,
     /// The age of its oldest record in seconds.
     age: u64,
@@ -56,6 +63,8 @@ pub(crate) struct FitTopic {
 pub(crate) struct Fit {
     /// The largest comes first. None gets a limit if the chosen ones cannot make the volume fit.
     pub(crate) topics: Vec<FitTopic>,
+    /// A lower `segment.bytes` for them, if retention could not act on their segments in time.
+    pub(crate) segment_bytes: Option<u64>,
     /// The usage in percent at which the volume then levels off.
     pub(crate) percent: u64,
     /// The size of a volume that needs no change.
@@ -111,7 +120,7 @@ impl Fit {
             retention_bytes: None,
         };
         let limits = self.shortened().map(|(topic, seconds)| (topic.name.clone(), limit(seconds)));
-        Change { limits: limits.collect(), ..Change::default() }
+        Change { limits: limits.collect(), segment_bytes: self.segment_bytes, ..Change::default() }
     }
 
     fn shorten_to(&mut self, share: f64) {
@@ -128,21 +137,39 @@ impl Projection {
     pub(crate) fn fit(&self, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
         let topics = self.large_topics(choices);
         topics.first()?;
-        let peak = |fit: &Fit| {
+        let level_and_peak = |fit: &Fit| {
             let limit =
                 |it: &FitTopic| it.after.or((it.protection != Some(Protection::KeptForEver)).then_some(it.before));
             let longest = fit.topics.iter().filter_map(limit).max().unwrap_or(whole(DAY));
             let (curve, from) = (self.curve(&fit.change(), Reach::Sustained), self.first_check());
-            whole(float(self.used) + curve.peak(from, from + (2.0 * float(longest)).max(HOUR)))
+            let end = from + (2.0 * float(longest)).max(HOUR);
+            let settled = fit.segment_bytes.and(fit.shortened().map(|it| it.1).max()).map_or(0.0, float);
+            [from + settled, from].map(|start| whole(float(self.used) + curve.peak(start, end)))
         };
         let part = |percent: u64| self.capacity / 100 * percent;
-        let mut fit = Fit { topics, percent: 0, needed_size: 0, is_proportionate: false };
+        let peak = |fit: &Fit| {
+            let [level, peak] = level_and_peak(fit);
+            level.max(peak.saturating_sub(part(OVERSHOOT_PERCENT)))
+        };
+        let mut fit = Fit {
+            segment_bytes: self.smaller_segments(&topics),
+            topics,
+            percent: 0,
+            needed_size: 0,
+            is_proportionate: false,
+        };
         let unchanged = Some(peak(&fit)).filter(|it| *it > part(GOAL_PERCENT))?;
         fit.needed_size = unchanged / GOAL_PERCENT * 100;
         let mut tried = fit.clone();
         tried.shorten_to(MIN_SHARE);
         let bytes: u64 = tried.shortened().map(|it| it.0.bytes).sum();
-        let least = peak(&tried).max(self.used.saturating_sub(whole(float(bytes) * (1.0 - MIN_KEPT))));
+        // On a nearly full volume, the first goal would leave the rolled segments no time to expire.
+        let floor = if fit.segment_bytes.is_some() {
+            self.used.saturating_sub(part(OVERSHOOT_PERCENT - 2)).min(part(FALLBACK_PERCENT))
+        } else {
+            0
+        };
+        let least = peak(&tried).max(floor).max(self.used.saturating_sub(whole(float(bytes) * (1.0 - MIN_KEPT))));
         let for_amount = asked.map(|it| self.used.saturating_sub(it).min(part(GOAL_PERCENT)));
         let mut goals = for_amount.into_iter().chain([GOAL_PERCENT, FALLBACK_PERCENT].map(part));
         let Some(goal) = goals.find(|it| (least..unchanged).contains(it)) else {
@@ -164,8 +191,16 @@ impl Projection {
         }
         fit.shorten_to(enough);
         fit.is_proportionate = !choices.is_empty() || bytes >= self.used / CAUSE_DIVISOR;
-        fit.percent = peak(&fit).div_ceil(part(1).max(1));
+        fit.percent = level_and_peak(&fit)[0].div_ceil(part(1).max(1));
         Some(fit)
+    }
+
+    fn smaller_segments(&self, topics: &[FitTopic]) -> Option<u64> {
+        let chosen = || topics.iter().filter(|it| it.is_chosen);
+        let active: u64 = chosen().map(|it| it.segment_bytes.saturating_mul(it.partitions).min(it.level)).sum();
+        let largest =
+            chosen().map(|it| it.segment_bytes).max().filter(|_| active > self.capacity / SEGMENTS_DIVISOR)?;
+        fitting_segment_bytes(self.capacity, chosen().map(|it| it.partitions).sum(), largest)
     }
 
     fn large_topics(&self, choices: &TopicChoices) -> Vec<FitTopic> {
@@ -198,6 +233,8 @@ impl FitTopic {
             after: None,
             is_chosen: choices.get(name).copied().unwrap_or(protection.is_none()),
             protection,
+            segment_bytes: limits.segment_bytes,
+            partitions: source.partitions(),
             bytes: whole(source.bytes()),
             age: whole(source.age()),
             level: whole(source.bytes().max(source.rate.sustained() * float(before))),

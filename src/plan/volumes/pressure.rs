@@ -193,8 +193,8 @@ impl Pressure {
         self.shares.iter().filter(|it| matches!(it.cause, Cause::Topic(_)) && it.until_full > least).count()
     }
 
-    /// Returns the topics that have filled the volume, fastest first. Each has doubled in a day, and they hold a quarter of the
-    /// used space each, or half of it together.
+    /// Returns the topics that have filled the volume, those that grew most first. Each has doubled in a day, and they
+    /// hold a quarter of the used space each, or half of it together.
     pub(crate) fn growers(&self) -> Vec<String> {
         let used = self.space.used();
         let grown = self
@@ -202,7 +202,9 @@ impl Pressure {
             .iter()
             .filter(|it| it.growth().min(it.bytes) > (self.space.total / MIN_FLOOD_DIVISOR).max(it.bytes / 2));
         let is_joint = grown.clone().map(|it| it.bytes).sum::<u64>() > used / 2;
-        grown.filter(|it| is_joint || it.bytes > used / 4).filter_map(|it| Some(it.cause.topic()?.to_owned())).collect()
+        let mut grown: Vec<_> = grown.filter(|it| is_joint || it.bytes > used / 4).collect();
+        grown.order_by_key(|it| Reverse(it.growth()));
+        grown.iter().filter_map(|it| Some(it.cause.topic()?.to_owned())).collect()
     }
 
     /// Returns the user topic that floods the volume: it has most of the growth, and more than its size explains.

@@ -25,6 +25,8 @@ const MINOR_SHARE: f64 = 0.05;
 pub(crate) struct Change {
     /// The new limits of each topic.
     pub(crate) limits: BTreeMap<String, WhatIf>,
+    /// The highest `segment.bytes` of those topics.
+    pub(crate) segment_bytes: Option<u64>,
     /// The bytes of the oldest records that are deleted now.
     pub(crate) records: u64,
     /// The other bytes that are freed.
@@ -110,7 +112,8 @@ impl Projection {
         let mut curve = Curve::flat(max_step);
         for source in &self.sources {
             let new = source.cause.topic().and_then(|topic| change.limits.get(topic));
-            let limits = new.map_or(source.limits, |it| changed(source.limits, *it));
+            let segment_bytes = source.limits.segment_bytes.min(change.segment_bytes.unwrap_or(u64::MAX));
+            let limits = new.map_or(source.limits, |it| SizeLimits { segment_bytes, ..changed(source.limits, *it) });
             source.add_to(&mut curve.0, limits, reach, change.moved.as_deref());
         }
         let delay = float(self.delay_s()).min(RETURN_DELAY);

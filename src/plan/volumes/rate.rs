@@ -57,7 +57,10 @@ impl Layer {
     fn written(&self, seconds: f64, reach: Reach) -> f64 {
         let seconds = seconds.min(self.horizon(reach));
         match &self.cycle {
-            Some(cycle) if seconds > 0.0 => self.bytes_per_s * (seconds - seconds % DAY + cycle.within(seconds % DAY)),
+            Some(cycle) if seconds > 0.0 => {
+                let days = (seconds / DAY).floor() * DAY;
+                self.bytes_per_s * (days + cycle.within(seconds - days))
+            }
             _ => self.bytes_per_s * seconds,
         }
     }
@@ -121,6 +124,13 @@ impl Rate {
         let mut rate = Self::default();
         rate.add(Layer { bytes_per_s, held: DAY / LOOK_AHEAD, cycle: None });
         rate
+    }
+
+    /// Lets the usual rate count for at least a day, although its history is gone.
+    pub(super) fn prolong(&mut self) {
+        if let Some(usual) = self.layers.first_mut() {
+            usual.held = usual.held.max(DAY / LOOK_AHEAD);
+        }
     }
 
     fn add(&mut self, layer: Layer) {

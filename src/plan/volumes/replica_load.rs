@@ -1,5 +1,6 @@
 //! The facts from which a volume's future is projected: its replicas, their limits, and the growth of other files.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
@@ -77,11 +78,22 @@ pub(crate) struct VolumeLoad {
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
     /// The growth outside of Kafka's files.
     pub(crate) others: Vec<(Cause, Trace)>,
+    /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
+    pub(crate) cleaned_up: BTreeSet<String>,
 }
 
 impl VolumeLoad {
     pub(crate) fn new(dirs: Vec<PathBuf>, space: SpaceFacts, now: Timestamp) -> Self {
-        Self { dirs, space, now, is_served: true, quota: None, replicas: None, others: Vec::new() }
+        Self {
+            dirs,
+            space,
+            now,
+            is_served: true,
+            quota: None,
+            replicas: None,
+            others: Vec::new(),
+            cleaned_up: BTreeSet::new(),
+        }
     }
 
     pub(crate) fn replicas(&self) -> impl Iterator<Item = &ReplicaLoad> + Clone {

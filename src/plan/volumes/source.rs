@@ -97,12 +97,19 @@ impl Source {
         let basis = sum.idle() + rate.basis().max(MIN_PAUSE);
         let all = traces.iter().map(|it| it.within(basis)).sum::<f64>().max(1.0);
         let log = |(it, trace): (&&ReplicaLoad, &Trace)| Log::of(it, limits, trace.within(basis) / all, load);
-        let rate = load.quota.and_then(|quota| held_back(&sum, &rate, float(quota))).unwrap_or(rate);
+        let mut rate = load.quota.and_then(|quota| held_back(&sum, &rate, float(quota))).unwrap_or(rate);
+        if cause.topic().is_some_and(|it| load.cleaned_up.contains(it)) {
+            rate.prolong();
+        }
         Self { limits, logs: replicas.iter().zip(&traces).map(log).collect(), grown, ..Self::new(cause, rate) }
     }
 
     pub(super) fn bytes(&self) -> f64 {
         self.logs.iter().map(Log::bytes).sum()
+    }
+
+    pub(super) fn partitions(&self) -> u64 {
+        self.logs.len() as u64
     }
 
     /// Returns the age of its oldest record in seconds.

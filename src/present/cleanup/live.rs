@@ -46,7 +46,8 @@ fn fit_text(fit: &Fit) -> String {
         0 => String::new(),
         count => format!(", and the same share of {}", plural(count, "more topic", "more topics")),
     };
-    format!("keep {} of {} instead of {}{others}", kept(seconds), topic.name, kept_before(topic))
+    let segments = fit.segment_bytes.map(|it| format!(", in segments of {}", text::bytes(it))).unwrap_or_default();
+    format!("keep {} of {} instead of {}{others}{segments}", kept(seconds), topic.name, kept_before(topic))
 }
 
 /// Returns the action of the next step that makes a volume fit.
@@ -125,6 +126,7 @@ pub(crate) fn risk(way: &LiveWay) -> (&'static str, Class) {
     match &way.action {
         LiveStep::Files(files) => Row::Way(0, files).risk(),
         LiveStep::Roll { .. } => ("same as Kafka", Class::B),
+        _ if way.deletes_only_later() => ("LOSS LATER", Class::C),
         _ if way.loses_records() => ("DATA LOSS", Class::C),
         _ => ("no data loss", Class::A),
     }

@@ -162,9 +162,7 @@ fn a_taken_port_forbids_the_start_until_it_is_free() {
     assert_has(&summary["last_stop"]["text"], "That cause is gone");
 }
 
-#[test]
-fn a_failed_metadata_log_dir_is_a_crash_with_its_cause() {
-    let host = Host::new();
+fn die_of_a_full_volume(host: &Host) {
     host.log(&[BEGUN[0], STARTED]);
     let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S,%3f");
     let dir = host.path("data1").display().to_string();
@@ -177,9 +175,30 @@ fn a_failed_metadata_log_dir_is_a_crash_with_its_cause() {
          [{now}] ERROR [ReplicaManager broker=1] Shutdown broker because the metadata log dir {dir} has failed (kafka.server.ReplicaManager)"
     )
     .unwrap();
+}
+
+#[test]
+fn a_failed_metadata_log_dir_is_a_crash_with_its_cause() {
+    let host = Host::new();
+    die_of_a_full_volume(&host);
     let summary = host.run(&["preflight", "--json"]).summary();
     assert_eq!(summary["last_stop"]["outcome"], "crashed");
     assert_has(&summary["last_stop"]["text"], "No space left on device");
+}
+
+#[test]
+fn one_death_on_a_volume_that_is_still_full_forbids_the_start() {
+    if !inside() {
+        return;
+    }
+    let host = super::startup_advice::full_host();
+    let dir = host.path("data1");
+    crate::support::volumes::remount_tmpfs(&dir, "size=64m");
+    // That is enough for the startup itself, as the rest that XFS reports can be.
+    let free = rustix::fs::statvfs(&dir).unwrap().f_bfree * 4096;
+    fs::write(dir.join("ballast"), vec![1; usize::try_from(free).unwrap() - (1 << 20)]).unwrap();
+    die_of_a_full_volume(&host);
+    assert_eq!(host.preflight(3)["verdict"], "do_not_start");
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! The steps for a running broker that fills its disk, for tiered storage, for uneven log dirs and for a failing disk.
 
 use std::fs;
+use std::time::{Duration, UNIX_EPOCH};
 
 use super::runbook::Runbook;
 use crate::balance::write_uneven_broker;
+use crate::support::fixture::set_modified;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::tiered_storage::write_tiered_broker;
@@ -82,5 +84,36 @@ fn a_running_broker_fills_its_disk() {
     book.text("status");
     book.text("--while-running").exits(0);
     assert!(!dump.exists());
+    book.finish_before("--free 10MiB");
+}
+
+#[test]
+fn all_topics_have_grown() {
+    if !inside() {
+        return;
+    }
+    let (home, now) = (tempfile::tempdir().unwrap(), 1_800_000_000);
+    let dir = home.path().join("data1");
+    mount_tmpfs(&dir, "size=100m");
+    fs::write(dir.join("meta.properties"), "version=0\nbroker.id=1\n").unwrap();
+    for (topic, days, count) in [("clicks", 7, 224), ("orders", 3, 120), ("audit", 900, 24)] {
+        fs::create_dir(dir.join(format!("{topic}-0"))).unwrap();
+        for number in 1..=count {
+            let log = dir.join(format!("{topic}-0/{number:020}.log"));
+            fs::write(&log, vec![1; 256 << 10]).unwrap();
+            set_modified(&log, UNIX_EPOCH + Duration::from_secs(now - (count - number) * days * 86_400 / count));
+        }
+    }
+    let config = format!("broker.id=1\nlog.dirs={}\nlog.segment.bytes=262144\n", dir.display());
+    fs::write(home.path().join("server.properties"), config).unwrap();
+    let topics = "clicks retention.ms=604800000\norders retention.ms=259200000\naudit retention.ms=-1\n";
+    fs::write(home.path().join("topics"), topics).unwrap();
+    let _lock = hold_lock_as_broker(&dir);
+    let mut book = Runbook::open("disk-full", home.path());
+    book.skip_to("--free 10MiB");
+    book.replace("/data1", dir.to_str().unwrap());
+    book.replace(" cleanup", &format!(" --config server.properties --topic-config topics --now {now} cleanup"));
+
+    book.text("--free 10MiB");
     book.finish_before("volumes");
 }

@@ -16,7 +16,7 @@ use crate::tui::canvas::cut_middle;
 use crate::tui::drawn::Target;
 
 impl Page<'_> {
-    /// Adds the rows around the focus. A way has two lines.
+    /// Adds the rows around the focus. A way has two lines, and a topic has one.
     pub(super) fn live_rows(&mut self, list: &LiveList, screen: Rect) {
         let (theme, all, focused) = (self.theme, list.rows().collect::<Vec<_>>(), self.form.focused_row());
         self.dialog.body.blank();
@@ -28,7 +28,8 @@ impl Page<'_> {
             self.dialog.body.text(text, theme.warn);
             return;
         }
-        let height = usize::from((screen.height.saturating_sub(OTHER_LINES) / 2).clamp(4, 12));
+        let height = usize::from((screen.height.saturating_sub(OTHER_LINES) / 2).clamp(4, 12))
+            + (all.len() - list.all.ways.len()).min(3) / 2;
         let first = focused.map_or(0, |it| (it + 2).min(all.len()).saturating_sub(height));
         let header = format!("{:>14}  {:<13}  WHAT", "FREES", "RISK");
         self.dialog.body.text(header, theme.heading());
@@ -83,7 +84,15 @@ impl Page<'_> {
         } else if !list.marked.is_empty() {
             let (class, loss) = if list.selected().any(LiveWay::loses_records) {
                 dialog.border = Some(theme.danger);
-                (Class::C, "Every replica loses valid records.")
+                let is_later = list.selected().all(LiveWay::deletes_only_later);
+                (
+                    Class::C,
+                    if is_later {
+                        "No record here is that old yet. All will expire sooner."
+                    } else {
+                        "Every replica loses valid records."
+                    },
+                )
             } else if list.selected().any(|it| matches!(it.action, LiveStep::Roll { .. })) {
                 (Class::B, "Only expired or replaced records are deleted.")
             } else {

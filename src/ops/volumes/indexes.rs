@@ -1,0 +1,84 @@
+//! Reads from a segment's indexes when its records were written. No batch is read.
+
+use crate::disk::{EntryKind, RealStorage, Storage};
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::format::{offset_index, time_index};
+use crate::plan::volumes::{RecordTimes, ReplicaLoad, SegmentTimes, VolumeLoad};
+use crate::terms::{Offset, Timestamp};
+
+/// The growth within the active segment is read for this many replicas of a volume, from this size of the segment on.
+const MAX_REPLICAS: usize = 32;
+const MIN_ACTIVE_BYTES: u64 = 4 << 20;
+/// The records show when a segment was written if the newest is at most this many ms from the time of the file.
+const MAX_LAG_MS: u64 = 30_000;
+
+/// Opens an index with entries of `LEN` bytes. Returns their number, and the function that reads one.
+fn open<const LEN: usize>(
+    replica: &ReplicaLoad,
+    base_offset: i64,
+    kind: FileKind,
+) -> Option<(u64, impl Fn(u64) -> Option<[u8; LEN]> + use<LEN>)> {
+    let path = replica.path.join(segment_file_name(Offset(base_offset), kind));
+    let stat = RealStorage.stat(&path).ok().filter(|it| it.kind == EntryKind::File)?;
+    let file = RealStorage.open(&path).ok()?;
+    let read = move |number: u64| {
+        let mut entry = [0; LEN];
+        file.fill(&mut entry, number * LEN as u64).ok()?;
+        // The rest of a preallocated index is empty.
+        (entry != [0; LEN]).then_some(entry)
+    };
+    Some((stat.len / LEN as u64, read))
+}
+
+/// Returns the last of `count` entries that `holds`, which all before it must too.
+fn last_where(count: u64, holds: impl Fn(u64) -> bool) -> Option<u64> {
+    let (mut low, mut high) = (0, count);
+    while low < high {
+        let middle = u64::midpoint(low, high);
+        (low, high) = if holds(middle) { (middle + 1, high) } else { (low, middle) };
+    }
+    low.checked_sub(1)
+}
+
+/// Reads the first and the last entry of a time index.
+pub(super) fn record_times(replica: &ReplicaLoad, base_offset: i64) -> Option<RecordTimes> {
+    let (count, read) = open::<{ time_index::ENTRY_LEN }>(replica, base_offset, FileKind::TimeIndex)?;
+    let time = |number| time_index::decode(&read(number)?).next().map(|it| it.timestamp).filter(|it| it.0 > 0);
+    Some(RecordTimes { oldest: time(0)?, newest: time(count.checked_sub(1)?) })
+}
+
+/// Adds how the large active segments grew before they were first sampled. Their files show only the average.
+pub(super) fn add_earlier_samples(load: &mut VolumeLoad) {
+    for replica in load.busiest().into_iter().take(MAX_REPLICAS) {
+        let Some(active) = replica.segments.last().copied().filter(|it| it.bytes >= MIN_ACTIVE_BYTES) else { continue };
+        let first = replica.samples.first().copied().unwrap_or(active);
+        if first.base_offset == active.base_offset {
+            let earlier = indexed_sizes(replica, active).unwrap_or_default().into_iter().rev();
+            let earlier = earlier.filter(|(at, bytes)| *at < first.written_at && *bytes < first.bytes);
+            replica
+                .samples
+                .splice(..0, earlier.map(|(written_at, bytes)| SegmentTimes { bytes, written_at, ..active }));
+        }
+    }
+}
+
+/// Returns earlier sizes of a segment, newest first and ever further apart.
+fn indexed_sizes(replica: &ReplicaLoad, segment: SegmentTimes) -> Option<Vec<(Timestamp, u64)>> {
+    let (times, read_time) = open::<{ time_index::ENTRY_LEN }>(replica, segment.base_offset, FileKind::TimeIndex)?;
+    let (mut offsets, read_offset) =
+        open::<{ offset_index::ENTRY_LEN }>(replica, segment.base_offset, FileKind::Index)?;
+    let time = |number| time_index::decode(&read_time(number)?).next();
+    let offset = |number| offset_index::decode(&read_offset(number)?).next();
+    let last = last_where(times, |number| time(number).is_some())?;
+    time(last).filter(|it| it.timestamp.0.abs_diff(segment.written_at.0) <= MAX_LAG_MS)?;
+    let distances = std::iter::successors(Some(1_u64), |it| Some(it + it.div_ceil(2)));
+    let sizes = distances.map_while(|distance| {
+        let entry = time(last.checked_sub(distance)?)?;
+        let found =
+            last_where(offsets, |number| offset(number).is_some_and(|it| it.relative_offset <= entry.relative_offset))?;
+        offsets = found + 1;
+        // The batch of that time ends where the next entry begins, to within one interval of the index.
+        Some((entry.timestamp, u64::try_from(offset(found + 1)?.position).ok()?))
+    });
+    Some(sizes.collect())
+}
