@@ -81,7 +81,7 @@ fn empties_like_kafka(version: &str, end: fn(&mut Broker)) {
         assert_eq!(shell.run(&format!("producers {topic}")), "");
         shell.run(&format!("produce {topic} 0 5 100"));
     }
-    // The producer goes on with its id, its epoch and its sequence.
+    // The producer continues with its id, its epoch and its sequence.
     assert_eq!(shell.run("producers ours"), format!("{} 54", producer.strip_suffix(" 49").unwrap()));
     assert_eq!(epochs("ours-0"), epochs("theirs-0"));
     shell.run("read-all ours 5");

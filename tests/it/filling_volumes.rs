@@ -126,6 +126,10 @@ fn a_stopped_broker_keeps_the_rate_of_its_last_writes() {
     host.log("a/d/bulk-0", 19, 64, 30_000);
     host.locks.clear();
     host.assert_prints("status", "Topic bulk grows by 16.0 KiB/s");
+    // A startup fetched the last segment in 3 seconds, and failed.
+    let last = host.path("a/d/bulk-0/00000000000000000019.log");
+    set_modified(&last, SystemTime::UNIX_EPOCH + Duration::from_secs(NOW - 30_061));
+    host.assert_prints("status", "Topic bulk grows by 16.0 KiB/s");
 }
 
 #[test]

@@ -93,9 +93,11 @@ pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Ho
     });
     let ((sizes, settings), stop) = (answer.unwrap_or_default(), volume.load.measured_at());
     for (partition, replica) in volume.replicas() {
-        // A leader that has had no write since the stop may only be waiting for this replica.
+        // A leader that has had no write since the stop, or in the shortest window, may only be waiting for this replica.
         let has_grown = |sizes: &&Vec<(Timestamp, u64)>| {
-            sizes.iter().any(|(at, size)| *at > stop && sizes.last().is_some_and(|now| now.1 > *size))
+            let since =
+                sizes.iter().position(|it| it.0 > stop).unwrap_or(usize::MAX).min(sizes.len().saturating_sub(2));
+            sizes.get(since).map(|it| it.1) < sizes.last().map(|it| it.1)
         };
         replica.leader = sizes.get(partition).filter(has_grown).map(|it| Trace::of_sizes(it));
         let values = settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|it| it.as_ref().ok());

@@ -8,7 +8,7 @@ use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, Par
 
 use crate::host::Host;
 use crate::log::UsageKind;
-use crate::plan::volumes::{Cause, MIN_WRITING_MS, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad};
+use crate::plan::volumes::{Cause, MIN_WRITING_MS, Quota, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// Kafka writes its high watermarks this often by default, in ms.
@@ -47,7 +47,7 @@ pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
 }
 
 impl ListedVolume {
-    pub(super) fn all(host: &Host, now: Timestamp, quota: Option<u64>) -> Vec<Self> {
+    pub(super) fn all(host: &Host, now: Timestamp, quota: Option<Quota>) -> Vec<Self> {
         let mut by_volume: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
         for dir in &host.log_dirs {
             if let Ok(volume) = Volume::of(dir) {

@@ -18,8 +18,8 @@ use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
-use crate::plan::volumes::{Cause, NEARLY_FULL, Pressure, Projection, SizeLimits, VolumeLoad};
-use crate::terms::Order;
+use crate::plan::volumes::{Cause, NEARLY_FULL, Pressure, Projection, Quota, SizeLimits, VolumeLoad};
+use crate::terms::{Order, Timestamp};
 
 /// Returns the state of each volume, worst first. It is read once for a host.
 pub(crate) fn pressures(context: &Context, host: &Host) -> Vec<Pressure> {
@@ -75,7 +75,7 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
 }
 
 /// Returns the quota for all producers of a running broker, if it was set from this host and is still to be restored.
-fn quota(context: &Context, host: &Host) -> Option<u64> {
+fn quota(context: &Context, host: &Host) -> Option<Quota> {
     let state_dir = context.settings.state_dir.as_ref().filter(|_| !host.presence.is_down())?;
     let cluster_id = host.identity.cluster_id.as_deref();
     let changes = LiveStore::new(&state_dir.value).active_changes();
@@ -84,7 +84,8 @@ fn quota(context: &Context, host: &Host) -> Option<u64> {
         LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } => Some((it.since, bytes_per_s)),
         _ => None,
     });
-    quotas.max()?.1
+    let (since, rate) = quotas.max()?;
+    Some(Quota { bytes_per_s: rate?, since: Timestamp(since) })
 }
 
 fn is_live(context: &Context) -> bool {

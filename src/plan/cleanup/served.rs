@@ -103,7 +103,9 @@ impl ServedVolume<'_> {
             .filter(|_| missing > 0)
             .or_else(|| find(&|it| may_fit && it.fit().is_some_and(|fit| fit.is_proportionate)));
         let rolling = topics.iter().find(|of| {
-            let logs = of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS);
+            let floods = inflow.topic() == Some(of.name);
+            let logs =
+                of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS || floods && is_past_segment_size(it));
             logs.filter_map(|it| freed_by_roll(it, true)).sum::<u64>() >= worth.max(MIB)
         });
         LiveWays {
@@ -247,7 +249,7 @@ impl ServedVolume<'_> {
 
     /// Returns the roll of the active segments that hold most of their log, if Kafka can shrink them once closed.
     fn roll(&self, of: &TopicLogs<'_>, amount: u64, floods: bool) -> Option<LiveWay> {
-        let logs = of.logs.iter().filter(|it| it.limits.segment_ms > ROLL_MS);
+        let logs = of.logs.iter().filter(|it| it.limits.segment_ms > ROLL_MS && !(floods && is_past_segment_size(it)));
         let oversized = oversized_segments(of.logs.iter().copied(), self.pressure.space.total);
         let segment_bytes = oversized.first().map(|it| it.segment_bytes);
 
@@ -342,6 +344,12 @@ fn room_on(volume: &Pressure, seconds: u64) -> u64 {
 fn above(space: SpaceFacts, percent: u64) -> u64 {
     let whole = space.used().saturating_add(space.free);
     space.used().saturating_sub(whole / 100 * percent)
+}
+
+/// Checks whether the next record rolls the active segment, as after the limit of a flood has lowered `segment.bytes`.
+fn is_past_segment_size(log: &RetainedLog) -> bool {
+    let size = u64::try_from(log.config.segment_bytes.value).ok();
+    log.facts.segments.last().zip(size).is_some_and(|(active, size)| active.bytes > size)
 }
 
 fn delete_delay(log: &RetainedLog) -> u64 {

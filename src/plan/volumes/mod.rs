@@ -30,7 +30,7 @@ pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, gro
 pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
 pub(crate) use projection::{Change, Projection};
 pub(crate) use rate::is_proved_by;
-pub(crate) use replica_load::{MIN_WRITING_MS, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
+pub(crate) use replica_load::{MIN_WRITING_MS, Quota, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
 pub use report::{VolumeReport, VolumeRow};
 pub(crate) use samples::{FolderSample, VolumeSamples};
 pub use state::DirState;

@@ -126,9 +126,16 @@ impl Rate {
         rate
     }
 
+    /// Returns the rate without its bursts.
+    pub(super) fn without_bursts(mut self) -> Self {
+        self.bytes_per_s -= self.newer_than(MIN_SUSTAINED);
+        self.layers.retain(|it| it.held >= MIN_SUSTAINED);
+        self
+    }
+
     /// Lets the usual rate count for at least a day, although its history is gone.
     pub(super) fn prolong(&mut self) {
-        if let Some(usual) = self.layers.first_mut() {
+        if let Some(usual) = self.layers.first_mut().filter(|it| it.held >= MIN_SUSTAINED) {
             usual.held = usual.held.max(DAY / LOOK_AHEAD);
         }
     }

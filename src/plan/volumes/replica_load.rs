@@ -65,6 +65,13 @@ pub(crate) struct RecordTimes {
     pub(crate) newest: Option<Timestamp>,
 }
 
+/// The rate to which krescue has limited each producer.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Quota {
+    pub(crate) bytes_per_s: u64,
+    pub(crate) since: Timestamp,
+}
+
 /// One volume at one moment.
 #[derive(Debug, Clone)]
 pub(crate) struct VolumeLoad {
@@ -72,8 +79,7 @@ pub(crate) struct VolumeLoad {
     pub(crate) space: SpaceFacts,
     pub(crate) now: Timestamp,
     pub(crate) is_served: bool,
-    /// The bytes per second to which krescue has limited each producer.
-    pub(crate) quota: Option<u64>,
+    pub(crate) quota: Option<Quota>,
     /// `None` if some cannot be listed. The unread part may be the cause, so none is named.
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
     /// The growth outside of Kafka's files.

@@ -10,6 +10,8 @@ use crate::terms::Timestamp;
 
 /// A quota can pause a client for this many seconds after one large request.
 const QUOTA_PAUSE: f64 = 300.0;
+/// Its last write can be this many seconds before the quota.
+const QUOTA_SLACK: f64 = 5.0;
 /// A full disk can stop a topic this many seconds before the last write to its volume.
 const OUTAGE_PAUSE: f64 = 600.0;
 /// A copy's rate is the average of this many seconds.
@@ -93,11 +95,14 @@ impl Source {
         }
         let sum = Trace::sum(&traces, span);
         let is_current = load.is_served || replicas.iter().all(|it| it.leader.is_some());
-        let rate = Rate::of(&sum, if is_current { MIN_PAUSE } else { OUTAGE_PAUSE });
+        // A burst before a stop, such as the fetches of a startup that failed, does not go on after the next start.
+        let rate = if is_current { Rate::of(&sum, MIN_PAUSE) } else { Rate::of(&sum, OUTAGE_PAUSE).without_bursts() };
         let basis = sum.idle() + rate.basis().max(MIN_PAUSE);
         let all = traces.iter().map(|it| it.within(basis)).sum::<f64>().max(1.0);
         let log = |(it, trace): (&&ReplicaLoad, &Trace)| Log::of(it, limits, trace.within(basis) / all, load);
-        let mut rate = load.quota.and_then(|quota| held_back(&sum, &rate, float(quota))).unwrap_or(rate);
+        // A topic that had stopped before the quota was set was not stopped by it.
+        let quota = load.quota.filter(|it| it.since > load.now || sum.idle() < age(it.since, load.now) + QUOTA_SLACK);
+        let mut rate = quota.and_then(|quota| held_back(&sum, &rate, float(quota.bytes_per_s))).unwrap_or(rate);
         if cause.topic().is_some_and(|it| load.cleaned_up.contains(it)) {
             rate.prolong();
         }
