@@ -10,7 +10,7 @@ use crate::app::state::forms::review::Review;
 use crate::app::state::{LiveDialog, LiveWork, Overlay, PlanDialog, State, TemporaryChange};
 use crate::app::{AppEffect, Effects, live_actions, volume_pane};
 use crate::plan::volumes::{NEARLY_FULL, Pressure};
-use crate::plan::{AdminPlan, BrokerResult, ChangeRequest, LiveAction, LivePlan, PlanFormat};
+use crate::plan::{AdminChange, AdminPlan, BrokerResult, ChangeRequest, LiveAction, LivePlan, PlanFormat};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::review::action_text;
@@ -155,8 +155,16 @@ pub(super) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         Err(cause) => (Level::Error, cause.clone()),
     };
     effects.push(AppEffect::Log { target: Target::Audit, level, text: text.clone() });
+    let is_combined =
+        state.view.dialogs.checked_plans.get(hash).is_some_and(|it| matches!(it.plan.change, AdminChange::Combined(_)));
+    // The result of several changes does not fit in a notice.
+    let needs_dialog = is_combined && state.view.overlays.is_empty();
     match open_dialog(state, hash) {
         Some(dialog) => (dialog.outcome, dialog.scroll) = (Some(result), 0),
+        None if needs_dialog => {
+            let (title, lines) = result.map_or_else(|cause| ("Failed", vec![cause]), |lines| ("Applied", lines));
+            state.view.overlays.push(Overlay::Lines { title: title.to_owned(), lines, scroll: 0 });
+        }
         None => state.view.tell(level, text, state.now),
     }
     effects.push(AppEffect::AskCluster);
