@@ -6,9 +6,7 @@ use super::{Way, WayAction};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::retention::{RetainedLog, is_internal};
-#[cfg(feature = "tui")]
-use crate::plan::volumes::Change;
-use crate::plan::volumes::{Fit, Pressure};
+use crate::plan::volumes::{Change, Fit, Pressure};
 use crate::plan::{AdminRequest, ChangeRequest, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 
@@ -139,7 +137,6 @@ impl LiveWay {
     }
 
     /// Adds its effect on the volume to `change`.
-    #[cfg(feature = "tui")]
     pub(crate) fn added_to(&self, mut change: Change) -> Change {
         match &self.action {
             LiveStep::Fit(fit) => change = fit.change(),

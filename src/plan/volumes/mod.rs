@@ -35,7 +35,6 @@ pub use report::{VolumeReport, VolumeRow};
 pub(crate) use samples::{FolderSample, VolumeSamples};
 pub use state::DirState;
 pub(crate) use trace::Trace;
-#[cfg(feature = "tui")]
 pub(crate) use {pressure::SOON_SECONDS, samples::Sizes};
 
 #[doc(hidden)]
