@@ -22,7 +22,7 @@ pub(crate) struct Inflow {
     /// The bytes that a startup and its catch-up write before any new record.
     pub(crate) startup: u64,
     pub(crate) bytes_per_second: u64,
-    /// The future of the volume if all rates go on. A promise must not count on their end.
+    /// The future of the volume if all rates continue. A plan must not assume that they end.
     pub(crate) curve: Curve,
     pub(crate) flood: Option<Flood>,
     /// The size that a partition of the flooding topic can have on the tightest volume of the broker.

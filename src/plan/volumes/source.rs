@@ -10,7 +10,7 @@ use crate::terms::Timestamp;
 
 /// A quota can pause a client for this many seconds after one large request.
 const QUOTA_PAUSE: f64 = 300.0;
-/// Its last write can be this many seconds before the quota.
+/// The last write of a paused client can be this many seconds before the quota.
 const QUOTA_SLACK: f64 = 5.0;
 /// A full disk can stop a topic this many seconds before the last write to its volume.
 const OUTAGE_PAUSE: f64 = 600.0;

@@ -123,7 +123,7 @@ impl Observer {
     /// States that a producer now adds `rate` bytes per second to the `history` bytes of `topic`.
     pub(in crate::drills) fn declare_producer(&mut self, topic: &'static str, rate: u64, history: u64) {
         let from = self.begin.elapsed().as_secs();
-        // A producer that goes on after a pause is already known.
+        // A producer that resumes after a pause is already known.
         if self.space.producers.iter().all(|it| it.topic != topic) {
             self.space.producers.push(Producer { topic, rate, history, from, limited_at: None });
         }
