@@ -1,7 +1,8 @@
 # An image for rescue pods: krescue and a shell. The build context is the folder of the release files:
 #   packaging/build
 #   docker build --file packaging/Dockerfile --tag krescue target/release-files
-FROM docker.io/library/debian:13-slim
+ARG BASE=docker.io/library/debian:13-slim
+FROM ${BASE}
 
 RUN --mount=type=bind,target=/release \
 	install -m 755 "/release/krescue-$(uname -m)" /usr/bin/krescue \
