@@ -2,6 +2,7 @@
 #   packaging/build
 #   docker build --file packaging/Dockerfile --tag krescue target/release-files
 ARG BASE=docker.io/library/debian:13-slim
+
 FROM ${BASE}
 
 RUN --mount=type=bind,target=/release \

@@ -28,6 +28,14 @@ use_python_tools() {
   PATH=$tools/bin:$PATH
 }
 
+# Fails if the binary $1 needs a loader or a library.
+check_static() {
+  local headers
+  require readelf binutils
+  headers=$(readelf --wide --program-headers --dynamic "$1")
+  [[ $headers != *INTERP* && $headers != *"(NEEDED)"* ]] || fail "$1 is not linked statically"
+}
+
 # Fails if the binary $1 needs a glibc newer than $2, or a library besides those of glibc and GCC.
 check_glibc() {
   local needed others

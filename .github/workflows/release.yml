@@ -40,6 +40,8 @@ jobs:
         run: |
           docker build --file packaging/Dockerfile --tag krescue target/release-files
           docker run --rm krescue --version
+      - name: Run the static binary on Alpine
+        run: docker run --rm --volume "$PWD/target/release-files:/release:ro" alpine:3 "/release/krescue-static-$(uname -m)" --version
       - uses: actions/upload-artifact@v4
         with:
           name: krescue-${{ matrix.arch }}
@@ -57,6 +59,10 @@ jobs:
         with:
           path: files
           merge-multiple: true
+      # Both architectures bring kubectl-krescue, and one copy replaces the other.
+      - name: Check the merged files
+        working-directory: files
+        run: sha256sum --check --strict SHA256SUMS-*
       - name: Create a draft release
         env:
           GH_TOKEN: ${{ github.token }}
