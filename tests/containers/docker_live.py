@@ -19,7 +19,9 @@ def retention(layout, settings):
         terminal.press("5")
         terminal.expect("(?i)in sync")
 
-    krescue("retention", "orders", "--set", "retention.bytes=2MiB", "--apply", "--yes-to-all", "--wait-freed", "2m")
+    krescue("retention", "orders", "--set", "retention.bytes=2MiB", "--apply", "--yes-to-all")
+    # Exit code 3 says that the old value is not restored yet.
+    krescue("retention", "orders", "--wait-freed", "2m", codes=(3,))
     assert oracle.config("orders")["retention.bytes"] == "2097152"
     deleted = len(oracle.missing("orders"))
     # Kafka keeps the limit, and less than one more segment.

@@ -9,6 +9,8 @@ from kit import APACHE, BITNAMI, MIB, Terminal, fill, run, tear_tail, wait_for
 RECOVER = ("recover", "--hand-over", "clean", "--apply", "--yes-to-all")
 # Kafka then writes no high watermark that covers the torn batch, as when a power cut follows the write.
 NO_CHECKPOINT = {"replica.high.watermark.checkpoint.interval.ms": 3600000}
+# Starts the pattern of a prompt. A prompt ignores keys while the screen says "(wait)".
+READY = r"(?s)\A(?!.*\(wait\)).*"
 
 
 def check_kafka_recovered_nothing(broker):
@@ -54,8 +56,7 @@ def full_volume(layout, restart):
         broker.oracle.produce("orders", 8000, may_fail=True, timeout=5)
 
     wait_for("the records to fill the volume", has_crashed)
-    # A crash can release a few blocks, which would be enough for one more startup.
-    wait_for("a crash loop", lambda: fill(broker.volume / "gc.out") or broker.inspect()["RestartCount"] >= 3)
+    broker.wait_for_crash_loop()
     assert "No space left on device" in run("docker", "logs", broker.container).text
 
     with Terminal("krescue") as terminal:
@@ -68,11 +69,11 @@ def full_volume(layout, restart):
         terminal.expect("DO NOT START")
         terminal.expect(r"Next: press [FR]")
         terminal.press("F")
-        terminal.expect(r"Frees \d")
+        amount = float(terminal.expect(r"(?s)Amount +([\d.]+) MiB.*Frees \d")[1])
         terminal.press("Enter")
         announced = int(terminal.expect(r"offsets 0 to ([\d,]+)")[1].replace(",", "")) + 1
         terminal.press("w")
-        terminal.type(terminal.expect(r"To confirm, type: +(.*?) *│")[1])
+        terminal.type(terminal.expect(READY + r"To confirm, type: +(.*?) *│")[1])
         terminal.press("Enter")
         terminal.expect(r"Freed \d")
         terminal.expect("START WITH CARE|SAFE TO START")
@@ -82,7 +83,7 @@ def full_volume(layout, restart):
         terminal.expect("HEALTHY|DISK FILLING", timeout=240)
         terminal.press("q")
         assert terminal.exit_code() == 0
-    assert announced < 15000, f"{announced} records were deleted"
+    assert announced * 1000 < (amount + 1) * MIB < 32 * MIB, f"{announced} records were deleted to free {amount} MiB"
     broker.check_serves(lost=range(announced))
     assert broker.inspect()["RestartCount"] == 0
     assert broker.inspect()["HostConfig"]["RestartPolicy"]["Name"] == restart
@@ -91,7 +92,7 @@ def full_volume(layout, restart):
 def confirm(terminal):
     terminal.expect("w Enable changes")
     terminal.press("w")
-    terminal.expect("y/N")
+    terminal.expect(READY + "y/N")
     terminal.press("y")
 
 

@@ -19,6 +19,15 @@ sasl.mechanism=GSSAPI
 sasl.kerberos.service.name=kafka
 sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true;
 """
+# A broker that only accepts logins starts without a KDC.
+KERBEROS_LISTENER = {
+    "listeners": "INTERNAL://:29092,CONTROLLER://:9093,KERBEROS://:9094",
+    "advertised.listeners": "INTERNAL://kafka:29092,KERBEROS://kafka:9094",
+    "listener.security.protocol.map": "INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,KERBEROS:SASL_PLAINTEXT",
+    "sasl.kerberos.service.name": "kafka",
+    "listener.name.kerberos.gssapi.sasl.jaas.config": "com.sun.security.auth.module.Krb5LoginModule required isInitiator=false "
+    'useKeyTab=true storeKey=true keyTab="/tmp/kafka.keytab" principal="kafka/kafka@SHOP.TEST";',
+}
 
 
 def krescue_in(image, options, *arguments, codes=(0,)):
@@ -31,7 +40,7 @@ def drill_any_image():
     run("docker", "run", "--rm", "--volume", "/bin/true:/true:ro", BITNAMI.image, "/true")
     assert "no such file" in run("docker", "run", "--rm", "--volume", "/bin/true:/true:ro", APACHE.image, "/true", codes=(1,)).text
     run("sh", "-c", "tar --create --files-from /dev/null | docker import - empty:1")
-    broker = Broker(APACHE).start_with_orders()
+    broker = Broker(APACHE, settings=KERBEROS_LISTENER).start_with_orders()
 
     Path("/srv/nsswitch.conf").write_text(NSSWITCH)
     other_modules = ["--volume", "/srv/nsswitch.conf:/etc/nsswitch.conf:ro"]
@@ -46,7 +55,8 @@ def drill_any_image():
 
     Path("/srv/kerberos.properties").write_text(KERBEROS)
     client = ["--volume", "/srv/kerberos.properties:/client.properties:ro"]
-    assert f"krescue-{ARCH}" in krescue_in(APACHE.image, client, *REPLICAS, "--command-config", "/client.properties", codes=(1, 2))
+    login = ("replicas", "--bootstrap", "kafka:9094", "--command-config", "/client.properties")
+    assert f"krescue-{ARCH}" in krescue_in(APACHE.image, client, *login, codes=(1, 2))
 
     run("docker", "cp", BINARY, f"{broker.container}:/tmp/krescue")
     assert "HEALTHY" in run("docker", "exec", broker.container, "/tmp/krescue", "status", show=True).text
