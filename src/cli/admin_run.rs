@@ -12,7 +12,7 @@ use crate::ops::admin::MoveEnd;
 use crate::ops::admin::apply::{AppliedPlan, restore_command};
 use crate::ops::admin::freed::AppliedChange;
 use crate::ops::admin::next_step::{step, trial};
-use crate::ops::admin::route::{Route, find_plan, other_command, store_plan};
+use crate::ops::admin::route::{Route, find_plan, in_broker_paths, other_command, store_plan};
 use crate::ops::admin::workflow::{client_options, krescue_command};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::leaders::next_step::after_apply;
@@ -61,7 +61,7 @@ pub(crate) fn run_request(
         out,
         applied: None,
     };
-    let exit = match run.apply_stored(request.format(), |plan| request.is_met_by(plan))? {
+    let exit = match run.apply_stored(request.format(), |plan| in_broker_paths(&request).is_met_by(plan))? {
         Some(exit) => exit,
         None => run.show(&live.run(live.route(context).plan(&request))?)?,
     };

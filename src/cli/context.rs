@@ -6,6 +6,7 @@ use super::args::GlobalArgs;
 use crate::disk::forbid_changes;
 use crate::ops::context::{demo_folder, host_name};
 use crate::ops::mirror::MirrorSources;
+use crate::ops::state_dir::default_in_pod;
 use crate::ops::{Context, DataOrigin, OpError, clock};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
 
@@ -52,6 +53,9 @@ impl Context {
             command_config: global.command_config.clone(),
         };
         this.enter_demo()?;
+        if let Some(dir) = default_in_pod(&this) {
+            this.settings.state_dir = Some(dir);
+        }
         if let Some(why) = this.forbidden() {
             forbid_changes(&why);
         }

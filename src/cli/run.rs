@@ -30,7 +30,11 @@ use crate::terms::printable::{is_unprintable, printable};
 /// Parses `words` (the program's name first), runs the command and prints any error. Returns the exit code.
 pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let words: Vec<OsString> = words.into_iter().collect();
+    if let Some(pod) = crate::host::pod::Pod::of_session() {
+        pod.enter();
+    }
     // This must happen before any thread starts.
+    crate::client::linking::use_built_in_lookups();
     if let Some(path) = crate::settings::jvm_properties().get("-Djava.security.krb5.conf") {
         crate::client::use_kerberos_config(path.as_ref());
     }

@@ -21,6 +21,7 @@ pub(crate) mod http;
 mod jaas;
 mod keys;
 mod keystore;
+pub(crate) mod linking;
 #[cfg(test)]
 mod log_tests;
 mod message;

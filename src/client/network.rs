@@ -1,15 +1,94 @@
 //! The only place that resolves host names and opens sockets, so that one switch keeps a process off the network.
 
+use std::fs::File;
 use std::io;
-use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
-use std::sync::OnceLock;
+use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs, UdpSocket};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::Duration;
 
+use nix::sched::{CloneFlags, setns};
+use simple_dns::rdata::RData;
+use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, TYPE};
 use tokio::net::TcpSocket;
 
 use super::{Address, recorded};
 
 static DISABLED: OnceLock<String> = OnceLock::new();
+
+static ROUTER: RwLock<Option<Router>> = RwLock::new(None);
+
+/// How long a name server on this host may take to answer.
+const DNS_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Returns the way to a host and a port for a broker in a container. `None` stands for the way of this host.
+pub(crate) type Router = Arc<dyn Fn(&str, u16) -> Option<io::Result<NetworkPath>> + Send + Sync>;
+
+/// The addresses of a server, and the network in which they are valid.
+#[derive(Debug)]
+pub(crate) struct NetworkPath {
+    pub(crate) addresses: Vec<SocketAddr>,
+    pub(crate) namespace: Namespace,
+}
+
+/// An open network namespace. `None` is that of this process.
+#[derive(Debug, Default)]
+pub(crate) struct Namespace(pub(crate) Option<File>);
+
+impl Namespace {
+    /// Runs `call` on a thread in this namespace. A socket stays in the namespace in which it was created.
+    pub(super) fn run<T: Send>(&self, call: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+        let Some(namespace) = &self.0 else {
+            return call();
+        };
+        let inside = || {
+            setns(namespace, CloneFlags::CLONE_NEWNET)?;
+            call()
+        };
+        std::thread::scope(|scope| scope.spawn(inside).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    }
+
+    /// Asks the name server at `server` in this namespace for the IPv4 addresses of `host`.
+    pub(crate) fn look_up(&self, server: SocketAddr, host: &str) -> io::Result<Vec<IpAddr>> {
+        let mut query = Packet::new_query(1);
+        query.set_flags(PacketFlag::RECURSION_DESIRED);
+        query.questions.push(Question::new(Name::new_unchecked(host), TYPE::A.into(), CLASS::IN.into(), false));
+        let socket = self.run(|| UdpSocket::bind((server.ip(), 0)))?;
+        socket.connect(server)?;
+        socket.set_read_timeout(Some(DNS_TIMEOUT))?;
+        socket.send(&query.build_bytes_vec().map_err(io::Error::other)?)?;
+        let mut reply = vec![0; 4096];
+        let len = socket.recv(&mut reply)?;
+        reply.truncate(len);
+        let answers = Packet::parse(&reply).map_err(io::Error::other)?.answers.into_iter();
+        Ok(answers
+            .filter_map(|answer| match answer.rdata {
+                RData::A(record) => Some(IpAddr::V4(record.address.into())),
+                _ => None,
+            })
+            .collect())
+    }
+}
+
+/// Makes every later connection of this process take the way that `router` gives.
+pub(crate) fn set_router(router: Option<Router>) {
+    *ROUTER.write().unwrap_or_else(PoisonError::into_inner) = router;
+}
+
+fn router() -> Option<Router> {
+    ROUTER.read().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// Checks whether the way to `address` is known to be that of the broker's container.
+pub(crate) fn is_routed(address: &Address) -> bool {
+    router().is_some_and(|route| route(&address.host, address.port).is_some())
+}
+
+pub(super) fn path_to(host: &str, port: u16) -> io::Result<NetworkPath> {
+    check_enabled()?;
+    router().and_then(|route| route(host, port)).unwrap_or_else(|| {
+        Ok(NetworkPath { addresses: (host, port).to_socket_addrs()?.collect(), namespace: Namespace::default() })
+    })
+}
 
 /// Disables the network for the rest of this process. Every later attempt fails with `reason`.
 pub(crate) fn disable(reason: &str) {
@@ -35,32 +114,47 @@ fn check_enabled() -> io::Result<()> {
     }
 }
 
-/// Connects to the first socket address of `address` that accepts. `timeout` returns the limit for the next attempt.
-pub(crate) fn connect_blocking(
-    address: impl ToSocketAddrs,
-    timeout: impl Fn() -> io::Result<Duration>,
-) -> io::Result<TcpStream> {
-    check_enabled()?;
-    let mut last_error = io::Error::other("the host name has no address");
-    for socket in address.to_socket_addrs()? {
-        match TcpStream::connect_timeout(&socket, timeout()?) {
-            Ok(stream) => return Ok(stream),
-            Err(error) => last_error = error,
-        }
+/// Connects to the first address of `host` that accepts. `timeout` is the limit for each.
+pub(crate) fn connect_blocking(host: &str, port: u16, timeout: Duration) -> io::Result<TcpStream> {
+    let (path, mut result) = (path_to(host, port)?, no_address());
+    for address in &path.addresses {
+        result = result.or_else(|_| path.namespace.run(|| TcpStream::connect_timeout(address, timeout)));
     }
-    Err(last_error)
+    result
 }
 
 /// Returns the socket addresses of a host and a port, or none if the name cannot be resolved.
-pub(crate) fn resolve(address: impl ToSocketAddrs) -> Vec<SocketAddr> {
-    let found = check_enabled().and_then(|()| address.to_socket_addrs());
-    found.map(Iterator::collect).unwrap_or_default()
+pub(crate) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
+    path_to(host, port).map(|it| it.addresses).unwrap_or_default()
 }
 
 /// Connects to `host` without blocking the thread.
 pub(super) async fn connect(host: &str, port: u16) -> io::Result<tokio::net::TcpStream> {
-    check_enabled()?;
-    tokio::net::TcpStream::connect((host, port)).await
+    let path = if router().is_none() && host.parse::<IpAddr>().is_ok() {
+        path_to(host, port)?
+    } else {
+        let host = host.to_owned();
+        tokio::task::spawn_blocking(move || path_to(&host, port)).await??
+    };
+    let mut result = no_address();
+    for address in path.addresses {
+        result = async { path.namespace.run(|| socket_for(address.ip()))?.connect(address).await }.await;
+        if result.is_ok() {
+            break;
+        }
+    }
+    result
+}
+
+fn no_address<T>() -> io::Result<T> {
+    Err(io::Error::other("the host name has no address"))
+}
+
+fn socket_for(ip: IpAddr) -> io::Result<TcpSocket> {
+    match ip {
+        IpAddr::V4(_) => TcpSocket::new_v4(),
+        IpAddr::V6(_) => TcpSocket::new_v6(),
+    }
 }
 
 /// Binds a port, to find out whether a broker could bind it.
@@ -68,10 +162,7 @@ pub(super) async fn connect(host: &str, port: u16) -> io::Result<tokio::net::Tcp
 /// The socket has `SO_REUSEADDR` and does not listen, so it blocks neither another check nor a broker that starts.
 pub(crate) fn try_bind(address: (IpAddr, u16)) -> io::Result<TcpSocket> {
     check_enabled()?;
-    let socket = match address.0 {
-        IpAddr::V4(_) => TcpSocket::new_v4(),
-        IpAddr::V6(_) => TcpSocket::new_v6(),
-    }?;
+    let socket = socket_for(address.0)?;
     socket.set_reuseaddr(true)?;
     socket.bind(address.into())?;
     Ok(socket)

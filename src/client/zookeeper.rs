@@ -59,9 +59,17 @@ impl Ensemble {
         Ok(Self { servers, chroot })
     }
 
+    pub(crate) fn servers(&self) -> &[Address] {
+        &self.servers
+    }
+
     /// Reads the cluster. This blocks, and may be called inside an async runtime.
     pub(crate) fn read(&self) -> Result<Znodes, ZooKeeperError> {
-        let servers = self.reachable()?;
+        let reachable = self.reachable()?;
+        // The client opens its own sockets, so its thread joins the network of the servers.
+        let path = reachable.first().and_then(|it| network::path_to(&it.ip().to_string(), it.port()).ok());
+        let namespace = path.map(|it| it.namespace).unwrap_or_default();
+        let servers = reachable.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         let read = || {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -72,19 +80,19 @@ impl Ensemble {
             tracing::subscriber::with_default(quiet, || runtime.block_on(self.session(&servers)))
                 .map_err(|error| error.to_string())
         };
+        let read = || namespace.run(|| Ok(read())).map_err(|error| error.to_string())?;
         let result = thread::scope(|scope| scope.spawn(read).join());
         let result = result.unwrap_or_else(|_| Err("its answer is malformed".to_owned()));
         result.map_err(ZooKeeperError::NotServed)
     }
 
-    /// Returns the servers that accept connections, comma-separated. All are tried at once.
-    fn reachable(&self) -> Result<String, ZooKeeperError> {
-        let try_one = |server: &Address| {
-            let address = (server.host.as_str(), server.port);
-            match network::connect_blocking(address, || Ok(CONNECT_TIMEOUT)) {
-                Ok(_) => Ok(server.to_string()),
-                Err(error) => Err(format!("{server}: {error}")),
-            }
+    /// Returns the servers that accept connections. All are tried at once.
+    fn reachable(&self) -> Result<Vec<std::net::SocketAddr>, ZooKeeperError> {
+        let try_one = |server: &Address| match network::connect_blocking(&server.host, server.port, CONNECT_TIMEOUT)
+            .and_then(|it| it.peer_addr())
+        {
+            Ok(address) => Ok(address),
+            Err(error) => Err(format!("{server}: {error}")),
         };
         let (mut up, mut down) = (Vec::new(), Vec::new());
         thread::scope(|scope| {
@@ -100,7 +108,7 @@ impl Ensemble {
         if up.is_empty() {
             return Err(ZooKeeperError::Unreachable(down.join("; ")));
         }
-        Ok(up.join(","))
+        Ok(up)
     }
 
     async fn session(&self, servers: &str) -> Result<Znodes, Error> {

@@ -278,6 +278,12 @@ impl ImageFold {
                 return self.found(FoldFinding::Undecodable { offset, error });
             }
         };
+        if let MetadataRecord::RegisterBroker(broker) = &decoded {
+            self.image
+                .highest_levels
+                .0
+                .insert(broker.broker_id, record.value.and_then(MetadataRecord::highest_level_in));
+        }
         match (decoded, &mut self.transaction) {
             (MetadataRecord::BeginTransaction, _) => self.transaction = Some(vec![]),
             (MetadataRecord::AbortTransaction, _) => self.transaction = None,

@@ -25,6 +25,8 @@ pub struct MetadataImage {
     /// The followers that have left an ISR since the last snapshot.
     pub(crate) isr_exits: IsrExits,
     deleted_names: DeletedNames,
+    /// The highest `metadata.version` with which each broker has last registered.
+    pub(super) highest_levels: Uncompared<BTreeMap<i32, Option<i16>>>,
     /// Each topic with its name. A hash map by id, because every partition record looks up its topic.
     topics: HashMap<Uuid, (String, TopicImage)>,
     topic_ids: BTreeMap<String, Uuid>,
@@ -35,11 +37,14 @@ pub struct MetadataImage {
 }
 
 /// The topic names that were deleted since the last snapshot, each with the time at which it was last used again.
+type DeletedNames = Uncompared<BTreeMap<String, Option<Timestamp>>>;
+
+/// A part of the image that depends on the records that were read, and not only on the state.
 #[derive(Debug, Clone, Default)]
-struct DeletedNames(BTreeMap<String, Option<Timestamp>>);
+pub(super) struct Uncompared<T>(pub(super) T);
 
 /// Two images of the same state are equal, whichever snapshot they began with.
-impl PartialEq for DeletedNames {
+impl<T> PartialEq for Uncompared<T> {
     fn eq(&self, _: &Self) -> bool {
         true
     }
@@ -85,6 +90,7 @@ impl Default for MetadataImage {
             configs: BTreeMap::new(),
             brokers: BTreeMap::new(),
             features: BTreeMap::new(),
+            highest_levels: Uncompared::default(),
             quotas: BTreeMap::new(),
         }
     }
@@ -159,6 +165,10 @@ impl MetadataImage {
     /// Returns the level of a feature; `metadata.version` is one.
     pub fn feature(&self, name: &str) -> Option<i16> {
         self.features.get(name).copied()
+    }
+
+    pub(crate) fn highest_level_of(&self, broker: i32) -> Option<i16> {
+        *self.highest_levels.0.get(&broker)?
     }
 
     /// Returns the features by name.

@@ -64,6 +64,12 @@ fn highest_levels(feature: &str) -> &'static [(Series, i16)] {
     found.map_or(&[], |(_, levels)| levels)
 }
 
+/// Returns the first release of the series whose highest `metadata.version` is `level`.
+pub(crate) fn release_with_highest_level(level: i16) -> Option<KafkaVersion> {
+    let ((major, minor), _) = highest_levels(METADATA_VERSION).iter().find(|it| it.1 == level)?;
+    Some(KafkaVersion::new(*major, *minor, 0))
+}
+
 /// Returns whether `version` is newer than every release in these tables.
 pub(crate) fn is_newer_than_known(version: KafkaVersion) -> bool {
     series(version) > series(KafkaVersion::NEWEST_KNOWN)

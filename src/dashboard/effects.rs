@@ -29,11 +29,28 @@ use super::undo::send_backups;
 use super::volumes::read_volumes;
 use super::work::{RunningGate, WatchedJob, kind};
 
+impl AppEffect {
+    fn leads_to_change(&self) -> bool {
+        matches!(
+            self,
+            Self::Plan(_)
+                | Self::Submit(_)
+                | Self::PlanChange(_)
+                | Self::PlanBalance { .. }
+                | Self::PlanFailover(_)
+                | Self::Ask(Question::OfferService(..))
+        )
+    }
+}
+
 impl Dashboard {
     /// Runs one effect. Its result returns as news or as an event.
     pub(super) fn run_effect(&mut self, effect: AppEffect) {
         if self.replay.is_some() && !affects_only_screen(&effect) {
             return;
+        }
+        if effect.leads_to_change() {
+            self.leave_unusable_state_dir();
         }
         let (context, messages) = (&self.context, &self.messages);
         let candidate = || self.candidates.get(self.chosen).cloned();

@@ -112,9 +112,12 @@ impl RuleDigest {
 /// longer found in the same way stays as it was, because its command line may have changed its settings.
 pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
     let is_same = |it: &Candidate| {
-        let has_started = it.pid.is_some() && it.real_log_dirs() == candidate.real_log_dirs();
+        let has_same_dirs = it.real_log_dirs() == candidate.real_log_dirs();
+        let has_started = it.pid.is_some() && has_same_dirs;
         let is_found_alike = (it.pid, &it.unit) == (candidate.pid, &candidate.unit);
-        it.broker.path == candidate.broker.path && (has_started || is_found_alike)
+        // A container takes its configuration with it, and the next one has another path.
+        let is_replaced = has_same_dirs && candidate.broker.path.as_ref().is_none_or(|it| !it.exists());
+        is_replaced || it.broker.path == candidate.broker.path && (has_started || is_found_alike)
     };
     let mut found = find_candidates(context).into_iter().flat_map(|it| it.candidates);
     found.find(is_same).unwrap_or(candidate)

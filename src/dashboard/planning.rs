@@ -26,6 +26,7 @@ use crate::ops::offline::gate::{self, Refusal};
 use crate::ops::offline::options::repair_options;
 use crate::ops::offline::prepare::{self, Observer, Planner, Purpose};
 use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::state_dir::check_state_dir;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::loss::{LossAccount, Outlook};
 use crate::plan::{PartitionPlan, RecoveryPlan, TruncationTarget};
@@ -249,12 +250,14 @@ impl Worker {
 }
 
 fn unstored_cause(context: &Context) -> String {
-    let why = if context.now_given {
-        "it was not stored. Start krescue without --now, and with a --state-dir that is writable and has free space"
-    } else {
-        "it could not be stored, because no state dir is writable and has free space. Choose one with --state-dir"
+    let why = match check_state_dir(context) {
+        Err(error) => error.in_one_line(),
+        Ok(()) => {
+            "it was not stored. Start krescue without --now, and with a --state-dir that is writable and has free space"
+                .to_owned()
+        }
     };
-    context.forbidden().unwrap_or_else(|| why.to_owned())
+    context.forbidden().unwrap_or(why)
 }
 
 /// Shows the progress and the warnings of a worker.

@@ -4,13 +4,14 @@
 //! user can have placed, the rest of the walk and the operation itself run with that user's rights. The kernel then
 //! decides at the moment of use, so a link that is swapped in later gains nothing either.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd as _, AsRawFd as _, BorrowedFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, PoisonError, RwLock};
 
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
@@ -22,6 +23,24 @@ use crate::format::file_name::DirName;
 
 /// The kernel's limit for one path.
 const MAX_LINKS: u32 = 40;
+
+/// The directories in which a container can place links.
+static CONTAINER_DIRS: RwLock<BTreeSet<PathBuf>> = RwLock::new(BTreeSet::new());
+
+/// Keeps root from following a link below `dir`. A container's users and paths are not those of this host, and it may run as root.
+pub(crate) fn refuse_links_below(dir: &Path) {
+    let paths = [dir.to_owned()].into_iter().chain(dir.canonicalize().ok().filter(|it| it.parent().is_some()));
+    CONTAINER_DIRS.write().unwrap_or_else(PoisonError::into_inner).extend(paths);
+}
+
+fn is_of_container(path: &Path) -> bool {
+    CONTAINER_DIRS.read().unwrap_or_else(PoisonError::into_inner).iter().any(|it| path.starts_with(it))
+}
+
+/// Fails if `dir` is reached through a container's link. A listing follows any other link.
+pub(super) fn check_listable(dir: &Path) -> io::Result<()> {
+    if is_of_container(dir) { Place::of(dir)?.follow(true).map(drop) } else { Ok(()) }
+}
 
 /// A link that a user other than root can have placed.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -179,6 +198,7 @@ impl Place {
                 self.may_follow = true;
                 continue;
             }
+            self.refuse_in_container()?;
             let is_kafkas = is_last || DirName::parse(&self.name.to_string_lossy()) != DirName::Invalid;
             if let Some(owner) = controller(stat, self.dir_stat()?, is_kafkas) {
                 self.limit_to(&owner);
@@ -186,6 +206,17 @@ impl Place {
             let target = rustix::fs::readlinkat(&entry, "", Vec::new())?;
             self.walk(Path::new(OsStr::from_bytes(target.as_bytes())))?;
         }
+    }
+
+    fn refuse_in_container(&self) -> io::Result<()> {
+        if !is_of_container(&self.dir_path) {
+            return Ok(());
+        }
+        let text = format!(
+            "{} is a link of a container, which could lead to any file of this host. Remove it, or run krescue in a container with the same volumes",
+            self.dir_path.join(&self.name).display()
+        );
+        Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
     }
 
     /// Limits the rights to those of the directory's owner, if `file` may be that user's hard link to another's file.

@@ -55,12 +55,13 @@ pub(crate) use hang::{
 };
 pub(crate) use held::{HolderSearch, SpaceHolder};
 pub use io_priority::become_idle_reader;
+pub(crate) use links::refuse_links_below;
 pub use lock::{LOCK_FILE, LockError, LockState, LogDirLock, lock_state};
 pub use log_dir::{LogDirListing, SubDir};
 pub(crate) use log_dir_proof::{CHECK_LOG_DIRS, NamedBy, is_log_dir, not_a_log_dir_text};
 pub use mounts::{Mount, mount_of, read_mounts};
 pub(crate) use mounts::{mounts_seen_from_here, parse_mount};
-pub(crate) use new_owner::{BrokerUser, NewOwner};
+pub(crate) use new_owner::{BrokerUser, NewOwner, may_give_to_group};
 pub use open_files::{DeletedOpenFile, Writer, deleted_open_files, users_in, writers_in};
 pub use ownership::{Inheritance, Ownership};
 pub(crate) use pool::pool_of;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use nix::unistd::{Gid, getegid, geteuid, getgroups};
 use serde::{Deserialize, Serialize};
 
 use super::error::{DiskAction, DiskError};
@@ -9,6 +10,12 @@ use super::ownership::Ownership;
 use crate::format::file_name::{
     HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES, RECOVERY_POINT_CHECKPOINT,
 };
+
+/// Checks whether this process can give one of its files to the group `gid`.
+pub(crate) fn may_give_to_group(gid: u32) -> bool {
+    let group = Gid::from_raw(gid);
+    geteuid().is_root() || group == getegid() || getgroups().is_ok_and(|groups| groups.contains(&group))
+}
 
 /// The ids of the user that the broker runs as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,7 +32,7 @@ pub(crate) struct NewOwner(Option<BrokerUser>);
 impl NewOwner {
     /// Only root can give a file to another user, so any other process ignores `user`.
     pub(crate) fn of(user: Option<BrokerUser>) -> Self {
-        Self(user.filter(|_| rustix::process::geteuid().is_root()))
+        Self(user.filter(|_| geteuid().is_root()))
     }
 
     /// Returns the owner and mode with which `path` is written. An existing file keeps its own.
@@ -53,7 +60,11 @@ impl NewOwner {
             meta => meta.filter(|it| it.uid == dir.uid || dir.uid == 0),
         };
         let owner = match model {
-            Some(file) => Ownership { uid: file.uid, mode: file.mode & 0o666 | 0o600, ..dir },
+            Some(file) => {
+                // Some images give the log dir to root's group, of which their user is no member.
+                let gid = if may_give_to_group(dir.gid) { dir.gid } else { file.gid };
+                Ownership { uid: file.uid, gid, mode: file.mode & 0o666 | 0o600, ..dir }
+            }
             None => Ownership { mode: 0o644, ..dir },
         };
         Ok(match self.0 {

@@ -14,23 +14,25 @@ use super::files::place_to_change;
 use super::links::path_of;
 use super::session::Changed;
 
-/// An open directory that belongs to one user, and that no other may write to. A rename does not affect it.
+/// An open directory that belongs to one user, and that only a trusted group may also write to. A rename does not affect it.
 #[derive(Debug)]
 pub(crate) struct PrivateDir {
     dir: File,
     owner: u32,
+    /// The group that may write too.
+    group: Option<u32>,
 }
 
 impl PrivateDir {
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        Self::of_user(path, geteuid().as_raw())
+        Self::of_user(path, geteuid().as_raw(), None)
     }
 
     /// Opens a directory of any user. The files of another user can only be read and deleted.
-    pub(crate) fn of_user(path: &Path, owner: u32) -> io::Result<Self> {
+    pub(crate) fn of_user(path: &Path, owner: u32, group: Option<u32>) -> io::Result<Self> {
         let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW;
-        let dir = private(place_to_change(path, Changed::Name)?.open(flags, 0)?, owner)?;
-        Ok(Self { dir, owner })
+        let dir = private(place_to_change(path, Changed::Name)?.open(flags, 0)?, owner, group)?;
+        Ok(Self { dir, owner, group })
     }
 
     /// Locks the directory until it is closed. Fails with `WouldBlock` if another process has done so.
@@ -57,7 +59,7 @@ impl PrivateDir {
 
     /// Checks that the owner and the mode still keep other users from writing.
     pub(crate) fn is_private(&self) -> bool {
-        self.dir.metadata().is_ok_and(|it| is_private(&it, self.owner))
+        self.dir.metadata().is_ok_and(|it| is_private(&it, self.owner, self.group))
     }
 
     /// Creates a file that must not exist yet.
@@ -67,7 +69,7 @@ impl PrivateDir {
 
     fn open_file(&self, name: &str, flags: OFlag, owner: u32) -> io::Result<File> {
         let flags = flags | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
-        private(openat(&self.dir, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into(), owner)
+        private(openat(&self.dir, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into(), owner, self.group)
     }
 
     pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
@@ -83,13 +85,14 @@ impl PrivateDir {
     }
 }
 
-fn private(file: File, owner: u32) -> io::Result<File> {
-    if !is_private(&file.metadata()?, owner) {
+fn private(file: File, owner: u32, group: Option<u32>) -> io::Result<File> {
+    if !is_private(&file.metadata()?, owner, group) {
         return Err(io::Error::other("another user can write to it"));
     }
     Ok(file)
 }
 
-fn is_private(stat: &std::fs::Metadata, owner: u32) -> bool {
-    stat.uid() == owner && stat.mode() & 0o022 == 0
+fn is_private(stat: &std::fs::Metadata, owner: u32, group: Option<u32>) -> bool {
+    let forbidden = if group == Some(stat.gid()) { 0o002 } else { 0o022 };
+    stat.uid() == owner && stat.mode() & forbidden == 0
 }

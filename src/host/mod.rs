@@ -8,6 +8,7 @@ pub(crate) mod encoding;
 mod findings;
 pub(crate) mod hung_dirs;
 pub(crate) mod identity;
+mod last_release;
 pub(crate) mod launch;
 mod log_dirs;
 pub(crate) mod names;
@@ -15,6 +16,7 @@ pub(crate) mod old_listeners;
 pub(crate) mod partition_paths;
 pub(crate) mod permissions;
 mod plans;
+pub(crate) mod pod;
 pub(crate) mod ports;
 pub(crate) mod presence;
 mod reads;
@@ -36,6 +38,7 @@ pub use self::candidate::Candidate;
 pub(crate) use self::findings::{broken_dir, has_problems};
 use self::hung_dirs::check_answering;
 pub use self::identity::Identity;
+use self::last_release::LastRelease;
 use self::launch::{Launch, Launches};
 use self::old_listeners::derive_listeners;
 pub(crate) use self::plans::overflow_dir;
@@ -66,6 +69,8 @@ pub(crate) struct Host {
     pub(crate) presence: Presence,
     /// The Kafka version whose startup is predicted.
     pub(crate) version: VersionChoice,
+    /// What shows that version, if neither the operator nor the jars do.
+    pub(crate) last_release: Option<LastRelease>,
     /// Who has named the log dirs.
     pub(crate) named_by: NamedBy,
     /// How the broker is started.
@@ -118,14 +123,26 @@ impl Host {
             check_state_dir(state_dir, &checked.usable)?;
             check_state_dir(state_dir, &candidate.replaced_log_dirs)?;
         }
+        // This comes first, because ZooKeeper may be in the network of the broker's container.
+        let launch = Launches::of_candidate(context, &candidate);
+        if candidate.jar.is_none() && launch.is_in_container() {
+            candidate.jar.clone_from(&launch.jar);
+        }
         let guarded = candidate.guarded(&checked.usable);
         let presence = presence_of(&candidate, &guarded);
         // The metadata log has the Kafka version, so it cannot wait for its first use.
         let may_read = presence.is_down() || access.metadata == WhileRunning::Read;
         let topics = Arc::new(topic_settings(&context.settings, &candidate, &checked.usable, may_read)?);
-        let launch = Launches::of_candidate(context, &candidate);
+
         let mut version = choose_version(&context.settings, &candidate, topics.metadata_version);
-        if let (VersionBasis::Assumed, Some(last)) = (version.basis, &launch.last_jar) {
+        let identity = Identity::read(&checked.usable);
+        let level =
+            topics.image.as_ref().zip(candidate.node_id(&identity)).and_then(|(it, id)| it.highest_level_of(id));
+        let last_release =
+            (version.basis == VersionBasis::Assumed).then(|| LastRelease::find(&candidate, &launch, level)).flatten();
+        if let Some(last) = &last_release {
+            (version.version, version.source) = (last.version, guessed(&last.evidence));
+        } else if let (VersionBasis::Assumed, Some(last)) = (version.basis, &launch.last_jar) {
             version.version = last.version;
             version.source = guessed(&format!("the broker last ran with {}", last.jar));
         }
@@ -134,7 +151,8 @@ impl Host {
             launch,
             named_by: if context.settings.log_dirs.is_some() { NamedBy::Operator } else { NamedBy::Configuration },
             candidate,
-            identity: Identity::read(&checked.usable),
+            identity,
+            last_release,
             log_dirs: checked.usable,
             guarded,
             broken: Arc::new(checked.broken),

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
-use crate::client::network;
+use crate::client::{Address, network};
 use crate::observe::listening_here;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
@@ -197,7 +197,8 @@ fn ask(address: String, is_self: Option<bool>, own: OwnController) -> Receiver<A
         let answer = if is_self.unwrap_or_else(|| own.has(&address)) {
             Answer::ThisNode
         } else {
-            match network::connect_blocking(address, || Ok(CONNECT_TIMEOUT)) {
+            let address = Address::parse(&address).map_err(io::Error::other);
+            match address.and_then(|it| network::connect_blocking(&it.host, it.port, CONNECT_TIMEOUT)) {
                 Ok(_) => Answer::Accepted,
                 Err(error) => Answer::Refused(error.to_string()),
             }
@@ -236,11 +237,13 @@ impl OwnController {
         }
         // Only an address of this host can be bound. Port 0 keeps the controller's port free.
         let is_local = |ip| network::try_bind((ip, 0)).is_ok();
+        let resolve =
+            |text: &str| Address::parse(text).map(|it| network::resolve(&it.host, it.port)).unwrap_or_default();
         self.bound.iter().any(|bound| {
             let wildcard = parse(bound).filter(|(ip, _)| ip.is_unspecified());
-            network::resolve(address).iter().any(|it| match wildcard {
+            resolve(address).iter().any(|it| match wildcard {
                 Some((_, port)) => it.port() == port && is_local(it.ip()),
-                None => network::resolve(bound).contains(it),
+                None => resolve(bound).contains(it),
             })
         })
     }

@@ -64,7 +64,7 @@ pub fn choose_version(settings: &Settings, candidate: &Candidate, metadata_versi
 }
 
 /// Returns whether the broker is in ZooKeeper mode, by its configuration or else by the `meta.properties` of its log dirs.
-fn uses_zookeeper(candidate: &Candidate) -> bool {
+pub(super) fn uses_zookeeper(candidate: &Candidate) -> bool {
     let broker = &candidate.broker;
     if broker.path.is_some() {
         return broker.uses_zookeeper();

@@ -32,6 +32,7 @@ pub mod retention;
 pub(crate) mod scan;
 pub(crate) mod service;
 pub(crate) mod startup;
+pub(crate) mod state_dir;
 pub(crate) mod status;
 pub(crate) mod verify;
 pub(crate) mod volumes;

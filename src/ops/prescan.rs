@@ -88,8 +88,8 @@ pub(crate) fn run_prescan(
     let mut broker = FollowedBroker::new(context, candidate)?;
     let state_dir = &context.state_dir()?.value;
     let rate_limit = ReadRateLimiter::limited(Some(context.settings.live_read_rate.value)).until(Arc::clone(stop));
-    let mut scanner =
-        Prescanner::new(state_dir, rate_limit, has_disk_errors).map_err(|error| unusable_state(state_dir, &error))?;
+    let mut scanner = Prescanner::new(state_dir, broker.log_dirs(), rate_limit, has_disk_errors)
+        .map_err(|error| unusable_state(state_dir, &error))?;
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     for number in 1_u64.. {
         let started = Instant::now();

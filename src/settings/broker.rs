@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::broker_check::visible;
 use super::properties::{decode_properties, parse_leniently, read_existing};
-use super::provider::{Providers, own_variable};
+use super::provider::{OnHost, Providers, own_variable};
 use super::{SettingsError, Source, Sourced};
 use crate::format::harmless::may_hold_secret;
 use crate::format::properties::Properties;
@@ -20,8 +20,12 @@ const DEFAULT_LOG_DIR: &str = "/tmp/kafka-logs";
 /// Kafka's default for `producer.id.expiration.ms`.
 const DEFAULT_PRODUCER_ID_EXPIRATION_MS: i64 = 86_400_000;
 
-/// Returns a variable of a broker's environment, as far as that is known.
-pub(crate) type Environment<'a> = dyn Fn(&str) -> Option<String> + 'a;
+/// What a broker's config providers can read.
+pub(crate) struct Environment<'a> {
+    /// Returns one of its variables, as far as those are known.
+    pub(crate) variable: &'a dyn Fn(&str) -> Option<String>,
+    pub(crate) on_host: OnHost<'a>,
+}
 
 /// A broker's static configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,10 +63,10 @@ impl BrokerConfig {
     ///
     /// Fails if the file is missing or invalid, Kafka would reject a value, or no log dir is set.
     pub fn read(path: &Path, overrides: &[(String, String)], cwd: &Path) -> Result<Self, SettingsError> {
-        Self::read_in(path, overrides, cwd, &|_| None)
+        Self::read_in(path, overrides, cwd, &Environment { variable: &own_variable, on_host: &Path::to_owned })
     }
 
-    /// Reads like [`BrokerConfig::read`]. For `${env:NAME}`, the broker's `environment` is asked before krescue's own.
+    /// Reads like [`BrokerConfig::read`], in the broker's `environment` instead of krescue's.
     pub(crate) fn read_in(
         path: &Path,
         overrides: &[(String, String)],
@@ -224,7 +228,8 @@ impl Values<'_> {
     fn resolve(&self, key: &str, written: &Sourced<String>) -> Result<String, SettingsError> {
         let providers = Providers {
             setting: &|key| Some(self.written(key)?.value),
-            variable: &|name| (self.environment)(name).or_else(|| own_variable(name)),
+            variable: self.environment.variable,
+            on_host: self.environment.on_host,
             cwd: Some(self.cwd),
         };
         let resolved = providers.resolve(key, &written.value, &written.source)?;

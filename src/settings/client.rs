@@ -48,6 +48,7 @@ pub(crate) fn resolve_client_properties(
         setting: &|key| file.get(key).map(str::to_owned),
         variable: &own_variable,
         cwd: Some(Path::new(".")),
+        on_host: &Path::to_owned,
     };
     let mut resolved = client.clone();
     let mut seen = std::collections::BTreeSet::new();

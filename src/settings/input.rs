@@ -11,6 +11,11 @@ use crate::format::text::{TextError, decode};
 /// The content of each pipe that was read. A pipe can be read only once, but a command may need it again.
 static PIPES: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
 
+/// Makes `bytes` the content of `path`, which names no file, for this process.
+pub(crate) fn provide_input(path: &Path, bytes: Vec<u8>) {
+    PIPES.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned(), bytes);
+}
+
 /// Reads at most `limit` bytes as text; see [`decode`]. The path `-` means standard input.
 pub(crate) fn read_input_text(path: &Path, limit: usize) -> io::Result<String> {
     decode(&read_input(path, limit)?, limit).map_err(invalid)

@@ -24,6 +24,7 @@ pub(crate) use broker::Environment;
 use broker::split_list;
 pub(crate) use broker_check::visible;
 pub use broker_check::{ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin};
+pub(crate) use provider::own_variable;
 
 pub(crate) use crate::format::harmless::{may_hold_secret, shown_setting};
 pub(crate) use client::resolve_client_properties;

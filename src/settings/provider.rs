@@ -1,7 +1,7 @@
 //! Kafka's config providers, which replace `${NAME:PATH:KEY}` and `${NAME:KEY}` in a value.
 
 use std::io::ErrorKind;
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use super::properties::read_existing;
 use super::{SettingsError, Source};
@@ -28,6 +28,9 @@ pub(super) enum Unresolved {
     OutOfReach(String),
 }
 
+/// Returns this host's path of a path that a broker names. They differ for a broker in a container.
+pub(crate) type OnHost<'a> = &'a dyn Fn(&Path) -> PathBuf;
+
 /// The providers of one configuration.
 #[derive(Clone, Copy)]
 pub(super) struct Providers<'a> {
@@ -37,10 +40,11 @@ pub(super) struct Providers<'a> {
     pub(super) variable: &'a dyn Fn(&str) -> Option<String>,
     /// The directory that relative paths start from, if it is known.
     pub(super) cwd: Option<&'a Path>,
+    pub(super) on_host: OnHost<'a>,
 }
 
 /// Returns a variable of krescue's own environment.
-pub(super) fn own_variable(name: &str) -> Option<String> {
+pub(crate) fn own_variable(name: &str) -> Option<String> {
     std::env::vars_os().find(|(key, _)| key == name)?.1.into_string().ok()
 }
 
@@ -113,7 +117,7 @@ impl Providers<'_> {
             }
         };
         let found = if class == FILE {
-            let bytes = read(&path)?.ok_or_else(|| Unresolved::MissingFile(written.to_owned()))?;
+            let bytes = read(&(self.on_host)(&path))?.ok_or_else(|| Unresolved::MissingFile(written.to_owned()))?;
             let properties = parse_utf8(&bytes).ok_or_else(|| {
                 Unresolved::OutOfReach(format!("cannot read {written}, which is not a valid properties file"))
             })?;
@@ -121,7 +125,7 @@ impl Providers<'_> {
         } else if key.contains('/') {
             None
         } else {
-            read(&path.join(key))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+            read(&(self.on_host)(&path.join(key)))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
         };
         found.ok_or_else(|| Unresolved::MissingKey { path: written.to_owned(), key: key.to_owned() })
     }

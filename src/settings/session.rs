@@ -169,7 +169,8 @@ impl Settings {
             kafka_version: match flag("--kafka-version", flags.kafka_version.as_ref()) {
                 None => layers.parsed("kafka.version", version)?,
                 given => given,
-            },
+            }
+            .map(|it| it.map(KafkaVersion::of_tag)),
             topic_config: flag("--topic-config", flags.topic_config.as_ref()).or_else(|| path("topic.config")),
             state_dir: policy_state_dir
                 .or_else(|| flag("--state-dir", flags.state_dir.as_ref()))

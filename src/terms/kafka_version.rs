@@ -37,6 +37,11 @@ impl KafkaVersion {
         text.starts_with("confluent-") || text.split('-').any(|part| ["ccs", "ce"].contains(&part))
     }
 
+    /// Returns the Apache release for a number that a person has read from the tag of an image. From 6 on, it is Confluent's.
+    pub(crate) fn of_tag(self) -> Self {
+        self.apache_of_confluent().filter(|_| self.major >= 6).unwrap_or(self)
+    }
+
     /// Returns the Apache release inside this Confluent Platform: 5.x, 6.x and 7.x are 2.x and 3.x, 8.x is 4.x.
     fn apache_of_confluent(self) -> Option<Self> {
         let (major, minor) = match (self.major, self.minor) {

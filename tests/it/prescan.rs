@@ -355,3 +355,18 @@ fn a_folder_that_others_can_write_to_is_reported_until_it_is_private_again() {
     service.pass_with(|it| reason(it).is_none());
     assert!(skipped_bytes(&tree) > 0);
 }
+
+#[test]
+fn a_group_is_trusted_only_while_it_can_write_the_log_dir() {
+    let tree = Tree::t4();
+    let chmod = |mode: &str, dir: &str| {
+        assert!(Command::new("chmod").args(["-R", mode]).arg(tree.path(dir)).status().unwrap().success())
+    };
+    Service::start(&tree, OFTEN).pass();
+    chmod("g-w", "d1");
+    chmod("g+rwX", "state");
+    assert_eq!(skipped_bytes(&tree), 0);
+    chmod("g+rwX", "d1");
+    assert!(skipped_bytes(&tree) > 0);
+    assert_eq!(reason(&Service::start(&tree, OFTEN).pass()), None);
+}

@@ -30,7 +30,7 @@ mod quarantine;
 mod recover;
 mod replay;
 mod replicas;
-mod rescue_pod;
+pub(crate) mod rescue_pod;
 mod salvage;
 mod scan;
 mod segments;

@@ -24,6 +24,17 @@ pub struct RescuePodArgs {
     /// Print the manifest and the commands as one JSON line
     #[arg(long)]
     pub(crate) json: bool,
+    /// Answer the kubectl plugin
+    #[arg(long, hide = true, value_name = "STEP")]
+    pub(crate) plugin: Option<PluginStep>,
+}
+
+/// The moments at which the kubectl plugin asks krescue.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub(crate) enum PluginStep {
+    Check,
+    Hold,
+    Release,
 }
 
 fn parse_user(text: &str) -> Result<RunAs, String> {

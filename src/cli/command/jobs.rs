@@ -6,10 +6,9 @@ use std::path::Path;
 use crate::cli::args::{JobArgs, JobsArgs, StopArgs};
 use crate::cli::output::{self, Align, Style, Table, bar, next_command, paragraph};
 use crate::cli::report::{BootFindingLine, JobLine, JsonReport, Line, ProgressLine, time};
-use crate::engine::{
-    JobId, JobOutcome, JobState, JobSummary, ParseJobIdError, PlanStore, list_jobs, request_stop, run_job,
-};
+use crate::engine::{JobId, JobOutcome, JobState, JobSummary, ParseJobIdError, PlanStore, list_jobs, request_stop};
 use crate::log::Severity;
+use crate::ops::offline::job::run_job;
 use crate::ops::offline::{exit_of, killed_job_advice, location_options};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
@@ -123,7 +122,7 @@ pub(in crate::cli) fn stop(context: &Context, args: &StopArgs, out: &mut dyn Wri
 /// Runs a job in this process. [`crate::engine::start_job`] starts krescue with this subcommand.
 pub(in crate::cli) fn job(context: &Context, args: &JobArgs) -> Result<Exit, OpError> {
     let id = parse_id(&args.id)?;
-    let outcome = run_job(&context.state_dir()?.value, &id, &context.settings.policy)?;
+    let outcome = run_job(context, &id)?;
     Ok(exit_of(&outcome))
 }
 

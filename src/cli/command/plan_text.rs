@@ -8,7 +8,7 @@ use crate::check::step::NextStep;
 use crate::cli::apply::Applied;
 use crate::cli::output::{self, danger, good, heading, name_some, next, next_command, paragraph, warning};
 use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
-use crate::host::{Host, VersionBasis};
+use crate::host::Host;
 use crate::log::FindingCode;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
@@ -54,7 +54,7 @@ impl PlanText<'_> {
             paragraph(self.out, 0, danger(text))?;
         }
         self.unresolved()?;
-        if is_preview && self.plan.needs_kafka_version() && self.host.version.basis == VersionBasis::Assumed {
+        if is_preview && self.plan.needs_kafka_version() && !self.host.settles_version_of(self.plan) {
             let version = self.plan.kafka_version;
             let text = format!("The Kafka version is unknown, so this assumes {version}. Set it with --kafka-version.");
             paragraph(self.out, 0, warning(text))?;

@@ -7,10 +7,13 @@ use std::path::Path;
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::cli::args::rescue_pod::PluginStep;
 use crate::cli::args::{GlobalArgs, RescuePodArgs};
 use crate::cli::output;
-use crate::ops::rescue_pod::{RescuePod, RescueRequest};
-use crate::ops::{ErrorCode, Exit, OpError};
+use crate::ops::rescue_pod::{RescuePod, RescueRequest, plugin};
+use crate::ops::{Context, ErrorCode, Exit, OpError};
+use crate::settings::Flags;
+use crate::terms::KafkaVersion;
 use crate::terms::printable::is_unprintable;
 
 #[derive(Serialize)]
@@ -24,13 +27,16 @@ pub(in crate::cli) fn rescue_pod(
     global: &GlobalArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    if let Some(step) = args.plugin {
+        return answer_plugin(&Context::read(global, Flags::default())?, step, out);
+    }
     let request = RescueRequest {
         image: args.image.clone(),
         container: args.container.clone(),
         run_as: args.user,
         // This host's settings describe another broker, so only the command line counts.
         log_dirs: global.log_dirs.clone(),
-        kafka_version: global.kafka_version,
+        kafka_version: global.kafka_version.map(KafkaVersion::of_tag),
     };
     let rescue = read(args.file.as_deref(), &request)?;
     let instructions = instructions(&rescue);
@@ -57,6 +63,15 @@ pub(in crate::cli) fn rescue_pod(
         let _ = writeln!(output::stderr(), "{}", output::lines(&instructions));
     }
     Ok(rescue.exit())
+}
+
+fn answer_plugin(context: &Context, step: PluginStep, out: &mut dyn Write) -> Result<Exit, OpError> {
+    match step {
+        PluginStep::Check => plugin::check_hold(context)?.iter().try_for_each(|line| writeln!(out, "{line}"))?,
+        PluginStep::Hold => plugin::confirm_hold()?,
+        PluginStep::Release => plugin::release(context)?.into_iter().for_each(output::warn),
+    }
+    Ok(Exit::Ok)
 }
 
 fn read(file: Option<&Path>, request: &RescueRequest) -> Result<RescuePod, OpError> {

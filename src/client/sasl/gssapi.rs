@@ -96,6 +96,12 @@ pub(super) fn library() -> Result<&'static Library, String> {
 impl Api {
     fn get() -> Result<&'static Self, String> {
         static API: OnceLock<Result<Api, libloading::Error>> = OnceLock::new();
+        if crate::client::linking::is_static() {
+            return Err(format!(
+                "the static binary cannot load the Kerberos library. Use krescue-{} of the same release, on a system with glibc",
+                std::env::consts::ARCH
+            ));
+        }
         API.get_or_init(Self::load).as_ref().map_err(not_loaded)
     }
 

@@ -34,7 +34,7 @@ pub(super) fn service_principal(service: &str, host: &str) -> Result<String, Str
 /// Returns the name that a reverse lookup gives for the address of `host`, if that name leads back to the address.
 fn registered_name(host: &str) -> Option<String> {
     // Java prefers IPv4.
-    let address = network::resolve((host, 0)).into_iter().min_by_key(SocketAddr::is_ipv6)?;
+    let address = network::resolve(host, 0).into_iter().min_by_key(SocketAddr::is_ipv6)?;
     let text = CString::new(address.ip().to_string()).ok()?;
     let (mut found, mut name) = (null_mut(), [0_u8; libc::NI_MAXHOST as usize]);
     // SAFETY: the null pointers are optional, and `name` has the given length. `getaddrinfo` only converts the address to
@@ -57,7 +57,7 @@ fn registered_name(host: &str) -> Option<String> {
     };
     let name = CStr::from_bytes_until_nul(&name).ok().filter(|_| status == 0)?;
     let name = name.to_str().ok()?;
-    network::resolve((name, 0)).iter().any(|it| it.ip() == address.ip()).then(|| name.to_ascii_lowercase())
+    network::resolve(name, 0).iter().any(|it| it.ip() == address.ip()).then(|| name.to_ascii_lowercase())
 }
 
 /// Calls a function of `libkrb5`, with the C type of each argument and of the result.

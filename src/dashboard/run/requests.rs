@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use super::Dashboard;
+use crate::app::Level;
 use crate::app::effect::Scope;
 use crate::app::state::forms::Submission;
 use crate::app::{AppEvent, PlanRequest};
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
 use crate::dashboard::planning::{Asked, Task, Worker};
+use crate::ops::state_dir::with_spare_dir;
 
 use crate::dashboard::work::RunningScan;
 use crate::host::Host;
@@ -67,6 +69,7 @@ impl Dashboard {
         let mut context = with_current_time(step.as_ref().map_or(&self.context, |it| &it.context));
         // A step is chosen as a command of its own, which does not inherit `--read-only`.
         context.settings.policy = self.context.settings.policy.clone();
+        context.settings.state_dir.clone_from(&self.context.settings.state_dir);
         if let Asked::Form(Submission::Rescue(rescue)) = &asked {
             context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
         }
@@ -86,6 +89,14 @@ impl Dashboard {
         };
         std::thread::spawn(move || worker.run());
         Some(task)
+    }
+
+    /// Continues with another state dir if this one is full or read-only. Until a change needs that, its jobs stay visible.
+    pub(in crate::dashboard) fn leave_unusable_state_dir(&mut self) {
+        if let Some((context, kept)) = with_spare_dir(&self.context) {
+            self.context = Arc::new(context);
+            self.tell(Level::Warn, format!("The state dir is full or read-only. This session keeps {kept}."));
+        }
     }
 
     /// Continues as if krescue had been started with `--kafka-version`.

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use nix::unistd::{Gid, getegid, geteuid, getgroups};
+use nix::unistd::geteuid;
 use rustix::fs::{Access, access};
 
 use super::checks::is_changed;
 use super::repair::entry_path;
-use crate::disk::{NewOwner, Storage, files};
+use crate::disk::{NewOwner, Storage, files, may_give_to_group};
 use crate::plan::{FileOwner, LogDirPlan, Step, StepAction};
 use crate::terms::rights;
 
@@ -19,7 +19,7 @@ pub(in crate::engine) fn check_dir_permissions(dir: &LogDirPlan) -> Result<(), S
         return Ok(());
     }
     check_dir_writable(&dir.path)?;
-    check_new_file_owner(&dir.path, &dir.path)
+    check_new_file_owner(&dir.path, &dir.path.join("new"))
 }
 
 /// Checks that a partition's steps are permitted.
@@ -108,7 +108,7 @@ fn check_new_file_owner(log_dir: &Path, path: &Path) -> Result<(), String> {
         return Ok(());
     }
     let owner = NewOwner::default().of_file(log_dir, path).map_err(|error| error.message())?;
-    check_chown(path, owner.uid, owner.gid)
+    check_chown(path.ancestors().find(|it| it.exists()).unwrap_or(path), owner.uid, owner.gid)
 }
 
 /// Checks that the current user can give a file to `uid` and `gid`.
@@ -117,9 +117,7 @@ pub(super) fn check_chown(path: &Path, uid: u32, gid: u32) -> Result<(), String>
     if user.is_root() {
         return Ok(());
     }
-    let group = Gid::from_raw(gid);
-    let in_group = group == getegid() || getgroups().is_ok_and(|groups| groups.contains(&group));
-    if uid == user.as_raw() && in_group {
+    if uid == user.as_raw() && may_give_to_group(gid) {
         return Ok(());
     }
     Err(format!(

@@ -116,12 +116,13 @@ impl Prescanner {
     /// Takes over the saved scans in `state_dir`. Fails with `WouldBlock` if another process has them.
     pub(crate) fn new(
         state_dir: &Path,
+        log_dirs: &[PathBuf],
         rate_limit: ReadRateLimiter,
         has_disk_errors: fn(&Path) -> bool,
     ) -> io::Result<Self> {
         Ok(Self {
             state_dir: state_dir.to_owned(),
-            scans: SavedScans::create(state_dir)?,
+            scans: SavedScans::create(state_dir, log_dirs)?,
             volumes: SyncedVolumes::new(state_dir),
             pruned_at: Instant::now(),
             rate_limit,

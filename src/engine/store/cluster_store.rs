@@ -75,7 +75,13 @@ impl ClusterStore {
         if plan.hash() != hash {
             return Err(EngineError::damaged(&*path, &"it does not match its hash"));
         }
-        Ok(Some(AdminPlan { hash, change: AdminChange::Combined(plan.into()), loss, retained }))
+        Ok(Some(AdminPlan {
+            hash,
+            change: AdminChange::Combined(plan.into()),
+            loss,
+            retained,
+            operator_commands: Vec::new(),
+        }))
     }
 
     pub(crate) fn mark_applied(&self, hash: &str) -> Result<(), EngineError> {

@@ -72,7 +72,11 @@ pub struct BrokerRegistrationChange {
     pub log_dirs: Vec<Uuid>,
 }
 
-pub(super) fn register_broker(cursor: &mut Cursor<'_>, version: u32) -> Result<RegisterBroker, FormatError> {
+/// Decodes a registration, and the highest `metadata.version` that the broker supports.
+pub(super) fn register_broker(
+    cursor: &mut Cursor<'_>,
+    version: u32,
+) -> Result<(RegisterBroker, Option<i16>), FormatError> {
     let broker_id = cursor.i32()?;
     if version >= 2 {
         // Whether this is a ZooKeeper broker in migration.
@@ -81,7 +85,7 @@ pub(super) fn register_broker(cursor: &mut Cursor<'_>, version: u32) -> Result<R
     let incarnation_id = cursor.uuid()?;
     let broker_epoch = cursor.i64()?;
     let endpoints = cursor.compact_array(end_point)?;
-    cursor.compact_array(skip_feature)?;
+    let highest_level = cursor.compact_array(highest_metadata_version)?.into_iter().flatten().next();
     let rack = cursor.compact_nullable_string()?.map(str::to_owned);
     let fenced = cursor.bool()?;
     if version >= 1 {
@@ -95,7 +99,7 @@ pub(super) fn register_broker(cursor: &mut Cursor<'_>, version: u32) -> Result<R
         }
         Ok(())
     })?;
-    Ok(RegisterBroker { broker_id, incarnation_id, broker_epoch, rack, fenced, log_dirs, endpoints })
+    Ok((RegisterBroker { broker_id, incarnation_id, broker_epoch, rack, fenced, log_dirs, endpoints }, highest_level))
 }
 
 pub(super) fn registration_change(cursor: &mut Cursor<'_>) -> Result<BrokerRegistrationChange, FormatError> {
@@ -129,11 +133,10 @@ fn end_point(cursor: &mut Cursor<'_>) -> Result<EndPoint, FormatError> {
     Ok(EndPoint { name, host, port, security_protocol })
 }
 
-fn skip_feature(cursor: &mut Cursor<'_>) -> Result<(), FormatError> {
-    cursor.compact_string()?;
-    cursor.i16()?;
-    cursor.i16()?;
-    cursor.skip_tagged_fields()
+fn highest_metadata_version(cursor: &mut Cursor<'_>) -> Result<Option<i16>, FormatError> {
+    let (name, _lowest, highest) = (cursor.compact_string()?, cursor.i16()?, cursor.i16()?);
+    cursor.skip_tagged_fields()?;
+    Ok((name == "metadata.version").then_some(highest))
 }
 
 #[cfg(test)]

@@ -87,12 +87,19 @@ pub enum MetadataRecord {
 }
 
 impl MetadataRecord {
+    /// Returns the highest `metadata.version` in the value of a [`RegisterBroker`], whose released type has no field for it.
+    pub(crate) fn highest_level_in(value: &[u8]) -> Option<i16> {
+        let mut cursor = Cursor::new(value);
+        let kind = decode_frame(&mut cursor).ok()?;
+        broker::register_broker(&mut cursor, kind.version).ok()?.1
+    }
+
     /// Decodes the value of a record.
     pub fn decode(value: &[u8]) -> Result<Self, FormatError> {
         let mut cursor = Cursor::new(value);
         let kind = decode_frame(&mut cursor)?;
         let record = match (kind.key, kind.version) {
-            (0, 0..=4) => Self::RegisterBroker(broker::register_broker(&mut cursor, kind.version)?),
+            (0, 0..=4) => Self::RegisterBroker(broker::register_broker(&mut cursor, kind.version)?.0),
             (1, 0) => {
                 let broker_id = cursor.i32()?;
                 cursor.i64()?;

@@ -1,144 +1,236 @@
-//! Resolves a container's paths from its host, while it runs and after Docker has stopped it.
+//! The launch of a broker in a Docker container or in a pod, and what its engine knows about it.
 
-use std::ffi::OsString;
-use std::path::{Component, Path, PathBuf};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, PoisonError, RwLock};
 
-use serde::{Deserialize, Serialize};
+use nix::unistd::{Gid, getegid, geteuid, getgroups};
 
-use super::docker::DockerContainer;
-use super::{Launch, in_dir};
-use crate::disk::mounts_seen_from_here;
-use crate::observe::{jar_dirs_in, open_under, read_text};
+use super::docker::{DockerContainer, docker_dir};
+use super::files::ContainerFiles;
+use super::image::{IdleContainer, key_of};
+use super::{Launch, Launches, Standing};
+use crate::client::{Address, network};
+use crate::disk::refuse_links_below;
+use crate::host::Candidate;
+use crate::host::pod::Pod;
+use crate::observe::server_log::ContainerExit;
+use crate::observe::{read_text, server_log_of};
+use crate::plan::preflight::StartupUser;
+use crate::settings::BrokerConfig;
 
-/// The configurations that the Confluent, Strimzi, Bitnami and Apache images generate when a container starts.
-const GENERATED_CONFIGS: [&str; 5] = [
-    "/etc/kafka/kafka.properties",
-    "/tmp/strimzi.properties",
-    "/opt/bitnami/kafka/config/server.properties",
-    "/opt/bitnami/kafka/config/kraft/server.properties",
-    "/opt/kafka/config/server.properties",
-];
-const IMAGE_HOMES: [&str; 3] = ["/opt/kafka", "/opt/bitnami/kafka", "/usr"];
-/// Linux follows this many symbolic links in one path.
-const MAX_LINKS: usize = 40;
+/// The server logs in the images, for a logging driver of Docker that keeps no file.
+const IMAGE_LOGS: [&str; 3] =
+    ["/opt/kafka/logs/server.log", "/opt/bitnami/kafka/logs/server.log", "/var/log/kafka/server.log"];
 
-/// Where the files of a container are on its host.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub(super) struct ContainerFiles {
-    /// Each mount point in the container, with its directory on the host.
-    mounts: Vec<(PathBuf, PathBuf)>,
-    /// The directories that make up the rest, the writable layer first.
-    layers: Vec<PathBuf>,
+/// The files of the container whose broker this process talks to.
+static ENTERED: RwLock<Option<ContainerFiles>> = RwLock::new(None);
+
+/// Returns a launch that translates the paths of that container. Kafka's protocol has the broker's own paths.
+pub(crate) fn entered() -> Launch {
+    Launch { container: ENTERED.read().unwrap_or_else(PoisonError::into_inner).clone(), ..Launch::default() }
 }
 
-impl ContainerFiles {
-    /// Reads the mounts of the process at `dir` (`/proc/PID`).
-    pub(super) fn of_process(dir: &Path) -> Self {
-        Self { mounts: mounts_seen_from_here(dir), layers: vec![dir.join("root")] }
+/// Makes this process use the names and paths of the container of `candidate`. Returns whether it has one.
+pub(crate) fn enter_container_of(candidate: &Candidate) -> bool {
+    let launch = Launches::container_of(candidate).unwrap_or_default();
+    launch.enter(candidate);
+    launch.is_in_container()
+}
+
+/// Returns the server log that process `pid` has open, or else the file in which its engine keeps its output.
+pub(crate) fn log_of_process(pid: u32) -> io::Result<Option<PathBuf>> {
+    let of_docker = || Some(DockerContainer::of_process(Path::new("/"), pid)?.log_path);
+    let output = || Pod::of_session().map(Pod::server_log).or_else(of_docker).filter(|it| it.is_file());
+    Ok(server_log_of(Path::new("/proc"), pid)?.or_else(output))
+}
+
+impl Launches {
+    /// Adds the containers in which no broker process is visible. Only root can read Docker's.
+    pub(super) fn add_idle_containers(&mut self) {
+        let mut docker = DockerContainer::all(&self.root, &mut self.notes);
+        docker
+            .retain(|it| it.is_kafka() && self.found.iter().flat_map(|it| &it.docker).all(|busy| busy.home != it.home));
+        let pod = Pod::of_session().filter(|_| self.found.is_empty());
+        for launch in docker.into_iter().map(of_docker).chain(pod.and_then(of_pod)) {
+            if !launch.config.as_os_str().is_empty() {
+                self.found.push(launch);
+            } else if launch.pod.is_some() || launch.settings_prefix().is_some() {
+                self.unconfigured.push(launch);
+            }
+        }
     }
 
-    /// Parses the `SOURCE:DESTINATION[:OPTIONS]` words of a unit's `BindPaths=`. Returns `None` if no path changes.
-    pub(super) fn of_bind_paths(words: &[String]) -> Option<Self> {
-        let mounts = words.iter().filter_map(|word| {
-            let mut parts = word.trim_start_matches('-').split(':');
-            let source = parts.next()?;
-            Some((parts.next()?.into(), source.into()))
-        });
-        let mounts: Vec<_> = mounts.collect();
-        (!mounts.is_empty()).then(|| Self { mounts, layers: vec![PathBuf::from("/")] })
-    }
-
-    /// Returns this host's path of a path in the container. Symbolic links are resolved inside the container.
-    pub(super) fn on_host(&self, path: &Path) -> PathBuf {
-        let parts = |path: &Path| -> Vec<OsString> {
-            let named = path.components().filter(|it| matches!(it, Component::Normal(_) | Component::ParentDir));
-            named.rev().map(|it| it.as_os_str().to_owned()).collect()
+    /// Returns the launch of the container that has the log dirs of `candidate`, however that was found.
+    pub(super) fn container_of(candidate: &Candidate) -> Option<Launch> {
+        let root = Path::new("/");
+        if Pod::of_session().is_none() && !docker_dir(root).join("containers").is_dir() {
+            return None;
+        }
+        let mut launches = Self::of_processes(root);
+        launches.add_idle_containers();
+        let dirs = candidate.real_log_dirs();
+        let has_dirs = |it: &Launch| {
+            it.candidate(BrokerConfig::read_leniently_in).is_ok_and(|it| !it.real_log_dirs().is_disjoint(&dirs))
         };
-        let (mut done, mut left, mut links) = (PathBuf::from("/"), parts(path), 0);
-        while let Some(part) = left.pop() {
-            if part == ".." {
-                done.pop();
-                continue;
-            }
-            let next = done.join(part);
-            match self.place(&next).read_link() {
-                Ok(target) if links < MAX_LINKS && !self.mounts.iter().any(|it| it.0 == next) => {
-                    links += 1;
-                    if target.is_absolute() {
-                        done = PathBuf::from("/");
-                    }
-                    left.extend(parts(&target));
-                }
-                _ => done = next,
-            }
-        }
-        self.place(&done).components().collect()
+        let mounts_dirs =
+            |it: &Launch| it.container.as_ref().is_some_and(|files| dirs.iter().any(|it| files.is_mounted(it)));
+        let mut configured = launches.found.into_iter().filter(|it| it.pod.is_some() || has_dirs(it));
+        let mut others = launches.unconfigured.into_iter().filter(mounts_dirs);
+        configured.next().or_else(|| others.next().filter(|_| others.next().is_none())).filter(Launch::is_in_container)
     }
 
-    /// Returns each directory of the container with its place on this host.
-    pub(super) fn places(&self) -> Vec<(PathBuf, PathBuf)> {
-        let layers = self.layers.iter().map(|it| (PathBuf::from("/"), it.clone()));
-        self.mounts.iter().cloned().chain(layers).collect()
+    pub(in crate::host) fn container_name(&self, pid: u32) -> Option<&str> {
+        Some(self.found.iter().find(|it| it.pid == Some(pid))?.docker.as_ref()?.name())
     }
 
-    /// Returns where a path without symbolic links is.
-    fn place(&self, path: &Path) -> PathBuf {
-        let mounts = self.mounts.iter();
-        let mounts = mounts.filter_map(|(point, host)| Some((point, host.join(path.strip_prefix(point).ok()?))));
-        if let Some((_, found)) = mounts.max_by_key(|(point, _)| point.components().count()) {
-            // A single file can be mounted, and its path must not end in a slash.
-            return found.components().collect();
-        }
-        let mut layers = self.layers.iter().map(|layer| open_under(layer, path));
-        let top = layers.clone().next().unwrap_or_default();
-        layers.find(|it| it.symlink_metadata().is_ok()).unwrap_or(top)
+    /// Returns the volumes of the containers whose configuration is unknown.
+    pub(in crate::host) fn unconfigured_volumes(&self) -> Vec<PathBuf> {
+        self.unconfigured.iter().flat_map(|it| &it.container).flat_map(|it| &it.mounts).map(|it| it.1.clone()).collect()
     }
 }
 
-/// Returns the brokers of Docker's stopped containers. Only root can read them.
-pub(super) fn stopped_containers(root: &Path, notes: &mut Vec<String>) -> Vec<Launch> {
-    let containers = DockerContainer::all(root, notes).into_iter();
-    containers.filter_map(stopped_container).collect()
-}
-
-/// Adds what Docker knows about the container of a running broker.
-pub(super) fn add_running_container(root: &Path, launch: &mut Launch) -> Option<()> {
-    let inside = launch.as_seen_by_broker(&launch.config);
-    let files = launch.container.as_mut()?;
-    let namespace = |pid: u32| root.join(format!("proc/{pid}/ns/mnt")).read_link().ok();
-    let ours = namespace(launch.pid?)?;
-    let mut all = DockerContainer::all(root, &mut Vec::new()).into_iter();
-    let found = launch.docker.insert(all.find(|it| it.pid().and_then(namespace).as_ref() == Some(&ours))?);
-    // Docker unmounts the container's root at a stop. The file in the writable layer stays, so the broker is found again.
-    let mut layers = found.layers()?;
-    layers.truncate(1);
-    let writable = ContainerFiles { mounts: Vec::new(), layers };
-    let lasting = writable.on_host(&inside);
-    if read_text(&lasting).ok()? == read_text(&launch.config).ok()? {
-        launch.config = lasting;
-        files.layers.extend(writable.layers);
-    }
-    Some(())
-}
-
-fn stopped_container(found: DockerContainer) -> Option<Launch> {
-    if found.pid().is_some() || !found.is_kafka() {
-        return None;
-    }
-    let files = ContainerFiles { mounts: found.mounts(), layers: found.layers()? };
-    // A file in one of the image's layers is a sample.
-    let is_own = |path: &PathBuf| path.is_file() && !files.layers.iter().skip(1).any(|it| path.starts_with(it));
-    let configs = GENERATED_CONFIGS.map(|it| files.on_host(Path::new(it)));
-    let config = configs.into_iter().find(is_own)?;
-    let found_by = format!("container {}", found.name());
-    let mut launch = Launch {
-        variables: found.variables(),
-        server_logs: vec![found.log_path.clone()],
-        docker: Some(found),
-        ..Launch::of_config(found_by, &config, None)
+fn of_docker(found: DockerContainer) -> Launch {
+    let files = ContainerFiles::new(found.mounts(), found.layers().unwrap_or_default());
+    let server_logs = if found.log_path.as_os_str().is_empty() {
+        IMAGE_LOGS.iter().map(|it| files.on_host(Path::new(it))).filter(|it| it.is_file()).collect()
+    } else {
+        vec![found.log_path.clone()]
     };
-    let jar_dirs = IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home)));
-    launch.add_jars(jar_dirs.map(|dir| files.on_host(&dir)), in_dir);
-    launch.container = Some(files);
-    Some(launch)
+    let idle = IdleContainer {
+        written: files.layers.first().cloned(),
+        files,
+        command: found.command(),
+        variables: found.variables(),
+        derived_path: found.home.join("variables"),
+    };
+    let launch = idle.launch(format!("container {}", found.name()));
+    // Other containers of a Kafka image run its tools.
+    let is_broker = launch.settings_prefix().is_some();
+    let standing = if is_broker && found.is_starting() { Standing::Intended } else { Standing::Possible };
+    Launch { standing, server_logs, docker: Some(found), ..launch }
+}
+
+/// krescue's container has the broker's image and variables.
+fn of_pod(pod: &'static Pod) -> Option<Launch> {
+    let variables = std::env::vars_os().filter_map(|(name, it)| name.into_string().ok().zip(it.into_string().ok()));
+    let launch = pod.read(|spec| {
+        let idle = IdleContainer {
+            files: ContainerFiles::new(pod.mounts(spec), vec!["/".into()]),
+            written: None,
+            command: spec.command(),
+            variables: variables.collect(),
+            derived_path: pod.dir.join("variables"),
+        };
+        Some(idle.launch(format!("pod {}", spec.name)))
+    })?;
+    Some(Launch { standing: Standing::Intended, server_logs: vec![pod.server_log()], pod: Some(pod), ..launch })
+}
+
+impl Launch {
+    /// Adds what the engine knows about the container of a running broker.
+    pub(super) fn add_engine(&mut self, root: &Path) -> Option<()> {
+        self.pod = Pod::of_session();
+        self.server_logs.extend(self.pod.map(Pod::server_log));
+        let inside = self.as_seen_by_broker(&self.config);
+        let files = self.container.as_mut()?;
+        let found = self.docker.insert(DockerContainer::of_process(root, self.pid?)?);
+        self.server_logs.extend(Some(found.log_path.clone()).filter(|it| it.is_file()));
+        // Docker unmounts the container's root at a stop. The file in the writable layer stays, so the broker is found again.
+        let mut layers = found.layers()?;
+        layers.truncate(1);
+        let writable = ContainerFiles::new(Vec::new(), layers);
+        let lasting = writable.on_host(&inside);
+        if read_text(&lasting).ok()? == read_text(&self.config).ok()? {
+            self.config = lasting;
+            files.layers.extend(writable.layers);
+        }
+        Some(())
+    }
+
+    /// Makes this process use the container's network and paths, and distrust the links that it can place.
+    pub(super) fn enter(&self, candidate: &Candidate) {
+        let route = |it: DockerContainer| -> network::Router { Arc::new(move |host, port| it.route(host, port)) };
+        network::set_router(self.docker.clone().map(route));
+        ENTERED.write().unwrap_or_else(PoisonError::into_inner).clone_from(&self.container);
+        self.distrust_links(&candidate.broker);
+    }
+
+    /// Keeps root from following the links in the volumes that have the log dirs of `broker`.
+    pub(super) fn distrust_links(&self, broker: &BrokerConfig) {
+        let places =
+            self.container.as_ref().filter(|_| self.pod.is_none()).map(ContainerFiles::places).unwrap_or_default();
+        let volumes = docker_dir(Path::new("/")).join("volumes");
+        let dirs = broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value));
+        for dir in dirs.flat_map(|it| it.ancestors()) {
+            // A volume outlasts its container.
+            if places.iter().any(|it| it.1 == dir) || dir.ancestors().nth(2) == Some(&volumes) {
+                refuse_links_below(dir);
+            }
+        }
+    }
+
+    /// Checks whether a connection of krescue to `address` ends as one of the broker would.
+    pub(crate) fn reaches_alike(&self, address: &Address) -> bool {
+        let shares_network = self.pod.is_some() || self.docker.as_ref().is_some_and(|it| it.is_on("host"));
+        !self.is_in_container() || shares_network || network::is_routed(address)
+    }
+
+    /// Checks whether the container's engine can start the broker at any moment. `None` if it has no engine.
+    pub(crate) fn is_start_pending(&self) -> Option<bool> {
+        let by_docker = || Some(self.docker.as_ref()?.now()?.is_starting());
+        self.pod.map(|it| !it.is_held()).or_else(by_docker)
+    }
+
+    /// Returns how the container last ended, and the file with its output.
+    pub(crate) fn last_exit(&self) -> Option<(ContainerExit, PathBuf)> {
+        match self.pod {
+            Some(pod) => Some((pod.last_exit()?, pod.server_log())),
+            None => self.docker.as_ref()?.now().and_then(|it| Some((it.last_exit()?, it.log_path))),
+        }
+    }
+
+    /// Returns the container's variable that sets `key`.
+    pub(crate) fn variable_of(&self, key: &str) -> Option<&String> {
+        let prefix = self.settings_prefix()?;
+        self.variables.keys().find(|name| key_of(name, prefix).is_some_and(|it| it == key))
+    }
+
+    /// Returns the user of the container. A start script that begins as root may change to any other.
+    pub(crate) fn container_user(&self) -> Option<StartupUser> {
+        let (uid, gids) = match self.pod {
+            Some(_) => {
+                (geteuid().as_raw(), [getegid()].into_iter().chain(getgroups().ok()?).map(Gid::as_raw).collect())
+            }
+            None => self.docker_user()?,
+        };
+        let source = "the user of the container".to_owned();
+        (uid != 0).then(|| StartupUser { uid, gids, name: uid.to_string(), source })
+    }
+
+    /// The accounts of this host mean nothing in the container.
+    fn docker_user(&self) -> Option<(u32, Vec<u32>)> {
+        let (given, added) = self.docker.as_ref()?.user();
+        let (user, group) = given.split_once(':').map_or((given, None), |(user, group)| (user, Some(group)));
+        let [users, groups] =
+            ["/etc/passwd", "/etc/group"].map(|it| read_text(&self.on_host(Path::new(it))).unwrap_or_default());
+        let id = |table: &str, name: &str| name.parse().ok().or_else(|| field(account(table, name)?, 2)?.parse().ok());
+        let own = account(&users, user);
+        let primary = group.or_else(|| field(own?, 3)).unwrap_or("0");
+        let is_member = |line: &&str| {
+            field(line, 3).is_some_and(|list| list.split(',').any(|it| Some(it) == own.and_then(|it| field(it, 0))))
+        };
+        let listed = groups.lines().filter(is_member).filter_map(|it| field(it, 2));
+        let names = [primary].into_iter().chain(listed).chain(added.iter().map(String::as_str));
+        Some((id(&users, user)?, names.filter_map(|it| id(&groups, it)).collect()))
+    }
+}
+
+/// Returns the line of `/etc/passwd` or `/etc/group` with this name or id.
+fn account<'a>(table: &'a str, name: &str) -> Option<&'a str> {
+    table.lines().find(|line| [field(line, 0), field(line, 2)].contains(&Some(name)))
+}
+
+fn field(line: &str, index: usize) -> Option<&str> {
+    line.split(':').nth(index)
 }

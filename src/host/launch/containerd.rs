@@ -17,14 +17,18 @@ struct ContainerdConfig {
     root: PathBuf,
 }
 
-/// Returns the directories that hold the files of container `id`, the writable one first.
-pub(super) fn snapshot_dirs(root: &Path, docker: &Path, snapshotter: &str, id: &str) -> Option<Vec<PathBuf>> {
+/// Returns the data directories that the containerd of Docker may have.
+pub(super) fn containerd_homes(root: &Path, docker: &Path) -> [PathBuf; 2] {
     let config = read_text(&root.join("etc/containerd/config.toml")).unwrap_or_default();
     let shared =
         toml::from_str::<ContainerdConfig>(&config).map_or_else(|_| "/var/lib/containerd".into(), |it| it.root);
     // Docker starts a containerd of its own if the host runs none.
-    let homes = [open_under(root, &shared), docker.join("containerd/daemon")];
-    homes.iter().find_map(|home| {
+    [open_under(root, &shared), docker.join("containerd/daemon")]
+}
+
+/// Returns the directories that hold the files of container `id`, the writable one first.
+pub(super) fn snapshot_dirs(root: &Path, docker: &Path, snapshotter: &str, id: &str) -> Option<Vec<PathBuf>> {
+    containerd_homes(root, docker).iter().find_map(|home| {
         let store = home.join(format!("io.containerd.snapshotter.v1.{snapshotter}"));
         let file = store.join("metadata.db");
         file.metadata().ok().filter(|it| it.is_file() && it.len() <= MAX_DATABASE_LEN)?;

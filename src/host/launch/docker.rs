@@ -1,13 +1,18 @@
 //! Reads what Docker stores about its containers. Only root can read it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-use super::containerd::snapshot_dirs;
+use super::containerd::{containerd_homes, snapshot_dirs};
+use super::files::ContainerFiles;
 use super::installation::expand;
-use crate::observe::{ContainerName, open_under, read_text};
+use super::network::NetworkSettings;
+use crate::host::pod::command::has_start_script;
+use crate::observe::server_log::ContainerExit;
+use crate::observe::{ContainerName, open_under, read_text, version_of_jar_dir};
+use crate::terms::{KafkaVersion, Timestamp};
 
 const PROJECT_LABEL: &str = "com.docker.compose.project";
 
@@ -20,27 +25,40 @@ pub(super) struct DockerContainer {
     config: DockerConfig,
     mount_points: Option<BTreeMap<PathBuf, DockerMount>>,
     pub(super) log_path: PathBuf,
+    /// The program and the arguments of its first process.
+    path: String,
+    args: Option<Vec<String>>,
+    /// How often Docker has restarted it since an operator last started it.
+    restart_count: u64,
+    pub(super) network_settings: NetworkSettings,
     /// The storage driver.
     driver: String,
     /// `/`, except in tests.
     #[serde(skip)]
-    root: PathBuf,
+    pub(super) root: PathBuf,
     /// The directory of `config.v2.json`, which is named after the container's id.
     #[serde(skip)]
-    home: PathBuf,
+    pub(super) home: PathBuf,
 }
 
 #[derive(Clone, Deserialize, Default)]
 #[serde(rename_all = "PascalCase", default)]
+#[expect(clippy::struct_excessive_bools, reason = "Docker's format")]
 struct DockerState {
     running: bool,
+    restarting: bool,
     pid: u32,
+    exit_code: i64,
+    started_at: String,
+    finished_at: String,
 }
 
 #[derive(Clone, Deserialize, Default)]
 #[serde(rename_all = "PascalCase", default)]
 struct DockerConfig {
     image: String,
+    hostname: String,
+    user: String,
     env: Option<Vec<String>>,
     labels: Option<BTreeMap<String, String>>,
     stop_timeout: Option<i64>,
@@ -68,6 +86,7 @@ struct MountRequest {
 #[serde(rename_all = "PascalCase", default)]
 struct HostConfig {
     auto_remove: bool,
+    group_add: Option<Vec<String>>,
     tmpfs: Option<BTreeMap<PathBuf, String>>,
 }
 
@@ -94,15 +113,73 @@ pub(in crate::host) fn docker_dir(root: &Path) -> PathBuf {
     open_under(root, &configured.unwrap_or_else(|| "/var/lib/docker".into()))
 }
 
+/// Returns the Kafka versions of the images and containers that Docker has.
+pub(in crate::host) fn image_versions(root: &Path) -> BTreeSet<KafkaVersion> {
+    let docker = docker_dir(root);
+    let snapshots =
+        containerd_homes(root, &docker).map(|it| (it, "/io.containerd.snapshotter.v1.overlayfs/snapshots/*/fs"));
+    let stores = [(docker.clone(), "/overlay2/*/diff"), (docker, "/vfs/dir/*")].into_iter().chain(snapshots);
+    let layers = stores.flat_map(|(store, pattern)| expand(&store, pattern, &mut Vec::new()));
+    let jars = layers
+        .flat_map(|it| ContainerFiles::new(Vec::new(), vec![it]).jar_dirs())
+        .filter_map(|it| version_of_jar_dir(&it));
+    jars.map(|it| it.version).collect()
+}
+
 impl DockerContainer {
     /// Reads every container.
     pub(super) fn all(root: &Path, notes: &mut Vec<String>) -> Vec<Self> {
         let files = expand(&docker_dir(root), "/containers/*/config.v2.json", notes).into_iter();
-        let read = |file: PathBuf| {
-            let found: Self = serde_json::from_str(&read_text(&file).ok()?).ok()?;
-            Some(Self { root: root.to_owned(), home: file.parent()?.to_owned(), ..found })
-        };
-        files.filter_map(read).collect()
+        files.filter_map(|file| Self::read(root, file.parent()?)).collect()
+    }
+
+    fn read(root: &Path, home: &Path) -> Option<Self> {
+        let found: Self = serde_json::from_str(&read_text(&home.join("config.v2.json")).ok()?).ok()?;
+        Some(Self { root: root.to_owned(), home: home.to_owned(), ..found })
+    }
+
+    /// Reads the container again. Returns `None` once it is removed.
+    pub(super) fn now(&self) -> Option<Self> {
+        Self::read(&self.root, &self.home)
+    }
+
+    /// Returns the container in which process `pid` runs.
+    pub(super) fn of_process(root: &Path, pid: u32) -> Option<Self> {
+        let namespace = |pid: u32| root.join(format!("proc/{pid}/ns/mnt")).read_link().ok();
+        let ours = namespace(pid)?;
+        Self::all(root, &mut Vec::new()).into_iter().find(|it| it.pid().and_then(namespace).as_ref() == Some(&ours))
+    }
+
+    pub(super) fn command(&self) -> Vec<String> {
+        [&self.path].into_iter().chain(self.args.iter().flatten()).cloned().collect()
+    }
+
+    pub(super) fn host_name(&self) -> &str {
+        &self.config.hostname
+    }
+
+    /// Returns its `--user`, and the groups of `--group-add`.
+    pub(super) fn user(&self) -> (&str, Vec<String>) {
+        (&self.config.user, self.host_config().group_add.unwrap_or_default())
+    }
+
+    /// Checks whether Docker waits to restart it, or it runs the script that starts the broker. An operator may also run
+    /// a shell in it, to keep the broker down.
+    pub(super) fn is_starting(&self) -> bool {
+        match self.pid() {
+            Some(_) => self.restart_count > 0 || has_start_script(&self.command()),
+            // The file does not change while Docker is down.
+            None => self.state.restarting && self.root.join("run/docker.sock").exists(),
+        }
+    }
+
+    /// Returns how it last ended. A new start overwrites the exit code, and only repeated restarts then show a failure.
+    pub(super) fn last_exit(&self) -> Option<ContainerExit> {
+        let time = |text: &str| Some(Timestamp(text.parse::<jiff::Timestamp>().ok()?.as_millisecond()));
+        let at = time(&self.state.finished_at)?;
+        let started_at = time(&self.state.started_at).filter(|it| *it <= at);
+        let status = started_at.map(|_| self.state.exit_code);
+        (status.is_some() || self.restart_count > 1).then_some(ContainerExit { started_at, at, status })
     }
 
     /// Reads the other containers, as they are now.

@@ -3,7 +3,10 @@
 mod container;
 mod containerd;
 mod docker;
+mod files;
+mod image;
 mod installation;
+mod network;
 mod remembered;
 mod removal;
 mod server_logs;
@@ -13,10 +16,11 @@ mod sources;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use self::container::ContainerFiles;
+pub(crate) use self::container::{enter_container_of, entered, log_of_process};
 use self::docker::DockerContainer;
 pub(crate) use self::docker::Storage;
-pub(super) use self::docker::docker_dir;
+pub(super) use self::docker::{docker_dir, image_versions};
+use self::files::ContainerFiles;
 pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
 pub(super) use self::remembered::LastBroker;
@@ -25,9 +29,10 @@ pub(crate) use self::server_logs::DAEMON_OUTPUTS;
 pub(crate) use self::service::BrokerService;
 pub(super) use self::sources::Launches;
 use super::Candidate;
+use super::pod::Pod;
 use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_dir};
 use crate::plan::preflight::BrokerView;
-use crate::settings::{BrokerConfig, Environment, SettingsError};
+use crate::settings::{BrokerConfig, Environment, SettingsError, own_variable};
 
 /// A way to read a broker's configuration: from its path, overrides, working directory and environment.
 pub(super) type ReadConfig =
@@ -64,13 +69,16 @@ pub(crate) struct Launch {
     unit: Option<String>,
     /// The directories that hold the broker's jars and plug-ins.
     pub(crate) jar_dirs: Vec<PathBuf>,
-    jar: Option<(JarVersion, String)>,
+    pub(super) jar: Option<(JarVersion, String)>,
     /// The jar that the broker last ran with, if its jars are gone.
     pub(super) last_jar: Option<JarVersion>,
     /// The files that the broker may log to once it has stopped. They need not exist.
     pub(crate) server_logs: Vec<PathBuf>,
     container: Option<ContainerFiles>,
     docker: Option<DockerContainer>,
+    pub(crate) pod: Option<&'static Pod>,
+    /// Whether the configuration is no file, but derived from the container's variables. The image may add more settings.
+    pub(crate) is_config_derived: bool,
     /// The Docker container that the broker last ran in, if a new one gets the same log dirs.
     last_container: Option<ContainerName>,
     /// The unit that runs the container. Only the launch of an inspected broker has it.
@@ -98,12 +106,25 @@ impl Launch {
     /// Reads the broker's configuration.
     pub(super) fn candidate(&self, read: ReadConfig) -> Result<Candidate, SettingsError> {
         let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
-        let mut broker = read(&self.config, &self.overrides, cwd, &|name| self.variables.get(name).cloned())?;
+        if self.is_in_container() && self.config.exists() && !self.config.is_file() {
+            // A pipe would block, and a device would be one of this host.
+            return Err(SettingsError::Read {
+                path: self.config.clone(),
+                source: std::io::Error::other("not a regular file"),
+            });
+        }
+        let of_krescue = |name: &str| own_variable(name).filter(|_| !self.is_in_container());
+        let environment = Environment {
+            variable: &|name| self.variables.get(name).cloned().or_else(|| of_krescue(name)),
+            on_host: &|path| self.on_host(path),
+        };
+        let mut broker = read(&self.config, &self.overrides, cwd, &environment)?;
         if let Some(files) = self.own_files() {
             let metadata_dir = broker.metadata_log_dir.iter_mut().map(|it| &mut it.value);
             for dir in broker.log_dirs.value.iter_mut().chain(metadata_dir) {
                 *dir = files.on_host(dir);
             }
+            self.distrust_links(&broker);
         }
         Ok(Candidate {
             pid: self.pid,

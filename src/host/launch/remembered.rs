@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::container::ContainerFiles;
 use super::docker::DockerContainer;
+use super::files::ContainerFiles;
 use super::{Launch, in_dir};
 use crate::disk::files;
 use crate::host::Candidate;
@@ -45,7 +45,11 @@ impl LastBroker {
         let Some(state_dir) = &context.settings.state_dir else {
             return;
         };
-        if launch.pid.is_none() || !candidate.has_configured_log_dirs() || context.forbidden().is_some() {
+        if launch.pid.is_none()
+            || launch.pod.is_some()
+            || !candidate.has_configured_log_dirs()
+            || context.forbidden().is_some()
+        {
             return;
         }
         let overrides = launch.overrides.iter().cloned();

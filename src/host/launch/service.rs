@@ -9,6 +9,7 @@ use super::docker::DockerContainer;
 use super::installation::{expand, snap_unit};
 use super::{Launch, Launches, Standing};
 use crate::host::candidate::real_path;
+use crate::host::pod::Pod;
 use crate::observe::{ContainerUnit, SupervisedProgram, is_protected};
 
 const SUPERVISORD_FILES: [&str; 5] = [
@@ -25,12 +26,16 @@ pub(crate) enum BrokerService {
     Systemd(String),
     Supervisord(SupervisedProgram),
     Docker(String),
+    Pod(&'static Pod),
 }
 
 impl BrokerService {
     /// Checks that the manager cannot take the name for an option or a pattern.
     fn has_plain_name(&self) -> bool {
-        let (Self::Systemd(name) | Self::Docker(name) | Self::Supervisord(SupervisedProgram { name, .. })) = self;
+        let (Self::Systemd(name) | Self::Docker(name) | Self::Supervisord(SupervisedProgram { name, .. })) = self
+        else {
+            return true;
+        };
         name.starts_with(char::is_alphanumeric)
             && !name.ends_with(':')
             && name.chars().all(|it| it.is_alphanumeric() || "-_.:@\\".contains(it))
@@ -38,8 +43,9 @@ impl BrokerService {
 }
 
 impl Launch {
-    /// Sets the service of a broker that is or was in a Docker container.
+    /// Sets the service of a broker that is or was in a container.
     pub(super) fn add_container_service(&mut self, root: &Path) {
+        self.service = self.pod.map(BrokerService::Pod);
         let Some(names) = self.docker.as_ref().map(DockerContainer::names).or_else(|| self.last_container.clone())
         else {
             return;

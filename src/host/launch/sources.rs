@@ -1,15 +1,16 @@
-//! Collects the launches of this host from processes, units, init scripts and stopped containers.
+//! Collects the launches of this host from processes, units, init scripts and containers.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::container::{ContainerFiles, add_running_container, stopped_containers};
+use super::files::ContainerFiles;
 use super::installation::{add_installation, expand};
 use super::remembered::LastBroker;
-use super::{Launch, Standing, in_dir};
+use super::{Launch, Standing, docker_dir, in_dir};
 use crate::host::Candidate;
 use crate::host::candidate::real_path;
+use crate::host::pod::Pod;
 use crate::observe::{
     BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text, unit_starts,
 };
@@ -46,6 +47,8 @@ pub(in crate::host) struct Launches {
     /// `/`, except in tests.
     pub(in crate::host) root: PathBuf,
     pub(in crate::host) found: Vec<Launch>,
+    /// The containers of brokers whose configuration is unknown.
+    pub(super) unconfigured: Vec<Launch>,
     /// The broker that krescue last saw running.
     pub(in crate::host) last: Option<LastBroker>,
     /// The first service whose command is unknown. Any configuration that no other service names may be a stale one.
@@ -65,10 +68,12 @@ impl Launches {
 
     pub(in crate::host) fn under(root: &Path) -> Self {
         let mut launches = Self::of_processes(root);
-        launches.add_units();
-        launches.add_scripts();
-        let containers = stopped_containers(root, &mut launches.notes);
-        launches.found.extend(containers);
+        // The units and scripts in the image of a pod never run.
+        if Pod::of_session().is_none() {
+            launches.add_units();
+            launches.add_scripts();
+        }
+        launches.add_idle_containers();
         launches
     }
 
@@ -95,13 +100,23 @@ impl Launches {
         if context.whose == DataOrigin::Demo {
             return Launch::default();
         }
-        let Some(config) = &candidate.broker.path else {
-            let last = (context.settings.state_dir.as_ref()).and_then(|it| LastBroker::read(&it.value));
-            let last = last.filter(|it| it.log_dirs == candidate.broker.log_dirs.value);
-            let mut launch = last.map(|it| it.launch()).unwrap_or_default();
-            launch.add_container_service(Path::new("/"));
-            return launch;
+        let launch = match &candidate.broker.path {
+            Some(config) => Self::of_configured(context, candidate, config),
+            None => Self::of_log_dirs(context, candidate),
         };
+        launch.enter(candidate);
+        launch
+    }
+
+    fn of_log_dirs(context: &Context, candidate: &Candidate) -> Launch {
+        let last = (context.settings.state_dir.as_ref()).and_then(|it| LastBroker::read(&it.value));
+        let last = last.filter(|it| it.log_dirs == candidate.broker.log_dirs.value);
+        let mut launch = Self::container_of(candidate).or_else(|| Some(last?.launch())).unwrap_or_default();
+        launch.add_container_service(Path::new("/"));
+        launch
+    }
+
+    fn of_configured(context: &Context, candidate: &Candidate, config: &Path) -> Launch {
         let mut launches = Self::of_host(context);
         // The instances of a template unit can share one configuration.
         launches.found.order_by_key(|it| {
@@ -109,6 +124,16 @@ impl Launches {
             (!is_same_process, it.unit.is_some() && it.unit != candidate.unit)
         });
         let mut launch = launches.of_config(config, None);
+        // The path of a container's configuration changes when it is recreated, and may change at each start.
+        let is_outdated =
+            !config.is_file() || config.starts_with(docker_dir(&launches.root)) || Pod::of_session().is_some();
+        if is_outdated
+            && launch.docker.is_none()
+            && launch.pod.is_none()
+            && let Some(container) = Self::container_of(candidate)
+        {
+            launch = Launch { is_config_derived: !config.exists(), ..container };
+        }
         if launch.standing != Standing::Intended && candidate.has_configured_log_dirs() {
             let differs = |it: &Launch| {
                 it.standing == Standing::Alternative && it.log_dir_overrides().ne(launch.log_dir_overrides())
@@ -192,7 +217,7 @@ impl Launches {
             ..Launch::of_config(format!("process {pid}"), &config, process.cwd.clone())
         };
         launch.add_jars(jar_dirs, |_| place.clone());
-        add_running_container(&self.root, &mut launch);
+        launch.add_engine(&self.root);
         self.found.push(launch);
     }
 

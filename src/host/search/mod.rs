@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::Candidate;
 use super::launch::{LastBroker, Launches, ReadConfig, Standing};
+use super::pod::Pod;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::settings::{BrokerConfig, SettingsError, Sourced};
 use crate::terms::shell;
@@ -140,7 +141,19 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
             Err(error) => found.note(sentence(&error)),
         }
     }
+    if let several @ [_, _, ..] = found.candidates.as_mut_slice() {
+        // The paths and process ids of containers mean nothing to the operator who chooses.
+        for candidate in several {
+            let name = candidate.pid.and_then(|pid| launches.container_name(pid));
+            candidate.found_by.extend(name.map(|name| format!(" in container {name}")));
+        }
+    }
     if !found.candidates.is_empty() {
+        return found;
+    }
+    if Pod::of_session().is_some() {
+        // Any other configuration is a sample of the image.
+        found.candidates = volumes::by_log_dirs(launches, &mut found.notes);
         return found;
     }
     let has_gaps = !found.notes.is_empty();
@@ -162,7 +175,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
         let last = launches.last.as_ref().map(LastBroker::by_log_dirs);
         let others = match last.filter(Candidate::was_used) {
             Some(last) => vec![last],
-            None => volumes::by_log_dirs(&launches.root, &mut found.notes),
+            None => volumes::by_log_dirs(launches, &mut found.notes),
         };
         let known: BTreeSet<PathBuf> = found.candidates.iter().flat_map(Candidate::real_log_dirs).collect();
         found.candidates.extend(others.into_iter().filter(|it| it.real_log_dirs().is_disjoint(&known)));

@@ -9,7 +9,7 @@ use crate::disk::read_mounts;
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::Candidate;
 use crate::host::identity::read_meta;
-use crate::host::launch::{docker_dir, expand};
+use crate::host::launch::{Launches, docker_dir, expand};
 use crate::settings::{BrokerConfig, Source, Sourced};
 
 /// The places on the root file system that are searched like a volume.
@@ -39,8 +39,10 @@ const MAX_ENTRIES: usize = 2000;
 
 /// Returns one broker for each node that has log dirs on this host's volumes. If one log dir is a copy of another, each is a
 /// broker of its own, so that the operator chooses.
-pub(super) fn by_log_dirs(root: &Path, notes: &mut Vec<String>) -> Vec<Candidate> {
-    let mut starts: Vec<PathBuf> = DATA_DIRS.iter().flat_map(|it| expand(root, it, notes)).collect();
+pub(super) fn by_log_dirs(launches: &Launches, notes: &mut Vec<String>) -> Vec<Candidate> {
+    let root = launches.root.as_path();
+    let mut starts = launches.unconfigured_volumes();
+    starts.extend(DATA_DIRS.iter().flat_map(|it| expand(root, it, notes)));
     starts.extend(expand(&docker_dir(root), "/volumes/*/_data", notes));
     let volumes = read_mounts().into_iter().filter(|it| FILE_SYSTEMS.contains(&it.fs_type.as_str()));
     starts.extend(volumes.map(|it| it.mount_point).filter(|point| is_data_volume(root, point)));

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use self::metadata::configured_metadata_dir;
 pub(crate) use self::metadata::metadata_log_facts;
 use super::reads::lock;
+use crate::client::Address;
 use crate::disk::{LogDirListing, read_mounts};
 use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::format::file_name::META_PROPERTIES;
@@ -52,7 +53,7 @@ impl Host {
             });
             startup_user(Path::new("/"), self.candidate.unit.as_deref(), self.candidate.pid, owners)
         };
-        self.reads.broker_user.get_or_init(find).as_ref()
+        self.reads.broker_user.get_or_init(|| self.launch.container_user().or_else(find)).as_ref()
     }
 
     /// Reads the names, sizes and small files of the log dirs. `progress` can cancel the reading.
@@ -68,13 +69,22 @@ impl Host {
     /// `checks_ports` is for a stopped one.
     pub(crate) fn startup_of_dirs(&self, dirs: Vec<LogDirFacts>, checks_ports: bool) -> StartupFacts {
         let (broker, mut facts) = (&self.candidate.broker, without_ports(self, dirs));
-        if checks_ports && !self.launch.is_in_container() {
+        if checks_ports {
             let (answers, access) = (&self.answers, self.access);
-            facts.config.ports.clone_from(answers.listeners.get_or_init(|| listeners(broker, access.listeners)));
+            if !self.launch.is_in_container() {
+                facts.config.ports.clone_from(answers.listeners.get_or_init(|| listeners(broker, access.listeners)));
+            } else if is_dynamic_controller(broker) {
+                // A container that is down has no name, so the node cannot be told from the other controllers.
+                return facts;
+            }
             facts.config.controllers = match access.controllers {
                 Ports::Try => self.reads.controllers.get_or_init(|| controllers(broker, Ports::Try)).clone(),
                 other => controllers(broker, other),
             };
+            let refused = facts.config.controllers.iter().filter(|it| it.refused.is_some());
+            if !refused.flat_map(|it| Address::parse(&it.address)).all(|it| self.launch.reaches_alike(&it)) {
+                facts.config.controllers.clear();
+            }
         }
         facts
     }

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use self::reader::Reader;
 use super::open_under;
-use super::start_command::{StartCommand, UNKNOWN};
+use super::start_command::{StartCommand, UNKNOWN, is_start};
 
 /// The most assignments in branches that are tried apart.
 const MAX_BRANCHES: usize = 256;
@@ -68,6 +68,16 @@ impl Script {
             }
             reader.follow(file, words);
         })
+    }
+
+    /// Returns the only start of a broker in the command of a container. It reads none of the container's scripts.
+    pub(crate) fn of_container(words: &[String], variables: &BTreeMap<String, String>) -> Option<StartCommand> {
+        let environment = Environment { variables, is_complete: true, preparations: &[] };
+        let mut found =
+            Self::of_command(Path::new("/dev/null"), (Path::new("/command"), words), environment, None).found;
+        // Bitnami's script is known without being read, but writes the file first.
+        let is_direct = words.iter().flat_map(|it| it.split_whitespace()).any(is_start);
+        found.pop().filter(|_| is_direct && found.is_empty())
     }
 
     /// Reads the script `text` alone. No path exists below its root, so it reads no file.

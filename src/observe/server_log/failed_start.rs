@@ -1,13 +1,17 @@
-//! Reads from systemd's journal that a unit's last start failed. A script or the JVM can fail before Kafka logs anything.
+//! Reads why the last start of a unit or a container failed. A script or the JVM can fail before Kafka logs anything.
+
+use std::path::Path;
 
 use serde_json::Value;
 
 use super::cause::detail;
+use super::cause_kind::CauseKind;
 use super::event::capped;
 use super::excerpt::VM_FAILED;
 use super::failure::add_detail;
 use super::journal::{self, STARTED_ID, STARTING_ID, field, time};
-use super::last_run::{LastRun, RunEnd};
+use super::last_run::{LastRun, RunEnd, log_end};
+use crate::format::text::without_colors;
 use crate::terms::Timestamp;
 
 /// The id of the message that a process of a unit has ended.
@@ -18,7 +22,42 @@ const CLEAN_STATUSES: [&str; 3] = ["0", "130", "143"];
 /// The number of SIGABRT, with which the JVM ends after a `-javaagent` has failed.
 const ABORTED: &str = "6";
 
-/// The last start of a unit, whose process exited with an error.
+/// The status of a container after SIGKILL.
+const KILLED: i64 = 137;
+/// The cause of an exit is searched in this many bytes and ms of a container's output.
+const OUTPUT_BYTES: u64 = 256 << 10;
+const OUTPUT_MS: i64 = 5_000;
+/// Kafka can take this many ms from an error to its exit.
+const EXIT_MS: i64 = 60_000;
+
+/// How a container ended, as far as its engine still knows.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ContainerExit {
+    pub(crate) started_at: Option<Timestamp>,
+    pub(crate) at: Timestamp,
+    pub(crate) status: Option<i64>,
+}
+
+/// Returns the last lines of Docker's log or of `kubectl logs --timestamps`, with the times that the engine gave them.
+fn output_lines(file: &Path) -> Vec<(Timestamp, String)> {
+    let bytes = log_end(file, OUTPUT_BYTES).unwrap_or_default().0.concat();
+    let split = |line: &str| {
+        let record = serde_json::from_str::<Value>(line).ok();
+        let (time, text) = record.as_ref().map(|it| (field(it, "time"), field(it, "log"))).or(line.split_once(' '))?;
+        Some((
+            Timestamp(time.parse::<jiff::Timestamp>().ok()?.as_millisecond()),
+            without_colors(text.trim_end()).into_owned(),
+        ))
+    };
+    String::from_utf8_lossy(&bytes).lines().filter_map(split).collect()
+}
+
+/// Returns when a container wrote the last line of `file`.
+pub(crate) fn last_output_time(file: &Path) -> Option<Timestamp> {
+    output_lines(file).pop().map(|it| it.0)
+}
+
+/// The last start of a unit or a container, whose process exited with an error.
 #[derive(Debug)]
 pub(crate) struct FailedStart {
     /// The start, rounded down to a second as the times of a journal's lines are.
@@ -32,6 +71,23 @@ impl FailedStart {
         Self::in_entries(&journal::entries(&[&format!("--unit={unit}")]))
     }
 
+    /// Returns `None` unless the container has exited with an error. `output` is its log.
+    pub(crate) fn of_container(exit: ContainerExit, output: &Path) -> Option<Self> {
+        if exit.status.is_some_and(|it| it == KILLED || CLEAN_STATUSES.contains(&it.to_string().as_str())) {
+            return None;
+        }
+        let started_at = exit.started_at.unwrap_or(Timestamp(exit.at.0 - EXIT_MS));
+        // Kubernetes rounds its times down to a second.
+        let span = started_at.0.max(exit.at.0 - OUTPUT_MS)..exit.at.0 + 1000;
+        let lines = output_lines(output);
+        let line = error_line(lines.iter().filter(|it| span.contains(&it.0.0)).map(|it| it.1.as_str()));
+        let cause = match exit.status {
+            Some(status) => with_line(line, format!("the container exited with status {status}")),
+            None => line.filter(|it| is_error(it))?,
+        };
+        Some(Self::new(started_at, exit.at, cause))
+    }
+
     fn in_entries(entries: &[Value]) -> Option<Self> {
         let start = entries.iter().rposition(|it| [STARTING_ID, STARTED_ID].contains(&field(it, "MESSAGE_ID")))?;
         let (start, since) = entries.get(start..)?.split_first()?;
@@ -41,38 +97,43 @@ impl FailedStart {
                 && matches!(field(it, "COMMAND"), "ExecStart" | "ExecStartPre")
                 && !CLEAN_STATUSES.contains(&field(it, "EXIT_STATUS"))
         })?;
-        let mut cause = match field(exit, "EXIT_CODE") {
+        let cause = match field(exit, "EXIT_CODE") {
             "exited" => format!("the process exited with status {}", field(exit, "EXIT_STATUS")),
             _ => "the process aborted".to_owned(),
         };
-        if let Some(line) = error_line(since) {
-            cause = format!("{line} ({cause})");
-        }
-        let at = time(exit)?;
-        Some(Self {
-            started_at: Timestamp(time(start)?.0 / 1000 * 1000),
-            run: LastRun {
-                end: RunEnd::Error(cause),
-                began_at: None,
-                earlier_error: None,
-                out_of_space_at: None,
-                at,
-                written_at: at,
-                failed_startups: 1,
-                failed: Vec::new(),
-                log_dirs: Vec::new(),
-            },
-        })
+        let output = since.iter().filter(|it| field(it, "_PID") != "1").map(|it| field(it, "MESSAGE"));
+        Some(Self::new(Timestamp(time(start)?.0 / 1000 * 1000), time(exit)?, with_line(error_line(output), cause)))
+    }
+
+    fn new(started_at: Timestamp, at: Timestamp, cause: String) -> Self {
+        let run = LastRun {
+            out_of_space_at: (CauseKind::of(&cause) == CauseKind::Volume).then_some(at),
+            end: RunEnd::Error(cause),
+            began_at: None,
+            earlier_error: None,
+            at,
+            written_at: at,
+            failed_startups: 1,
+            failed: Vec::new(),
+            log_dirs: Vec::new(),
+            version: None,
+        };
+        Self { started_at, run }
     }
 }
 
+fn with_line(line: Option<String>, exit: String) -> String {
+    line.map(|line| format!("{line} ({exit})")).unwrap_or(exit)
+}
+
+fn is_error(line: &str) -> bool {
+    ["Error", "ERROR", "Exception", "Unrecognized", "insufficient memory"].iter().any(|it| line.contains(it))
+}
+
 /// Returns the first line of the process that names an error, with its root cause, or else its last line.
-fn error_line(entries: &[Value]) -> Option<String> {
-    let output = entries.iter().filter(|it| field(it, "_PID") != "1").map(|it| field(it, "MESSAGE"));
+fn error_line<'a>(output: impl DoubleEndedIterator<Item = &'a str> + Clone) -> Option<String> {
     let mut lines = output.clone().filter(|it| !it.is_empty() && !it.starts_with(char::is_whitespace));
-    let is_error =
-        |line: &&str| ["Error", "Exception", "Unrecognized", "insufficient memory"].iter().any(|it| line.contains(it));
-    let first = lines.clone().find(is_error).or_else(|| lines.next_back())?;
+    let first = lines.clone().find(|it| is_error(it)).or_else(|| lines.next_back())?;
     let mut error = capped(first).to_owned();
     let later = output.skip_while(|it| *it != first).skip(1);
     if first == VM_FAILED
@@ -98,7 +159,7 @@ mod tests {
     fn the_reason_of_a_jvm_without_memory_is_kept() {
         let reason = "Could not reserve enough space for 8388608KB object heap";
         let entries = [VM_FAILED, reason].map(|line| json!({"MESSAGE": line}));
-        assert!(error_line(&entries).unwrap().ends_with(reason));
+        assert!(error_line(entries.iter().map(|it| field(it, "MESSAGE"))).unwrap().ends_with(reason));
     }
 
     #[test]

@@ -12,7 +12,7 @@ use super::reader::LogReader;
 use super::rotated;
 use crate::observe::Attempt;
 use crate::observe::protected_program;
-use crate::terms::{Timestamp, limits};
+use crate::terms::{KafkaVersion, Timestamp, limits};
 
 /// The number of lines that are read from the end of a journal.
 const JOURNAL_LINES: &str = "--lines=5000";
@@ -54,6 +54,8 @@ pub(crate) struct LastRun {
     pub(crate) failed: Vec<Attempt>,
     /// The log dirs that the newest startup with any names, as the broker sees them.
     pub(crate) log_dirs: Vec<String>,
+    /// The Kafka version that the last process has logged.
+    pub(crate) version: Option<KafkaVersion>,
 }
 
 impl LastRun {
@@ -115,6 +117,7 @@ impl LastRun {
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
             failed: Attempt::last_of(&boots),
+            version: boots.last().and_then(|it| it.version.as_ref()?.parse().ok()),
             log_dirs: named.map_or_else(Vec::new, |boot| boot.dirs.iter().map(|dir| dir.path.clone()).collect()),
         })
     }

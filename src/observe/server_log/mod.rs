@@ -37,7 +37,7 @@ pub use dir_failure::{DirFailure, dir_failures};
 pub use entities::{LoadedLog, RemovedSegment};
 pub use event::BootEvent;
 pub(crate) use event::{LOADING_FAULT, announces_exit};
-pub(crate) use failed_start::FailedStart;
+pub(crate) use failed_start::{ContainerExit, FailedStart, last_output_time};
 pub(crate) use failure::{errors_in, is_hang};
 pub(crate) use last_run::{LastRun, RunEnd};
 pub use line::{Level, LineTime, LogLine};

@@ -6,6 +6,7 @@ use std::path::Path;
 use super::plan::{cordoned, lossless_plan};
 use crate::client::{Client, DirReplica, LogDirReport};
 use crate::disk::{Volume, VolumeSpace};
+use crate::host::launch::entered;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
 use crate::plan::{LiveAction, LivePlan, Pace, ReplicaMove, ReplicaMoves};
@@ -84,8 +85,9 @@ pub(crate) async fn plan(client: &Client, broker: i32, tolerance: u8, pace: Pace
 
 /// Identifies the volume of a log dir if it is on this host. The protocol does not say which dirs share a volume.
 fn local_volume(dir: &LogDirReport) -> Option<String> {
-    let total = VolumeSpace::of(&dir.path).ok()?.total;
-    let volume = Volume::of(&dir.path).ok()?;
+    let path = entered().on_host(&dir.path);
+    let total = VolumeSpace::of(&path).ok()?.total;
+    let volume = Volume::of(&path).ok()?;
     (dir.total == Some(total)).then(|| volume.identity())
 }
 

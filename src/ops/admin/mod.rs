@@ -19,6 +19,7 @@ pub(crate) mod plan;
 mod retained;
 pub(crate) mod route;
 pub(crate) mod throttle;
+mod topic_operator;
 mod turns;
 pub(crate) mod workflow;
 

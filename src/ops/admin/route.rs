@@ -11,9 +11,11 @@ use super::apply::{self, AppliedPlan, MoveEnd};
 use super::gate::Gate;
 use super::plan::{plan_quota, plan_request, plan_topics};
 use super::retained::retained;
+use super::topic_operator;
 use super::workflow::{client_options, krescue_command};
 use crate::client::{Client, ClusterMetadata};
 use crate::engine::{ClusterStore, Confirmed, LiveStore};
+use crate::host::launch::entered;
 use crate::ops::cluster::HostBroker;
 use crate::ops::leaders::{elect, keep, reassignments, reset};
 use crate::ops::{Context, ErrorCode, OpError};
@@ -44,12 +46,12 @@ impl<'a> Route<'a> {
         for part in plan.parts() {
             all.extend(retained(self.client, part).await);
         }
-        Ok(AdminPlan { retained: all, ..plan })
+        Ok(AdminPlan { retained: all, operator_commands: topic_operator::commands(self.host, &plan), ..plan })
     }
 
     /// Returns the plan without the figures that only its review needs.
     pub(super) async fn draft(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
-        Ok(match request {
+        Ok(match &in_broker_paths(request) {
             ChangeRequest::Topics(requests) => plan_topics(self.context, self.client, requests).await?,
             ChangeRequest::Live(AdminRequest::Quota { client_id, cap }) => {
                 plan_quota(self.context, self.client, client_id.as_deref(), *cap).await?
@@ -122,6 +124,17 @@ impl<'a> Route<'a> {
                 && metadata.brokers.iter().all(|it| it.id != host.node_id)
         })
     }
+}
+
+/// Returns `request` with a log dir of this host under the path that the broker's container has for it.
+pub(crate) fn in_broker_paths(request: &ChangeRequest) -> ChangeRequest {
+    let mut request = request.clone();
+    if let ChangeRequest::Live(AdminRequest::Move { to: Some(dir), .. } | AdminRequest::Cordon { dir, .. }) =
+        &mut request
+    {
+        *dir = entered().as_seen_by_broker(dir.as_ref()).display().to_string();
+    }
+    request
 }
 
 /// Stores a plan with its account, so that its hash can apply it. A read-only session stores nothing.

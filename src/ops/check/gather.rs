@@ -192,6 +192,12 @@ fn skipped_checks(host: &Host, reading: Reading, reported: &[Problem]) -> Vec<Pr
 /// Returns a skipped check if the Kafka version is unknown, or is one that krescue was not tested with.
 pub(crate) fn version_check(host: &Host) -> Option<Problem> {
     let version = host.version.version;
+    if let Some(last) = &host.last_release {
+        return Some(skipped(
+            &format!("The broker's jars were not found. The checks assume Kafka {version}, because {}.", last.evidence),
+            "If another version will start, name it with --kafka-version.",
+        ));
+    }
     if host.version.basis == VersionBasis::Assumed {
         return Some(skipped(
             &format!("The Kafka version is unknown. The checks assume {version}."),

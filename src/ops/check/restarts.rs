@@ -6,6 +6,7 @@ use crate::check::crash_loop::recovery_killer;
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
 use crate::host::Host;
+use crate::host::launch::BrokerService;
 use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
 use crate::observe::{Attempt, History};
@@ -27,7 +28,12 @@ const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
 pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Problem]) {
     let unit = host.candidate.unit.as_deref();
     let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);
-    stop.series.is_restarting = unit.and_then(is_restart_pending).or_else(by_rhythm) == Some(true);
+    let by_engine = host
+        .launch
+        .is_start_pending()
+        .filter(|it| *it || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
+    stop.series.is_restarting =
+        by_engine.or_else(|| unit.and_then(is_restart_pending)).or_else(by_rhythm) == Some(true);
     let problem = problems.iter_mut().find(|it| it.kind() == ProblemKind::LastStop);
     let Some(problem) = problem.filter(|_| stop.series.failed.len() > 1) else {
         return;
@@ -78,8 +84,10 @@ fn is_next_due(failed: &[Attempt], quiet_ms: i64) -> Option<bool> {
 
 /// Returns the step that comes before any repair, if a supervisor is about to begin a startup that must not run.
 pub(crate) fn stop_first(host: &Host, report: &HostReport) -> Option<NextStep> {
-    let series = &report.last_stop.as_ref()?.series;
-    let is_futile = series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
+    let LastStop { series, next, .. } = report.last_stop.as_ref()?;
+    // Docker and Kubernetes never give up on a startup that fails.
+    let is_endless = next.is_some() && host.launch.is_in_container();
+    let is_futile = is_endless || series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
     (series.is_restarting && is_futile).then(|| {
         let stop = stop_now(stop_line(host).as_deref(), None);
         NextStep::outside(Some(NextStep::STOP_BROKER), format!("A restart is coming. {}", capitalized(&stop)))

@@ -108,8 +108,8 @@ fn ask(text: &str) -> Answer {
         return Answer::Silent("not an address".to_owned());
     };
     let mut answer = None;
-    for socket in network::resolve((address.host.as_str(), address.port)) {
-        let Err(error) = network::connect_blocking(socket, || Ok(CONNECT_TIMEOUT)) else {
+    for socket in network::resolve(&address.host, address.port) {
+        let Err(error) = network::connect_blocking(&socket.ip().to_string(), socket.port(), CONNECT_TIMEOUT) else {
             return Answer::Running;
         };
         match error.kind() {

@@ -21,6 +21,7 @@ use super::offline::gate::{self, Refusal};
 use super::offline::lists;
 use super::offline::prepare::{Observer, Planner, Purpose};
 use super::offline::request::Request;
+use super::state_dir::with_spare_dir;
 use super::{Context, OpError};
 use crate::check::step::{NextStep, StepKind};
 use crate::disk::release_free_memory;
@@ -76,6 +77,13 @@ impl Step {
         let source = Source::Flag { name: "--quarantine" };
         step.context.settings.quarantine = Some(Sourced::new(Quarantine::None, source));
         Some(step)
+    }
+
+    /// Returns the same step with a state dir that works, and the words that end its action.
+    fn with_spare_state_dir(&self) -> Option<(Self, String)> {
+        let (context, kept) = with_spare_dir(&self.context)?;
+        lists::save(&context, &self.request.listed());
+        Some((Self { context, request: self.request.clone() }, format!(", with {kept}")))
     }
 
     fn propose(self, action: &str, code: Option<String>) -> Proposal {

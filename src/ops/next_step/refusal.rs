@@ -98,6 +98,12 @@ impl Advisor<'_> {
     /// Returns another way to do what `step` was refused, or the step that makes room for it.
     pub(super) fn around(&mut self, step: &Step, action: &str, refusal: &Refusal) -> Proposal {
         let code = Some(refusal.error.code.name().to_owned());
+        if refusal.error.code == ErrorCode::StateDirUnusable
+            && let Some((step, kept)) = step.with_spare_state_dir()
+            && let Some(proposal) = self.propose_step(step, &format!("{action}{kept}"), code.clone())
+        {
+            return proposal;
+        }
         let mut ways = Vec::new();
         if let Request::Cleanup { request, choices, .. } = &step.request {
             let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.presence.is_running();

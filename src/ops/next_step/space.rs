@@ -232,10 +232,14 @@ impl Advisor<'_> {
                 any.command_line(&self.context)
             )
         });
+        // Another state dir does not know the backups in this one.
+        let purges =
+            volumes.iter().flat_map(|it| it.selection.marked()).any(|it| matches!(it.name(), RowName::Backup(_)));
+        let (step, kept) = step.with_spare_state_dir().filter(|_| !purges).unwrap_or((step, String::new()));
         for step in [Some(step.clone()), step.without_backup()].into_iter().flatten() {
             match self.trial(&step) {
                 Ok(Some(plan)) => {
-                    return step.propose(&action(&plan, &volumes), Some(code));
+                    return step.propose(&(action(&plan, &volumes) + &kept), Some(code));
                 }
                 Ok(None) => {}
                 Err(Refusal { error, .. }) if error.code == ErrorCode::StateDirUnusable => {

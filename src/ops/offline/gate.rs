@@ -6,7 +6,6 @@
 use std::path::{Path, PathBuf};
 
 use super::copies::check_copies;
-use super::state_space::has_free_space;
 use super::stored::log_dirs_of;
 use super::version::check_version;
 use crate::disk::Storage as _;
@@ -17,9 +16,10 @@ use crate::host::startup::startup_user;
 use crate::host::{Host, Presence};
 use crate::ops::metadata::check_still_safe;
 use crate::ops::service::hold_line;
+use crate::ops::state_dir::check_state_dir;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
-use crate::settings::{Source, is_writable};
+use crate::settings::Source;
 use crate::terms::{CommandLine, rights};
 
 /// The proof that a plan has passed the gate.
@@ -119,7 +119,10 @@ fn broker_user(host: &Host) -> Option<BrokerUser> {
         let of_dir = host.disk().stat(dir).ok()?.uid;
         [0, stat.uid].contains(&of_dir).then_some((path, stat.uid, stat.gid))
     });
-    let user = startup_user(Path::new("/"), candidate.unit.as_deref(), None, owners)?;
+    let user = host
+        .launch
+        .container_user()
+        .or_else(|| startup_user(Path::new("/"), candidate.unit.as_deref(), None, owners))?;
     (user.uid != 0).then(|| BrokerUser { uid: user.uid, gid: user.gids.first().copied() })
 }
 
@@ -167,32 +170,10 @@ fn forbidden(context: &Context, cause: &str) -> OpError {
     )
 }
 
-fn check_state_dir(context: &Context) -> Result<(), OpError> {
-    let dir = &context.state_dir()?.value;
-    if !is_writable(dir) {
-        return Err(OpError::refused(format!(
-            "user {} cannot write to the state dir {}",
-            nix::unistd::geteuid(),
-            dir.display()
-        ))
-        .code(ErrorCode::StateDirUnusable)
-        .hint("Choose another with --state-dir DIR, on a volume that survives a reboot."));
-    }
-    if !has_free_space(dir) {
-        return Err(OpError::refused(format!(
-            "the state dir {} is on a full volume, so the plan and its journal cannot be stored",
-            dir.display()
-        ))
-        .code(ErrorCode::StateDirUnusable)
-        .hint("Choose a state dir on another volume with --state-dir DIR."));
-    }
-    Ok(())
-}
-
 /// Refuses unless the broker is known to be stopped.
 pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
     match &host.presence {
-        Presence::Down => Ok(()),
+        Presence::Down => check_stays_down(host),
         Presence::Running { how, .. } => {
             let stop = match hold_line(host) {
                 Some(line) => format!("Stop the broker first: {line}"),
@@ -214,11 +195,23 @@ pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
     }
 }
 
+/// Refuses between two starts of a container.
+fn check_stays_down(host: &Host) -> Result<(), OpError> {
+    if host.launch.is_start_pending() != Some(true) {
+        return Ok(());
+    }
+    let engine = if host.launch.pod.is_some() { "Kubernetes" } else { "Docker" };
+    let command = hold_line(host).map_or_else(|| ".".to_owned(), |line| format!(": {line}"));
+    Err(OpError::refused(format!("{engine} can start the broker at any moment"))
+        .code(ErrorCode::BrokerRunning)
+        .hint(format!("To change its files, keep it down first{command}")))
+}
+
 /// Refuses to change `dirs` while the broker is running, unless it has taken all of them offline. It has if it holds
 /// the locks of other dirs only, and no process has a file of `dirs` open or mapped.
 pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), OpError> {
     let Presence::Running { locked, how, .. } = &host.presence else {
-        return Ok(());
+        return check_stays_down(host);
     };
     let refused = |cause: String| {
         OpError::refused(cause)

@@ -3,8 +3,11 @@
 use std::path::Path;
 
 use super::gate::Token;
-use crate::engine::{self, Confirmed, JobHandle, JobOutcome, JobSpec};
+use crate::engine::{self, Confirmed, JobHandle, JobId, JobOutcome, JobSpec};
+use crate::host::Candidate;
+use crate::host::launch::enter_container_of;
 use crate::ops::{Context, Exit, OpError, clock};
+use crate::settings::{BrokerConfig, Source, Sourced};
 
 /// Starts a process that applies the plan of `token`. The process outlives this one.
 pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -> Result<JobHandle, OpError> {
@@ -21,6 +24,16 @@ pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -
         undoes: token.undoes,
     };
     Ok(engine::start_job_for(&state_dir, &spec, token.broker_user)?)
+}
+
+/// Runs a job in this process. A container may have placed a link in its log dirs since the plan was made.
+pub(crate) fn run_job(context: &Context, id: &JobId) -> Result<JobOutcome, OpError> {
+    let state_dir = &context.state_dir()?.value;
+    if let Some(job) = engine::list_jobs(state_dir).into_iter().flatten().find(|it| it.id == *id) {
+        let log_dirs = Sourced::new(job.spec.also_locked, Source::Default);
+        enter_container_of(&Candidate::new("a job", BrokerConfig::of_log_dirs(log_dirs)));
+    }
+    Ok(engine::run_job(state_dir, id, &context.settings.policy)?)
 }
 
 /// Returns the exit code for the outcome of a job.

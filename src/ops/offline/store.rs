@@ -2,11 +2,10 @@
 
 use std::path::PathBuf;
 
-use super::state_space::has_free_space;
 use crate::engine::{DraftPlan, PlanStore, StoredPlan, prune_history};
+use crate::ops::state_dir::is_usable;
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
-use crate::settings::is_writable;
 
 /// A finished plan with its hash.
 pub(crate) enum PreparedPlan {
@@ -39,8 +38,7 @@ impl PreparedPlan {
 /// Returns the state dir if this session may write there and its volume has space for a plan.
 pub(crate) fn writable_state_dir(context: &Context) -> Option<PathBuf> {
     let dir = &context.settings.state_dir.as_ref()?.value;
-    let is_usable = context.forbidden().is_none() && is_writable(dir) && has_free_space(dir);
-    is_usable.then(|| dir.clone())
+    (context.forbidden().is_none() && is_usable(dir)).then(|| dir.clone())
 }
 
 /// Stores a plan. Without a [`writable_state_dir`], returns it as [`PreparedPlan::Shown`].

@@ -15,20 +15,15 @@ pub(crate) fn check_version(host: &Host, plan: &RecoveryPlan) -> Result<(), OpEr
     if !plan.needs_kafka_version() {
         return Ok(());
     }
-    let current = &host.version;
-    let is_confirmed = current.basis != VersionBasis::Assumed && current.version == plan.kafka_version;
-    let is_known = is_confirmed || !plan.has_guessed_version();
+    let is_known = !plan.has_guessed_version() || host.settles_version_of(plan);
     check(plan.kafka_version, &plan.version_source, is_known)
 }
 
 /// Refuses before a long scan what [`check_version`] would refuse after it.
 pub(crate) fn check_version_before_planning(host: &Host, act: PlanKind) -> Result<(), OpError> {
-    if act.always_needs_kafka_version() { check_choice(&host.version) } else { Ok(()) }
-}
-
-fn check_choice(choice: &VersionChoice) -> Result<(), OpError> {
-    let is_known = choice.basis != VersionBasis::Assumed;
-    check(choice.version, &choice.source, is_known)
+    let VersionChoice { version, source, basis } = &host.version;
+    let is_known = *basis != VersionBasis::Assumed || host.last_release.is_some();
+    if act.always_needs_kafka_version() { check(*version, source, is_known) } else { Ok(()) }
 }
 
 fn check(version: KafkaVersion, source: &str, is_known: bool) -> Result<(), OpError> {
@@ -43,14 +38,9 @@ fn check(version: KafkaVersion, source: &str, is_known: bool) -> Result<(), OpEr
     if version.is_compared() {
         return Ok(());
     }
-    let next = if (6..=8).contains(&version.major) {
-        format!("If this is a version of Confluent Platform, add its suffix: --kafka-version {version}-ccs")
-    } else {
-        "To use the rules of a tested version at your own risk, name that version with --kafka-version.".to_owned()
-    };
     Err(OpError::refused(format!(
         "Kafka {version} ({source}) is outside the versions that krescue was tested with (2.8 to 4.4)"
     ))
     .code(ErrorCode::VersionUnsupported)
-    .hint(next))
+    .hint("To use the rules of a tested version at your own risk, name that version with --kafka-version."))
 }

@@ -20,7 +20,8 @@ pub(super) fn add_container_advice(host: &Host, problems: &mut [Problem]) {
                 )
             }
             (FindingCode::ConfigInvalid, _) if launch.settings_prefix().is_some() => format!(
-                "The container writes this file at each start, so make the change in its KAFKA_ variables.{} ",
+                "Make the change in the container's KAFKA_ variables, and recreate the {}.{} ",
+                if launch.pod.is_some() { "pod" } else { "container" },
                 launch.view().recreation_warning(&host.log_dirs),
             ),
             _ => continue,

@@ -8,6 +8,7 @@ use super::rules::startup_problems;
 use crate::check::verdict::is_unreadable;
 use crate::host::Host;
 use crate::host::launch::BrokerService;
+use crate::host::pod::Pod;
 use crate::log::{FindingCode, Severity};
 use crate::ops::deleted::removed_before_stop;
 use crate::ops::diagnosis::{flapping_before_stop, quorum};
@@ -34,6 +35,8 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     } else if let Some(BrokerService::Supervisord(program)) = &host.launch.service {
         let (seconds, source) = (program.stop_seconds, "stopwaitsecs of supervisord".to_owned());
         stop.grace = Grace::Seconds { seconds, source };
+    } else if let Some(seconds) = host.launch.pod.and_then(Pod::grace_seconds) {
+        stop.grace = Grace::Seconds { seconds, source: "terminationGracePeriodSeconds of the pod".to_owned() };
     } else if let Some((seconds, unit)) = host.launch.container_stop_seconds() {
         stop.grace = Grace::Seconds { seconds, source: format!("Docker's timeout in {unit}") };
     }

@@ -1,6 +1,6 @@
 //! Checks whether ZooKeeper lets a broker start: it must answer, have this cluster, and not have this broker's id.
 
-use crate::client::zookeeper::ZooKeeperError;
+use crate::client::zookeeper::{Ensemble, ZooKeeperError};
 use crate::host::Host;
 use crate::host::zookeeper::ZooKeeperOutcome;
 use crate::log::{FindingCode, Severity};
@@ -24,9 +24,16 @@ pub(super) fn zookeeper_problem(host: &Host) -> Option<Problem> {
              lost, restore it from a backup. Do not delete meta.properties: the broker would start without its topics.",
         )
     };
+    let is_brokers_way = || {
+        Ensemble::parse(&reading.connect).is_ok_and(|it| it.servers().iter().all(|it| host.launch.reaches_alike(it)))
+    };
     let problem = match &reading.outcome {
         ZooKeeperOutcome::NotRead(_) | ZooKeeperOutcome::Unconfirmed(_) => unchecked(format!("{why}."))
             .next("Check by hand that ZooKeeper answers and has this cluster: zookeeper-shell.sh HOST:PORT get /cluster/id"),
+        ZooKeeperOutcome::Failed(ZooKeeperError::Unreachable(_)) if !is_brokers_way() => {
+            unchecked(format!("{why}. The broker's container has its own network, in which ZooKeeper may answer."))
+                .next("Check that ZooKeeper is running.")
+        }
         ZooKeeperOutcome::Failed(ZooKeeperError::Unreachable(_)) => exits(
             FindingCode::ZookeeperAway,
             format!("{why}. Kafka will exit before it loads a partition."),

@@ -7,10 +7,11 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
-use super::pod::{BrokerPod, items, text};
 use super::storage::Storage;
 use super::vendor::Vendor;
 use super::{RescueRequest, RunAs, SCRATCH};
+use crate::client::linking::is_static;
+use crate::host::pod::spec::{BrokerPod, text};
 use crate::ops::OpError;
 use crate::terms::KafkaVersion;
 
@@ -36,8 +37,8 @@ pub(super) fn manifest(
     version: Option<KafkaVersion>,
     request: &RescueRequest,
 ) -> Result<Value, OpError> {
-    // The broker's image is already on the node. Apache's is based on Alpine.
-    let own_image = if vendor == Some(Vendor::Apache) { PLAIN_IMAGE } else { pod.image };
+    // The broker's image is already on the node. Apache's is based on Alpine, where only the static binary starts.
+    let own_image = if vendor == Some(Vendor::Apache) && !is_static() { PLAIN_IMAGE } else { pod.image };
     let image = request.image.as_deref().unwrap_or(own_image);
     let run_as = request.run_as.or_else(|| broker_user(pod, vendor));
     if run_as.is_none() && image != pod.image {
@@ -94,8 +95,7 @@ pub(super) fn manifest(
 
 /// Returns the user that the broker runs as: from the container, the pod, the pod's status, or the vendor's image.
 fn broker_user(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> Option<RunAs> {
-    let mut statuses = items(pod.json, "/status/containerStatuses").iter();
-    let status = statuses.find(|status| status.get("name") == pod.container.get("name"));
+    let status = pod.status();
     let id = |setting: &str, reported: &str| {
         let of_container = pod.container.pointer(&format!("/securityContext/{setting}"));
         let of_pod = || pod.json.pointer(&format!("/spec/securityContext/{setting}"));

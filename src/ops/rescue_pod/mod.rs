@@ -2,9 +2,8 @@
 //!
 //! The only input is the broker's pod as `kubectl get pod -o json` prints it. No cluster is contacted.
 
-mod command;
 mod manifest;
-mod pod;
+pub(crate) mod plugin;
 mod steps;
 mod storage;
 mod vendor;
@@ -15,10 +14,10 @@ use std::path::PathBuf;
 use serde::Serialize;
 use serde_json::Value;
 
-use self::pod::BrokerPod;
 pub(crate) use self::steps::Step;
 use self::storage::Storage;
 use self::vendor::Vendor;
+use crate::host::pod::spec::{self, BrokerPod};
 use crate::ops::{Exit, OpError};
 use crate::terms::KafkaVersion;
 
@@ -67,7 +66,7 @@ impl RescuePod {
     ///
     /// The input is not one pod, its user is unknown, or deleting the pod would delete a log dir.
     pub(crate) fn make(input: &mut dyn Read, source: &str, request: &RescueRequest) -> Result<Self, OpError> {
-        let json = pod::read(input, source)?;
+        let json = spec::read(input, source)?;
         let pod = BrokerPod::of(&json, request.container.as_deref())?;
         let vendor = Vendor::of(&pod);
         let storage = Storage::of(&pod, vendor, request.log_dirs.as_deref())?;

@@ -6,8 +6,8 @@
 use serde::Serialize;
 
 use super::SCRATCH;
-use super::pod::BrokerPod;
-use super::vendor::{CONFLUENT_TYPE, Vendor};
+use super::vendor::Vendor;
+use crate::host::pod::spec::{BrokerPod, OperatorPause};
 use crate::terms::{CommandLine, shell};
 
 /// One step of the rescue.
@@ -38,46 +38,38 @@ fn kubectl(pod: &BrokerPod<'_>, words: &[&str]) -> String {
 pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown {
     let run = |words: &[&str]| kubectl(pod, words);
     let mut hold = HoldDown { is_known: true, ..HoldDown::default() };
-    let strimzi = pod.label("strimzi.io/cluster").filter(|_| vendor == Some(Vendor::Strimzi));
+    let pause = pod.operator_pause();
     let deployment = |replica_set: &str| {
         let hash = pod.label("pod-template-hash")?;
         Some(replica_set.strip_suffix(hash)?.strip_suffix('-')?.to_owned())
     };
-    match (pod.owner(), strimzi, pod.label(CONFLUENT_TYPE)) {
+    match pod.owner() {
         // The pause does not stop the controller of a StrimziPodSet. The operator recreates the set when it resumes.
-        (Some((kind @ ("StrimziPodSet" | "StatefulSet"), name)), Some(cluster), _) => {
-            let (resource, pause) = ("kafkas.kafka.strimzi.io", "strimzi.io/pause-reconciliation");
-            hold.before = vec![
-                run(&["annotate", resource, cluster, &format!("{pause}=true"), "--overwrite"]),
-                run(&["wait", resource, cluster, "--for=condition=ReconciliationPaused", "--timeout=10m"]),
-                run(&["delete", &kind.to_ascii_lowercase(), name, "--cascade=orphan"]),
-            ];
-            hold.after = vec![run(&["annotate", resource, cluster, &format!("{pause}-")])];
+        Some((kind, name)) if vendor == Some(Vendor::Strimzi) && pause.is_some() => {
+            hold.before = vec![run(&["delete", &kind.to_ascii_lowercase(), name, "--cascade=orphan"])];
         }
-        (Some(("StatefulSet", name)), _, confluent) => {
-            hold.remove(pod, "statefulset", name);
-            if let Some(kind) = confluent {
-                let resource = format!("{kind}s.platform.confluent.io");
-                let block = "platform.confluent.io/block-reconcile";
-                let blocked = run(&["annotate", &resource, name, &format!("{block}=true"), "--overwrite"]);
-                hold.before.insert(0, blocked);
-                hold.after.push(run(&["annotate", &resource, name, &format!("{block}-")]));
-            }
-        }
-        (Some(("ReplicaSet", name)), ..) => {
+        Some(("StatefulSet", name)) => hold.remove(pod, "statefulset", name),
+        Some(("ReplicaSet", name)) => {
             let deployment = deployment(name);
             let (kind, name) = deployment.as_deref().map_or(("replicaset", name), |it| ("deployment", it));
             hold.before = vec![run(&["scale", kind, name, "--replicas=0"])];
             hold.after = vec![run(&["scale", kind, name, "--replicas=1"])];
         }
-        (Some((kind, name)), ..) => {
+        Some((kind, name)) => {
             hold.is_known = false;
             hold.warning = Some(format!(
                 "krescue does not know how to pause the {kind} {name}, which recreates the pod. Stop \
                  its controller before step 1, and start it again after step 4."
             ));
         }
-        (None, ..) => hold.remove(pod, "pod", pod.name),
+        None => hold.remove(pod, "pod", pod.name),
+    }
+    if let Some(OperatorPause { resource, name, annotation, condition }) = pause {
+        let set = run(&["annotate", &resource, name, &format!("{annotation}=true"), "--overwrite"]);
+        let wait =
+            condition.map(|it| run(&["wait", &resource, name, &format!("--for=condition={it}"), "--timeout=10m"]));
+        hold.before.splice(..0, [set].into_iter().chain(wait));
+        hold.after.push(run(&["annotate", &resource, name, &format!("{annotation}-")]));
     }
     if pod.owner().is_some() {
         hold.before.push(run(&["delete", "pod", pod.name, "--ignore-not-found"]));

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 
 use super::SCRATCH;
-use super::command::{Setting, Shown};
-use super::pod::{BrokerPod, items, text};
 use super::vendor::Vendor;
+use crate::host::pod::command::{Setting, Shown};
+use crate::host::pod::spec::{BrokerPod, is_persistent, items, mount_path, text};
 use crate::ops::{ErrorCode, OpError};
 use crate::terms::shell;
 
@@ -39,19 +39,13 @@ impl Storage {
     /// Finds the storage. `given` replaces the log dirs that the pod implies.
     pub(super) fn of(pod: &BrokerPod<'_>, vendor: Option<Vendor>, given: Option<&[PathBuf]>) -> Result<Self, OpError> {
         let all_mounts = items(pod.container, "/volumeMounts");
-        let volume_of = |mount: &Value| {
-            let mut volumes = items(pod.json, "/spec/volumes").iter();
-            volumes.find(|volume| volume.get("name") == mount.get("name"))
-        };
+        let volume_of = |mount: &Value| pod.volume_of(mount);
         // The innermost mount has the dir. `max_by_key` compares paths, and a longer prefix is greater.
         let mount_of = |dir: &Path| {
             let around = all_mounts.iter().filter(|mount| dir.starts_with(mount_path(mount)));
             around.max_by_key(|mount| mount_path(mount))
         };
-        let outlives_pod = |dir: &PathBuf| {
-            let volume = mount_of(dir).and_then(volume_of);
-            volume.is_some_and(|it| is_claim(it) || it.get("hostPath").is_some())
-        };
+        let outlives_pod = |dir: &PathBuf| mount_of(dir).and_then(volume_of).is_some_and(is_persistent);
 
         let (shown, shown_metadata) = (LOG_DIRS.in_pod(pod), METADATA_DIR.in_pod(pod));
         // Strimzi's log dirs cannot be configured. Another vendor's may be, in a file that is not part of the pod.
@@ -149,10 +143,6 @@ fn is_claim(volume: &Value) -> bool {
     volume.get("persistentVolumeClaim").is_some()
 }
 
-fn mount_path(mount: &Value) -> &Path {
-    Path::new(text(mount, "/mountPath").unwrap_or_default())
-}
-
 fn refusal(message: String) -> OpError {
     OpError::refused(message)
         .hint("Do not delete this pod: its data may be deleted with it.")
@@ -206,8 +196,7 @@ fn doubt(pod: &BrokerPod<'_>, log_dirs: &Shown, metadata_dir: &Shown) -> Option<
 fn mounts_config(pod: &BrokerPod<'_>) -> bool {
     items(pod.container, "/volumeMounts").iter().any(|mount| {
         let path = mount_path(mount);
-        let mut volumes = items(pod.json, "/spec/volumes").iter();
-        let volume = volumes.find(|volume| volume.get("name") == mount.get("name"));
+        let volume = pod.volume_of(mount);
         (path.ends_with("server.properties") || CONFIG_DIRS.iter().any(|it| path == Path::new(it)))
             && volume.is_none_or(|it| it.get("emptyDir").is_none())
     })

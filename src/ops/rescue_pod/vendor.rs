@@ -6,12 +6,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::RunAs;
-use super::pod::{BrokerPod, items, text};
+use crate::host::pod::spec::{BrokerPod, CONFLUENT_TYPE, STRIMZI_CLUSTER, items, text};
 use crate::observe::version_of_jar_name;
 use crate::terms::KafkaVersion;
-
-/// The label that Confluent for Kubernetes gives its pods. Its value is the kind of the custom resource.
-pub(super) const CONFLUENT_TYPE: &str = "platform.confluent.io/type";
 
 /// The name of the folder in which Strimzi mounts the config map that it generates for each node.
 const STRIMZI_CONFIG_DIR: &str = "custom-config";
@@ -37,7 +34,7 @@ impl Vendor {
     /// Recognizes the vendor by the pod's labels and variables too, because a mirror may rename the image.
     pub(super) fn of(pod: &BrokerPod<'_>) -> Option<Self> {
         let image = pod.image;
-        if pod.label("strimzi.io/cluster").is_some() || image.contains("strimzi/kafka") {
+        if pod.label(STRIMZI_CLUSTER).is_some() || image.contains("strimzi/kafka") {
             Some(Self::Strimzi)
         } else if image.contains("bitnami") || pod.variable("BITNAMI_DEBUG").is_some() {
             Some(Self::Bitnami)

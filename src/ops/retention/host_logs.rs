@@ -11,12 +11,13 @@ use super::uploads::add_uploads;
 use super::{EffectiveConfig, Unsure};
 use crate::cluster::{LogConfig, MetadataImage, SettingsTable};
 use crate::engine::{BrokerActivity, RetentionSpec, read_retention_with_times};
+use crate::host::launch::log_of_process;
 use crate::host::topic_file::overruled;
 use crate::host::zookeeper::ZooKeeperReading;
 use crate::host::{Host, Presence};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::observe::ProcessIdentity;
 use crate::observe::server_log::CleanerLog;
-use crate::observe::{ProcessIdentity, log_file_of};
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::{Context, OpError};
 use crate::plan::retention::surprise::LateWrite;
@@ -56,7 +57,7 @@ fn settings_refused(live: &ReportedLogs, has_files: bool) -> Option<Finding> {
 pub(crate) fn cleaner_log(host: &Host) -> CleanerLog {
     let proc = Path::new("/proc");
     let read = |pid| {
-        let log = log_file_of(proc, pid).ok().flatten()?;
+        let log = log_of_process(pid).ok().flatten()?;
         let began = ProcessIdentity::of(proc, pid).and_then(|life| life.began_ms(proc));
         Some(CleanerLog::read(&log, began))
     };

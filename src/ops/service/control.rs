@@ -69,6 +69,9 @@ fn check_service(context: &Context, host: &Host) -> Result<(), OpError> {
         }
         Some(BrokerService::Systemd(_)) => Ok("systemctl"),
         Some(BrokerService::Supervisord(_)) => Ok("supervisorctl"),
+        Some(BrokerService::Pod(_)) => {
+            Err("a pod cannot hold or release itself. Leave the dashboard, and use the plugin's --hold or --release")
+        }
         Some(BrokerService::Docker(_)) => Ok("docker"),
     };
     find_program(manager.map_err(OpError::refused)?).map(drop)

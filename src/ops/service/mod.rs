@@ -19,7 +19,7 @@ fn save_first() -> String {
 /// Returns the command for `action`, if the broker's service is known and the command costs the broker no log dir. A stop
 /// also ends the manager's restarts.
 pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceCommand> {
-    use BrokerService::{Docker, Supervisord, Systemd};
+    use BrokerService::{Docker, Pod, Supervisord, Systemd};
     use ServiceAction::{Start, Stop};
 
     if removal::obstacle(host, action).is_some() {
@@ -31,6 +31,8 @@ pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceComma
         (Systemd(unit), Stop) => call(&["systemctl", "stop", unit]),
         (Supervisord(program), Start) => call(&["supervisorctl", "start", &program.name]),
         (Supervisord(program), Stop) => call(&["supervisorctl", "stop", &program.name]),
+        (Pod(pod), Start) => vec![pod.plugin_command("--release")],
+        (Pod(pod), Stop) => vec![pod.plugin_command("--hold")],
         (Docker(name), Start) => call(&["docker", "start", name]),
         (Docker(name), Stop) => call(&["docker", "stop", "-t", DOCKER_STOP_SECONDS, name]),
     }))

@@ -104,6 +104,12 @@ fn server_logs(host: &Host) -> Vec<PathBuf> {
 /// Returns the last run of this broker, and the name of the log that shows it.
 fn last_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let logged = last_logged_run(host)?;
+    if let Some((exit, output)) = host.launch.last_exit()
+        && let Some(failed) = FailedStart::of_container(exit, &output)
+        && logged.as_ref().is_none_or(|(run, _)| run.end == RunEnd::Silent || run.at < failed.started_at)
+    {
+        return Ok(Some((failed.run, output.display().to_string())));
+    }
     let Some(unit) = &host.candidate.unit else {
         return Ok(logged);
     };

@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 
 use super::setup::PROC;
 use crate::host::Presence;
+use crate::host::launch::log_of_process;
+use crate::observe::ProcessIdentity;
 use crate::observe::server_log::{BootEvent, LineTime, LogReader};
-use crate::observe::{ProcessIdentity, server_log_of};
 
 /// The name of the thread that runs Kafka's shutdown, as far as the kernel keeps it. The JVM starts it only then.
 const SHUTDOWN_THREAD: &str = "kafka-shutdown-";
@@ -52,7 +53,7 @@ impl ShutdownWatch {
         self.polls = self.polls.saturating_add(1);
         // The process opens its log in its first seconds, and a search reads the links of all its files.
         if self.polls.is_power_of_two() {
-            self.log = server_log_of(Path::new(PROC), self.process.pid).ok().flatten();
+            self.log = log_of_process(self.process.pid).ok().flatten();
         }
         self.has_shutdown_thread |= self.find_shutdown_thread();
         self.has_shutdown_thread || self.has_logged_signal() == Some(true)

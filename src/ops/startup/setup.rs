@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use super::logs::{boot_logs, loaded_dirs};
 use crate::engine::{Reading, start_plan};
 use crate::host::Host;
+use crate::host::launch::log_of_process;
 use crate::observe::server_log::LogSource;
 use crate::observe::{
     BootSources, BootWatch, EventSource, InferenceSources, InferredBoot, LoadedDir, MetricsAgent, MetricsPoll, Origin,
-    ProcessIdentity, agents_of_process, server_log_of,
+    ProcessIdentity, agents_of_process,
 };
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
@@ -76,7 +77,7 @@ pub(super) fn start_watch(setup: WatchSetup) -> Result<BootWatch, CannotWatch> {
 
 /// Opens the file that `process` logs to.
 pub(super) fn open_server_log(process: ProcessIdentity) -> Result<LogSource, NoLog> {
-    let file = server_log_of(Path::new(PROC), process.pid).map_err(NoLog::Hidden)?;
+    let file = log_of_process(process.pid).map_err(NoLog::Hidden)?;
     let file = file.ok_or(NoLog::NoFile)?;
     LogSource::file(&file).map_err(|error| NoLog::Unreadable { file, error })
 }

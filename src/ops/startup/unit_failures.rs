@@ -24,7 +24,10 @@ pub(super) struct UnitFailures {
 impl UnitFailures {
     /// Returns `None` unless a running systemd starts the broker.
     pub(super) fn read(host: &Host) -> Option<Self> {
-        if matches!(host.launch.service, Some(BrokerService::Supervisord(_) | BrokerService::Docker(_))) {
+        if matches!(
+            host.launch.service,
+            Some(BrokerService::Supervisord(_) | BrokerService::Docker(_) | BrokerService::Pod(_))
+        ) {
             return None;
         }
         // A unit's command is unclear if it comes from a missing environment file. A script is named by its path.

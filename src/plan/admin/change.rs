@@ -105,6 +105,8 @@ pub(crate) struct AdminPlan {
     pub(crate) loss: LossAccount,
     /// What each topic keeps whose limits change. It depends on the moment, so the hash does not cover it.
     pub(crate) retained: Vec<Retained>,
+    /// The commands without which Strimzi's Topic Operator may revert the change. The hash does not cover them either.
+    pub(crate) operator_commands: Vec<String>,
 }
 
 impl From<LivePlan> for AdminPlan {
@@ -120,12 +122,18 @@ impl AdminPlan {
             AdminChange::Cluster(plan) => plan.hash(),
             AdminChange::Combined(plan) => plan.hash(),
         };
-        Self { hash, change, loss, retained: Vec::new() }
+        Self { hash, change, loss, retained: Vec::new(), operator_commands: Vec::new() }
     }
 
     /// Returns a plan with the losses that it shows by itself.
     pub(crate) fn without_account(hash: String, plan: Arc<LivePlan>) -> Self {
-        Self { hash, loss: LossAccount::of_admin_plan(&plan), change: AdminChange::Live(plan), retained: Vec::new() }
+        Self {
+            hash,
+            loss: LossAccount::of_admin_plan(&plan),
+            change: AdminChange::Live(plan),
+            retained: Vec::new(),
+            operator_commands: Vec::new(),
+        }
     }
 
     pub(crate) fn format(&self) -> PlanFormat {

@@ -14,9 +14,14 @@ pub(crate) struct BrokerView {
 }
 
 impl BrokerView {
-    fn inside(&self, path: &Path) -> Option<PathBuf> {
+    /// Returns the innermost mount point that has a path of this host, and the rest of the path.
+    fn split<'p>(&self, path: &'p Path) -> Option<(&PathBuf, &'p Path)> {
         let below = self.mounts.iter().filter_map(|(point, host)| Some((point, path.strip_prefix(host).ok()?)));
-        let (point, rest) = below.min_by_key(|(_, rest)| rest.components().count())?;
+        below.min_by_key(|(_, rest)| rest.components().count())
+    }
+
+    fn inside(&self, path: &Path) -> Option<PathBuf> {
+        let (point, rest) = self.split(path)?;
         Some(point.join(rest).components().collect())
     }
 
@@ -27,8 +32,7 @@ impl BrokerView {
 
     /// Returns a warning, after a space, if one of `log_dirs` is in the container's own layer.
     pub(crate) fn recreation_warning(&self, log_dirs: &[impl AsRef<Path>]) -> &'static str {
-        let mut roots = self.mounts.iter().filter(|(point, _)| point.parent().is_none());
-        if roots.any(|(_, host)| log_dirs.iter().any(|dir| dir.as_ref().starts_with(host))) {
+        if log_dirs.iter().filter_map(|dir| self.split(dir.as_ref())).any(|(point, _)| point.parent().is_none()) {
             " First copy the log dirs to a volume: removing the container deletes those that are on none."
         } else {
             ""

@@ -101,7 +101,7 @@ pub(in crate::present) fn rows(plan: &AdminPlan, risk: PlanLine, loss: Vec<PlanL
         }
     };
     let cluster = line("Cluster", Tone::Plain, plan.cluster_id().unwrap_or("unknown").escape_debug().to_string());
-    [vec![risk], changes, loss, effects, vec![cluster]].concat()
+    [vec![risk], changes, loss, effects, operator_lines(plan, "Warning"), vec![cluster]].concat()
 }
 
 pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewContext<'_>) -> BriefReview {
@@ -110,14 +110,18 @@ pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewCo
             title: title(live),
             risk,
             effect: [live_effect(live, plan), way_back(plan, context.is_lasting)].concat(),
-            notes: admin::warnings(live).into_iter().map(|note| line("", Tone::Warn, note)).collect(),
+            notes: admin::warnings(live)
+                .into_iter()
+                .map(|note| line("", Tone::Warn, note))
+                .chain(operator_lines(plan, ""))
+                .collect(),
             fold: "Details".to_owned(),
         },
         Layout::Topics(all) => BriefReview {
             title: capitalized(&combined::action_text(all)),
             risk,
             effect: [combined::brief_effect(plan, all), way_back(plan, context.is_lasting)].concat(),
-            notes: combined::warnings(all),
+            notes: [combined::warnings(all), operator_lines(plan, "")].concat(),
             fold: format!("Details of plan {}", short_hash(&plan.hash)),
         },
         Layout::Cluster(cluster) => BriefReview {
@@ -139,6 +143,12 @@ pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
                 .concat()
         }
     }
+}
+
+fn operator_lines(plan: &AdminPlan, label: &'static str) -> Vec<PlanLine> {
+    let text = "Strimzi's Topic Operator may revert this within two minutes. If a KafkaTopic manages the topic, change that too:";
+    let warning = plan.operator_commands.first().map(|_| line(label, Tone::Warn, text));
+    warning.into_iter().chain(plan.operator_commands.iter().map(|it| line("", Tone::Plain, it))).collect()
 }
 
 fn note_lines(plan: &ClusterPlan) -> Vec<PlanLine> {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::BrokerFiles;
 use super::provider::{self, Unresolved};
 use super::text::{is_plain, likely_mistake, visible};
 use super::{ConfigIssue, ConfigIssueKind, ConfigOrigin, value};
@@ -24,6 +25,7 @@ struct Setting {
 /// A configuration that is being checked for one release.
 pub(super) struct Config {
     pub(super) release: &'static Release,
+    pub(super) files: BrokerFiles,
     settings: BTreeMap<String, Setting>,
     /// The keys whose values cannot be parsed as their type.
     mistyped: BTreeSet<String>,
@@ -32,7 +34,12 @@ pub(super) struct Config {
 
 impl Config {
     /// Takes the last value of each key, and checks each value that the release knows.
-    pub(super) fn parse(release: &'static Release, file: &Properties, overrides: &[(String, String)]) -> Self {
+    pub(super) fn parse(
+        release: &'static Release,
+        file: &Properties,
+        overrides: &[(String, String)],
+        files: BrokerFiles,
+    ) -> Self {
         let in_file = file.entries.iter().map(|entry| {
             let origin = match entry.line {
                 0 => ConfigOrigin::Nowhere,
@@ -43,9 +50,11 @@ impl Config {
         let overrides = overrides.iter();
         let overrides = overrides.map(|(key, value)| (key.as_str(), (value.as_str(), ConfigOrigin::Override)));
         let written: BTreeMap<_, _> = in_file.chain(overrides).collect();
-        let mut config = Self { release, settings: BTreeMap::new(), mistyped: BTreeSet::new(), issues: Vec::new() };
+        let mut config =
+            Self { release, files, settings: BTreeMap::new(), mistyped: BTreeSet::new(), issues: Vec::new() };
         for (key, (text, origin)) in &written {
-            let resolved = provider::resolve(text, &|key| Some(written.get(key)?.0));
+            let resolved =
+                provider::resolve(text, &|key| Some(written.get(key)?.0), &|path| config.files.on_host(path));
             config.add(key, text, *origin, resolved);
         }
         for (name, key) in release.keys() {

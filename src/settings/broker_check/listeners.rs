@@ -320,7 +320,7 @@ fn check_store(config: &mut Config, prefix: &str, key: &str) -> Option<()> {
     let path = config.text(&key)?;
     let path = Path::new(&path);
     let has_own_factory = config.is_set(&for_listener(config, prefix, "ssl.engine.factory.class"));
-    if path.is_absolute() && !has_own_factory && path.try_exists().is_ok_and(|exists| !exists) {
+    if path.is_absolute() && !has_own_factory && config.files.on_host(path).try_exists().is_ok_and(|exists| !exists) {
         let text = format!("{} names a file that does not exist, and a TLS listener needs it.", config.describe(&key));
         config.reject(&key, text, "Restore the file, or correct the path.");
     }

@@ -12,7 +12,9 @@ mod roles;
 mod text;
 mod value;
 
+use std::panic::RefUnwindSafe;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use self::config::Config;
 pub(crate) use self::text::visible;
@@ -61,6 +63,18 @@ pub struct ConfigIssue {
     pub next: String,
 }
 
+type Translation = dyn Fn(&Path) -> PathBuf + Send + Sync + RefUnwindSafe;
+
+/// Finds the files that a configuration names. By default, the broker has the paths of this host.
+#[derive(Clone, Default)]
+struct BrokerFiles(Option<Arc<Translation>>);
+
+impl BrokerFiles {
+    fn on_host(&self, path: &Path) -> PathBuf {
+        self.0.as_ref().map_or_else(|| path.to_owned(), |translate| translate(path))
+    }
+}
+
 /// A broker's configuration, ready to be checked against Kafka releases.
 #[derive(Clone, Default)]
 pub struct ConfigCheck {
@@ -70,6 +84,9 @@ pub struct ConfigCheck {
     overrides: Vec<(String, String)>,
     /// The folders with the broker's jars, as far as they are known.
     jar_dirs: Vec<PathBuf>,
+    files: BrokerFiles,
+    /// Whether the broker gets more settings than these, so that each can only be checked by itself.
+    is_partial: bool,
 }
 
 impl std::fmt::Debug for ConfigCheck {
@@ -83,7 +100,7 @@ impl ConfigCheck {
     /// Takes the bytes of a `server.properties` and the `--override` values of the broker's command line.
     pub fn new(bytes: &[u8], overrides: Vec<(String, String)>) -> Self {
         let (file, malformed_line) = super::properties::parse_leniently(bytes);
-        Self { file, malformed_line, overrides, jar_dirs: Vec::new() }
+        Self { file, malformed_line, overrides, ..Self::default() }
     }
 
     /// Reads the file at `path`. Plug-ins are looked for in `jar_dirs`, and in the `libs` folder of the installation that
@@ -98,6 +115,15 @@ impl ConfigCheck {
         jar_dirs.extend(homes.map(|home| home.join("libs")));
         jar_dirs.dedup();
         Ok(Self { jar_dirs, ..Self::new(&bytes, overrides) })
+    }
+
+    /// Looks for the files that the settings name where `on_host` finds them.
+    pub(crate) fn with_paths(self, on_host: Arc<Translation>) -> Self {
+        Self { files: BrokerFiles(Some(on_host)), ..self }
+    }
+
+    pub(crate) fn partial(self, is_partial: bool) -> Self {
+        Self { is_partial, ..self }
     }
 
     /// Takes settings whose lines are unknown.
@@ -115,12 +141,14 @@ impl ConfigCheck {
             return vec![malformed_escape(line)];
         }
         let release = Release::nearest(version);
-        let mut config = Config::parse(release, &self.file, &self.overrides);
+        let mut config = Config::parse(release, &self.file, &self.overrides, self.files.clone());
         let mistyped = config.mistyped().clone();
-        roles::check(&mut config, version);
-        listeners::check(&mut config);
-        limits::check(&mut config);
-        plugins::check(&mut config, &self.jar_dirs);
+        if !self.is_partial {
+            roles::check(&mut config, version);
+            listeners::check(&mut config);
+            limits::check(&mut config);
+            plugins::check(&mut config, &self.jar_dirs);
+        }
         let mut issues = config.into_issues();
         if (version.major, version.minor) != (release.version.major, release.version.minor) {
             let unsure = issues

@@ -1,6 +1,6 @@
 //! Resolves config providers as a starting broker does, as far as krescue can know their values.
 
-use crate::settings::provider::{self, Providers, replace};
+use crate::settings::provider::{self, OnHost, Providers, replace};
 
 /// Why a value with a placeholder has no result.
 #[derive(Debug)]
@@ -14,8 +14,13 @@ pub(super) enum Unresolved {
 /// Returns `value` with its placeholders replaced. `setting` returns the other settings of the configuration.
 ///
 /// As in Kafka, a placeholder stays as it is if its provider is not declared or does not have the key.
-pub(super) fn resolve<'a>(value: &str, setting: &dyn Fn(&str) -> Option<&'a str>) -> Result<String, Unresolved> {
-    let providers = Providers { setting: &|key| setting(key).map(str::to_owned), variable: &|_| None, cwd: None };
+pub(super) fn resolve<'a>(
+    value: &str,
+    setting: &dyn Fn(&str) -> Option<&'a str>,
+    on_host: OnHost<'_>,
+) -> Result<String, Unresolved> {
+    let providers =
+        Providers { setting: &|key| setting(key).map(str::to_owned), variable: &|_| None, cwd: None, on_host };
     replace(value, |name, address| match providers.look_up(name, address) {
         Ok(found) => Ok(Some(found)),
         Err(provider::Unresolved::Undeclared | provider::Unresolved::MissingKey { .. }) => Ok(None),

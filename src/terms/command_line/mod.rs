@@ -9,13 +9,18 @@ mod word;
 
 use std::fmt::{self, Display};
 use std::marker::PhantomData;
+use std::sync::OnceLock;
 
 pub(crate) use grammar::Subcommand;
 pub(crate) use word::{Placeholder, Word};
 
 use super::shell;
 
-const PROGRAM: &str = "krescue";
+static PROGRAM: OnceLock<String> = OnceLock::new();
+
+fn program() -> &'static str {
+    PROGRAM.get().map_or("krescue", String::as_str)
+}
 
 /// A whole command. It prints in the form that a shell reads back as the same words.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +39,11 @@ pub(crate) struct GlobalOptions(Vec<Word>);
 pub(crate) struct Builder<S>(CommandLine, PhantomData<S>);
 
 impl CommandLine {
+    /// Sets the quoted words by which the operator runs krescue, for the rest of this process.
+    pub(crate) fn set_program(words: String) {
+        PROGRAM.get_or_init(|| words);
+    }
+
     pub(crate) fn with(self, options: &GlobalOptions) -> Self {
         Self { options: options.clone(), ..self }
     }
@@ -71,7 +81,7 @@ impl CommandLine {
     /// Prints the command whose [`Self::arguments`] were kept as plain words.
     pub(crate) fn text_of(arguments: impl IntoIterator<Item = impl AsRef<str>>) -> String {
         let quoted = arguments.into_iter().map(|word| shell::quote(word.as_ref()));
-        quoted.fold(PROGRAM.to_owned(), |line, word| line + " " + &word)
+        quoted.fold(program().to_owned(), |line, word| line + " " + &word)
     }
 
     fn words(&self) -> impl Iterator<Item = Word> {
@@ -93,7 +103,7 @@ impl From<Subcommand> for CommandLine {
 
 impl Display for CommandLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(PROGRAM)?;
+        f.write_str(program())?;
         self.words().try_for_each(|word| write!(f, " {}", word.into_quoted()))
     }
 }

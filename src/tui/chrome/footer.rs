@@ -71,8 +71,9 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
     let mut optional = of_pane.to_vec();
     if state.can_start_and_stop() {
+        let last_stop = state.shown().logs.report().and_then(|it| it.last_stop.as_ref());
         optional.push(match state.world.presence() {
-            Some(Presence::Down) => KeyHint::new("B", "Start"),
+            Some(Presence::Down) if last_stop.is_none_or(|it| !it.series.is_restarting) => KeyHint::new("B", "Start"),
             _ => KeyHint::new("H", "Stop"),
         });
     }

@@ -9,6 +9,7 @@ use super::broker::{Broker, HIGH_WATERMARKS, edit, losses, next_command};
 use super::logs::read_logs;
 use super::states::{self, PLAIN};
 use crate::support::program::RunOutput;
+use crate::support::release::hide_release;
 use crate::support::sweep;
 
 /// Returns the arguments of the last command in a text, as a shell splits them.
@@ -113,6 +114,7 @@ fn a_refusal_names_the_command_that_works() {
 fn without_a_kafka_version_the_step_is_outside_krescue() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
+    hide_release(&broker.path("data1"));
     let summary = broker.run_exactly(&Broker::options()[..2], "preflight --json").summary();
     assert_eq!(next_command(&summary), None);
     assert!(summary["next_text"].as_str().unwrap().contains("--kafka-version"), "{summary}");

@@ -35,7 +35,7 @@ fn an_unknown_or_untested_version_is_refused() {
     let tree = Tree::t4();
     let ran = apply(&tree, &["--yes-to-all"]).exits(4);
     assert!(ran.err.contains("--kafka-version"), "{}", ran.err);
-    for version in ["2.7.2", "4.5.0", "7.9.1"] {
+    for version in ["2.7.2", "4.5.0", "5.5.0", "8.5.0"] {
         apply(&tree, &["--yes-to-all", "--kafka-version", version]).exits(4);
     }
 }

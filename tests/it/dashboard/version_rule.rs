@@ -9,6 +9,7 @@ use krescue::engine::PlanStore;
 use super::fixtures::{listed, planned};
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::program::{RunOutput, run};
+use crate::support::release::hide_release;
 
 /// Prepares a tree, and returns the command line that plans a change of it without naming a version.
 type Setup = fn(&Tree) -> String;
@@ -74,6 +75,7 @@ fn undo(tree: &Tree) -> String {
 fn demo(tree: &Tree) -> &'static str {
     fs::create_dir(tree.path("demo")).unwrap();
     write_crashed(&tree.path("demo")).unwrap();
+    hide_release(&tree.path("demo/data1"));
     "--log-dirs demo/data1,demo/data2"
 }
 

@@ -167,11 +167,15 @@ impl Host {
     }
 
     /// Runs krescue in the home directory of `user`, who has just logged in.
-    #[expect(clippy::unused_self, reason = "the paths exist only on the host")]
     pub(super) fn krescue(&self, user: u32, arguments: &[&str]) -> RunOutput {
+        self.krescue_with(user, &[], arguments)
+    }
+
+    #[expect(clippy::unused_self, reason = "the paths exist only on the host")]
+    pub(super) fn krescue_with(&self, user: u32, variables: &[(String, String)], arguments: &[&str]) -> RunOutput {
         let home = if user == ROOT { "/root" } else { "/home/kafka" };
         let mut command = Command::new("/krescue");
-        command.args(arguments).env_clear().env("HOME", home).current_dir(home);
+        command.args(arguments).env_clear().env("HOME", home).envs(variables.iter().cloned()).current_dir(home);
         run_output(command.uid(user).gid(user).output().unwrap())
     }
 }

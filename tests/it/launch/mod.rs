@@ -14,6 +14,7 @@ macro_rules! layout {
 
 mod choices;
 mod containerd;
+mod engines;
 mod host;
 mod layouts;
 mod removal;

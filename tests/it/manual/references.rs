@@ -127,11 +127,13 @@ fn every_command_has_only_options_that_exist() {
 #[test]
 fn every_option_exists() {
     /// A hidden alias, and the options of other programs.
-    const NOT_COMPLETED: [&str; 8] = [
+    const NOT_COMPLETED: [&str; 10] = [
         "--bootstrap-server",
+        "--build-arg",
         "--cascade",
         "--features",
         "--git",
+        "--hold",
         "--no-default-features",
         "--override",
         "--profile",

@@ -8,6 +8,7 @@ use super::*;
 use crate::support::fake_broker::unreachable_cluster;
 use crate::support::namespace::mount_tmpfs;
 use crate::support::program::{program, run_output};
+use crate::support::release::hide_release;
 use crate::support::terminal::shows_whole;
 
 /// One state of a host and one request. `{}` stands for the host's folder.
@@ -68,6 +69,7 @@ const CASES: [Case; 7] = [
         name: "an unknown version",
         host: |home| {
             sole_replicas(home);
+            hide_release(&home.join("data1"));
             "--log-dirs {}/data1,{}/data2"
         },
         refusal: Some("broker's Kafka version is unknown"),

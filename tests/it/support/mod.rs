@@ -21,6 +21,7 @@ pub(crate) mod power_cut;
 pub(crate) mod preload;
 pub(crate) mod program;
 pub(crate) mod random;
+pub(crate) mod release;
 pub(crate) mod rewind;
 #[cfg(feature = "tui")]
 pub(crate) mod screen_text;

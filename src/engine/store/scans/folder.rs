@@ -1,6 +1,7 @@
 //! The folder of the stored scans, and the space that it may take. Anything else on its volume comes first.
 
 use std::fs::Metadata;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -50,7 +51,12 @@ impl ScanFolder {
     /// Opens the folder, and first creates it if the volume has space for records.
     pub(super) fn create(state_dir: &Path) -> Option<Self> {
         if changes_forbidden().is_none() && limit(state_dir, 0) > 0 {
-            files::create_dir_all(&Self::path(state_dir), 0o700).ok()?;
+            let path = Self::path(state_dir);
+            // `fsGroup` sets these bits. It also changes the ctime of each segment, so no record in the folder holds.
+            if path.symlink_metadata().is_ok_and(|it| it.is_dir() && it.mode() & 0o2020 == 0o2020) {
+                files::remove_dir_all(&path).ok()?;
+            }
+            files::create_dir_all(&path, 0o700).ok()?;
         }
         Self::open(state_dir)
     }

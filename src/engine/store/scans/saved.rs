@@ -31,6 +31,14 @@ pub(super) fn folder_path(state_dir: &Path, user: u32) -> PathBuf {
     state_dir.join(format!("prescan-{user}"))
 }
 
+/// Returns the group that can replace any partition of `log_dir`, and so gains nothing by a forged scan. With `fsGroup`,
+/// Kubernetes lets it write every file of the volume, the saved scans too.
+pub(super) fn writing_group(log_dir: &Path) -> Option<u32> {
+    let stat = log_dir.metadata().ok()?;
+    // With the sticky bit, only an owner can replace a name.
+    (stat.mode() & 0o1030 == 0o030).then(|| stat.gid())
+}
+
 fn partition_key(dir: &Path) -> String {
     format!("{:08x}", crc32c(dir.file_name().unwrap_or_default().as_bytes()))
 }
@@ -60,12 +68,13 @@ impl SavedFolders {
         let owners = owned.iter().filter_map(|it| Some(RealStorage.stat(it).ok()?.uid));
         let users: BTreeSet<u32> = owners.chain([geteuid().as_raw()]).collect();
         let (mut saved, mut peers) = (Vec::new(), Vec::new());
+        let group = writing_group(log_dir);
         for user in users {
             let account = User::from_uid(Uid::from_raw(user)).ok().flatten();
             let mut dirs = BTreeSet::from(SYSTEM_STATE_DIRS.map(PathBuf::from));
             dirs.insert(state_dir.to_owned());
             dirs.extend(account.map(|it| it.dir.join(STATE_DIR_IN_HOME)));
-            let open = |path: PathBuf| PrivateDir::of_user(&path, user).ok().map(|dir| ScanFolder { dir });
+            let open = |path: PathBuf| PrivateDir::of_user(&path, user, group).ok().map(|dir| ScanFolder { dir });
             saved.extend(dirs.iter().filter_map(|it| open(folder_path(it, user))));
             if user != geteuid().as_raw() {
                 peers.extend(dirs.iter().filter_map(|it| open(ScanFolder::path_of(it, user))));

@@ -9,7 +9,7 @@ use super::folder::{ScanFolder, allocated, limit};
 use super::followed::FollowedSegment;
 use super::growth::ReadLimits;
 use super::proof::{PartitionNames, SegmentPlace};
-use super::saved::{folder_path, remove_log_dir, saved_name, stamp_name};
+use super::saved::{folder_path, remove_log_dir, saved_name, stamp_name, writing_group};
 use crate::disk::{DiskAction, DiskError, FileVersion, PrivateDir, ReadRateLimiter, files, mount_identity};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{FileKind, segment_file_name};
@@ -24,6 +24,8 @@ const SPACE_RATIO: u64 = 200;
 pub(crate) struct SavedScans {
     state_dir: PathBuf,
     folder: ScanFolder,
+    /// The group that can write all log dirs.
+    group: Option<u32>,
     /// The segments by the names of their records.
     segments: HashMap<String, FollowedSegment>,
     /// The records that this pass has come by.
@@ -43,10 +45,12 @@ pub(crate) struct SavedScans {
 
 impl SavedScans {
     /// Opens or creates the folder. Fails with `WouldBlock` if another process is writing to it.
-    pub(crate) fn create(state_dir: &Path) -> io::Result<Self> {
+    pub(crate) fn create(state_dir: &Path, log_dirs: &[PathBuf]) -> io::Result<Self> {
+        let group = log_dirs.iter().map(|it| writing_group(it)).reduce(|all, it| all.filter(|_| all == it)).flatten();
         let mut scans = Self {
             state_dir: state_dir.to_owned(),
-            folder: locked_folder(state_dir)?,
+            folder: locked_folder(state_dir, group)?,
+            group,
             segments: HashMap::new(),
             visited: HashSet::new(),
             mounts: HashMap::new(),
@@ -201,7 +205,7 @@ impl SavedScans {
     /// Deletes the records of the segments that a complete pass has not come by: they are flushed or gone.
     pub(crate) fn end_pass(&mut self, is_complete: bool) {
         // This succeeds only if the locked folder was deleted or replaced.
-        if let Ok(folder) = locked_folder(&self.state_dir) {
+        if let Ok(folder) = locked_folder(&self.state_dir, self.group) {
             self.folder = folder;
         }
         let visited = std::mem::take(&mut self.visited);
@@ -218,10 +222,10 @@ impl SavedScans {
     }
 }
 
-fn locked_folder(state_dir: &Path) -> io::Result<ScanFolder> {
+fn locked_folder(state_dir: &Path, group: Option<u32>) -> io::Result<ScanFolder> {
     let path = folder_path(state_dir, nix::unistd::geteuid().as_raw());
     files::create_dir_all(&path, 0o700)?;
-    let dir = PrivateDir::open(&path)?;
+    let dir = PrivateDir::of_user(&path, nix::unistd::geteuid().as_raw(), group)?;
     dir.try_lock()?;
     Ok(ScanFolder { dir })
 }

@@ -15,7 +15,7 @@ use crate::client::{Address, Client, ClientError, network};
 use crate::cluster::MetadataImage;
 use crate::format::properties::Properties;
 use crate::host::cluster::peers;
-use crate::host::launch::expand;
+use crate::host::launch::{enter_container_of, expand};
 use crate::host::old_listeners::derive_listeners;
 use crate::host::{Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate};
 use crate::observe::cluster::SAMPLE_TIMEOUT;
@@ -84,6 +84,7 @@ pub(crate) fn live_client_with(
         Some(path) => Some(read_client_properties(path)?),
         None => None,
     };
+    let is_in_container = candidate.as_ref().is_ok_and(enter_container_of);
     let host = candidate.as_ref().ok().and_then(host_broker);
     let node_id = host.as_ref().map(|host| host.node_id);
     let listed = properties.as_ref().and_then(|file| file.get("bootstrap.servers"));
@@ -94,7 +95,7 @@ pub(crate) fn live_client_with(
             let mut candidate = candidate?;
             let version = choose_version(&context.settings, &candidate, None).version;
             derive_listeners(&mut candidate.broker.properties, version);
-            let (mut list, mut found_by) = local_listener(&candidate, properties.as_ref())?;
+            let (mut list, mut found_by) = local_listener(&candidate, properties.as_ref(), is_in_container)?;
             if let Some(host) = &host
                 && !list.iter().any(is_listening)
                 && let Some(others) = other_brokers(context, &candidate, host, image)
@@ -223,8 +224,7 @@ fn host_broker(candidate: &Candidate) -> Option<HostBroker> {
 
 /// Returns whether `address` accepts connections. A broker that is down or loading its logs does not.
 fn is_listening(address: &Address) -> bool {
-    let address = (address.host.as_str(), address.port);
-    network::connect_blocking(address, || Ok(LISTENER_TIMEOUT)).is_ok()
+    network::connect_blocking(&address.host, address.port, LISTENER_TIMEOUT).is_ok()
 }
 
 /// Returns the other brokers' addresses, or `None` if there are none or no cluster id can confirm them.
@@ -245,7 +245,11 @@ fn parse(list: &str, option: &str) -> Result<Vec<Address>, OpError> {
 }
 
 /// Returns the addresses and a description of the local listener that matches the client's security protocol.
-fn local_listener(candidate: &Candidate, properties: Option<&Properties>) -> Result<(Vec<Address>, String), OpError> {
+fn local_listener(
+    candidate: &Candidate,
+    properties: Option<&Properties>,
+    is_in_container: bool,
+) -> Result<(Vec<Address>, String), OpError> {
     let unknown = || {
         OpError::usage("cannot connect to this host's broker: its listeners are unknown")
             .code(ErrorCode::BrokerNotFound)
@@ -254,7 +258,10 @@ fn local_listener(candidate: &Candidate, properties: Option<&Properties>) -> Res
     let path = candidate.broker.path.as_ref().ok_or_else(unknown)?;
     let listeners = BrokerListener::all_of(&candidate.broker);
     let wanted = properties.and_then(|file| file.get("security.protocol")).unwrap_or("PLAINTEXT");
-    let matching = listeners.iter().find(|listener| listener.protocol.eq_ignore_ascii_case(wanted.trim()));
+    let matching = listeners.iter().filter(|listener| listener.protocol.eq_ignore_ascii_case(wanted.trim()));
+    // The other listeners of a container are often for clients outside, whose addresses need not work here.
+    let between_brokers = candidate.broker.properties.get("inter.broker.listener.name").map_or(wanted, String::as_str);
+    let matching = matching.min_by_key(|it| is_in_container && !it.name.eq_ignore_ascii_case(between_brokers));
     let Some(listener) = matching else {
         let error = OpError::usage(format!("the broker configured in {} has no {wanted} listener", path.display()))
             .code(ErrorCode::BrokerNotFound);

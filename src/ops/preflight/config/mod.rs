@@ -4,6 +4,7 @@ mod missing_partitions;
 
 pub(crate) use self::missing_partitions::lost_partitions;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::config_edits::dropped_log_dirs;
@@ -85,7 +86,10 @@ fn setting_problems(host: &Host) -> Vec<Problem> {
         Ok(ConfigCheck::of_settings(broker.properties.clone()))
     };
     let check = match check {
-        Ok(check) => check,
+        Ok(check) => {
+            let launch = host.launch.clone();
+            check.partial(launch.is_config_derived).with_paths(Arc::new(move |path| launch.on_host(path)))
+        }
         Err(error) => {
             let text = format!("The broker's configuration was not checked: {error}.");
             let problem = unchecked(&text).next("Check the path and the permissions of the file.");
@@ -115,7 +119,11 @@ fn oldest_possible(host: &Host) -> KafkaVersion {
 }
 
 fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
+    let variable = host.launch.variable_of(&issue.key);
     let (text, line) = match issue.origin {
+        ConfigOrigin::Line(_) if let Some(name) = variable => {
+            (format!("Variable {}: {}", visible(name), issue.text), None)
+        }
         ConfigOrigin::Line(line) => (issue.text, Some(line)),
         ConfigOrigin::Nowhere => (issue.text, None),
         ConfigOrigin::Override => {
@@ -136,7 +144,9 @@ fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
         _ if is_running => unchecked(&text),
         _ => unchecked(&text).severity(Severity::Warning),
     };
-    problem.file(path.display().to_string()).line(line).next(issue.next)
+    // An edit of a generated file would not last.
+    let is_generated = variable.is_some() || host.launch.is_config_derived;
+    if is_generated { problem } else { problem.file(path.display().to_string()).line(line) }.next(issue.next)
 }
 
 /// Returns what to do if `error` is about a directory that has the log dir inside it.

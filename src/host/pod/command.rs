@@ -2,7 +2,9 @@
 //!
 //! A command can be any program. It is understood only if it sets variables and then runs the image's own start script.
 
-use super::pod::{BrokerPod, items};
+use std::collections::BTreeMap;
+
+use super::spec::BrokerPod;
 
 /// The start scripts and init processes of the images. They take the settings from the variables.
 const START_SCRIPTS: [&str; 8] = [
@@ -19,14 +21,14 @@ const START_SCRIPTS: [&str; 8] = [
 const WRAPPERS: [&str; 6] = ["sh", "bash", "env", "exec", "export", "tini"];
 
 /// A setting of the broker, and the variables that set it in the images of Confluent, Apache and Bitnami.
-pub(super) struct Setting {
-    pub(super) key: &'static str,
-    pub(super) variables: &'static [&'static str],
+pub(crate) struct Setting {
+    pub(crate) key: &'static str,
+    pub(crate) variables: &'static [&'static str],
 }
 
 /// What a pod shows about a setting.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Shown {
+pub(crate) enum Shown {
     /// Nothing in the pod sets it.
     Unset,
     Value(String),
@@ -39,14 +41,8 @@ pub(super) enum Shown {
 }
 
 impl Setting {
-    pub(super) fn in_pod(&self, pod: &BrokerPod<'_>) -> Shown {
-        let parts = items(pod.container, "/command").iter();
-        let parts = parts.chain(items(pod.container, "/args"));
-        let script: Vec<String> = parts
-            .filter_map(|part| part.as_str())
-            .map(|part| pod.expand(part).unwrap_or_else(|| part.to_owned()))
-            .collect();
-        let statements = statements(&script.join(" "));
+    pub(crate) fn in_pod(&self, pod: &BrokerPod<'_>) -> Shown {
+        let statements = statements(&pod.command().join(" "));
         let words = || statements.iter().flatten().map(String::as_str);
         let literal = |value: &str, shown: fn(String) -> Shown| {
             if value.contains(['$', '`']) { Shown::Hidden } else { shown(value.to_owned()) }
@@ -68,7 +64,7 @@ impl Setting {
             [.., last] => return literal(last, Shown::Doubtful),
         }
 
-        let is_understood = statements.iter().all(|it| self.is_understood(it));
+        let is_understood = statements.iter().all(|it| is_understood(it, self.variables));
         let shown = if is_understood { Shown::Value } else { Shown::Doubtful };
         let names = || self.variables.iter().chain([&self.key]);
         let mut assigned = words().filter_map(|word| names().find_map(|name| value_of(word, name)));
@@ -81,24 +77,49 @@ impl Setting {
             None => Shown::UpToCommand,
         }
     }
+}
 
-    fn is_understood(&self, statement: &[String]) -> bool {
-        let mut words = statement.iter().map(String::as_str);
-        match statement.first().map(String::as_str) {
-            Some("set") => true,
-            Some("unset") => !words.any(|word| self.variables.contains(&word)),
-            _ => words.all(|word| {
-                let program = word.rsplit('/').next().unwrap_or(word);
-                // The letters of `sh -exc`. `env -i` and `env -u` remove variables.
-                let is_flag =
-                    word.strip_prefix('-').is_some_and(|flags| flags.chars().all(|flag| "-cex".contains(flag)));
-                // Bash runs the file that `BASH_ENV` names.
-                is_flag
-                    || is_assignment(word) && value_of(word, "BASH_ENV").is_none()
-                    || WRAPPERS.contains(&program)
-                    || START_SCRIPTS.contains(&word)
-            }),
+/// Checks whether `command` runs the start script of a known image.
+pub(crate) fn has_start_script(command: &[String]) -> bool {
+    statements(&command.join(" ")).iter().flatten().any(|word| START_SCRIPTS.contains(&word.as_str()))
+}
+
+/// Returns the variables that the image's start script gets, if `command` is understood. A computed value is `None`.
+pub(crate) fn variables_after(
+    command: &[String],
+    variables: &BTreeMap<String, String>,
+) -> Option<BTreeMap<String, Option<String>>> {
+    let mut after: BTreeMap<_, _> = variables.iter().map(|(name, it)| (name.clone(), Some(it.clone()))).collect();
+    for statement in statements(&command.join(" ")) {
+        if !is_understood(&statement, &[]) {
+            return None;
         }
+        if statement.first().is_some_and(|it| it == "unset") {
+            after.retain(|name, _| !statement.contains(name));
+        }
+        for (name, value) in statement.iter().filter_map(|word| word.split_once('=')) {
+            after.insert(name.to_owned(), (!value.contains(['$', '`'])).then(|| value.to_owned()));
+        }
+    }
+    Some(after)
+}
+
+/// Checks that `statement` only sets variables or runs the start script, and removes none of the `needed` variables.
+fn is_understood(statement: &[String], needed: &[&str]) -> bool {
+    let mut words = statement.iter().map(String::as_str);
+    match statement.first().map(String::as_str) {
+        Some("set") => true,
+        Some("unset") => !words.any(|word| needed.contains(&word)),
+        _ => words.all(|word| {
+            let program = word.rsplit('/').next().unwrap_or(word);
+            // The letters of `sh -exc`. `env -i` and `env -u` remove variables.
+            let is_flag = word.strip_prefix('-').is_some_and(|flags| flags.chars().all(|flag| "-cex".contains(flag)));
+            // Bash runs the file that `BASH_ENV` names.
+            is_flag
+                || is_assignment(word) && value_of(word, "BASH_ENV").is_none()
+                || WRAPPERS.contains(&program)
+                || START_SCRIPTS.contains(&word)
+        }),
     }
 }
 

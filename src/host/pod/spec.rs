@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::Read;
+use std::path::Path;
 
 use serde_json::Value;
 
@@ -12,12 +13,26 @@ use crate::terms::limits;
 const MAX_NAME: usize = 63;
 const HINT: &str = "Save the broker's pod first: kubectl get pod NAME -o json > pod.json";
 
+/// The label that Confluent for Kubernetes gives its pods. Its value is the kind of the custom resource.
+pub(crate) const CONFLUENT_TYPE: &str = "platform.confluent.io/type";
+/// The label by which Strimzi names the cluster of a pod.
+pub(crate) const STRIMZI_CLUSTER: &str = "strimzi.io/cluster";
+
+/// How to keep an operator from replacing a pod.
+pub(crate) struct OperatorPause<'a> {
+    pub(crate) resource: String,
+    pub(crate) name: &'a str,
+    pub(crate) annotation: &'static str,
+    /// The condition by which the operator confirms the pause.
+    pub(crate) condition: Option<&'static str>,
+}
+
 fn invalid(message: String) -> OpError {
     OpError::usage(message).code(ErrorCode::FileInvalid)
 }
 
 /// Reads one pod. A list with exactly one item counts as that item.
-pub(super) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError> {
+pub(crate) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError> {
     let mut bytes = Vec::new();
     input.take(limits::POD.bytes() + 1).read_to_end(&mut bytes).map_err(|error| {
         OpError::failed(format!("cannot read {source}")).code(ErrorCode::FileUnreadable).because(&error)
@@ -52,29 +67,38 @@ pub(super) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError>
 }
 
 /// Returns the string at a JSON pointer.
-pub(super) fn text<'a>(json: &'a Value, pointer: &str) -> Option<&'a str> {
+pub(crate) fn text<'a>(json: &'a Value, pointer: &str) -> Option<&'a str> {
     json.pointer(pointer)?.as_str()
 }
 
 /// Returns the array at a JSON pointer. A missing array is empty.
-pub(super) fn items<'a>(json: &'a Value, pointer: &str) -> &'a [Value] {
+pub(crate) fn items<'a>(json: &'a Value, pointer: &str) -> &'a [Value] {
     let array = json.pointer(pointer).and_then(Value::as_array);
     array.map(Vec::as_slice).unwrap_or_default()
 }
 
+pub(crate) fn mount_path(mount: &Value) -> &Path {
+    Path::new(text(mount, "/mountPath").unwrap_or_default())
+}
+
+/// Checks whether a volume keeps its files when the pod is deleted.
+pub(crate) fn is_persistent(volume: &Value) -> bool {
+    volume.get("persistentVolumeClaim").or(volume.get("hostPath")).is_some()
+}
+
 /// A broker's pod, and the container that runs Kafka.
-pub(super) struct BrokerPod<'a> {
-    pub(super) json: &'a Value,
-    pub(super) container: &'a Value,
-    pub(super) name: &'a str,
-    pub(super) namespace: Option<&'a str>,
-    pub(super) image: &'a str,
+pub(crate) struct BrokerPod<'a> {
+    pub(crate) json: &'a Value,
+    pub(crate) container: &'a Value,
+    pub(crate) name: &'a str,
+    pub(crate) namespace: Option<&'a str>,
+    pub(crate) image: &'a str,
     /// The container's variables, as far as the pod itself gives their values.
     environment: BTreeMap<&'a str, String>,
 }
 
 impl<'a> BrokerPod<'a> {
-    pub(super) fn of(json: &'a Value, container: Option<&str>) -> Result<Self, OpError> {
+    pub(crate) fn of(json: &'a Value, container: Option<&str>) -> Result<Self, OpError> {
         let name = text(json, "/metadata/name").filter(|name| is_object_name(name));
         let name = name.ok_or_else(|| invalid("the pod has no valid name".to_owned()).hint(HINT))?;
         let container = broker_container(json, container)?;
@@ -106,27 +130,27 @@ impl<'a> BrokerPod<'a> {
         }
     }
 
-    pub(super) fn label(&self, key: &str) -> Option<&'a str> {
+    pub(crate) fn label(&self, key: &str) -> Option<&'a str> {
         self.field(&format!("metadata.labels['{key}']"))
     }
 
-    pub(super) fn annotation(&self, key: &str) -> Option<&'a str> {
+    pub(crate) fn annotation(&self, key: &str) -> Option<&'a str> {
         self.field(&format!("metadata.annotations['{key}']"))
     }
 
     /// Returns the value of a variable, if it is set and the pod gives the value.
-    pub(super) fn variable(&self, name: &str) -> Option<&str> {
+    pub(crate) fn variable(&self, name: &str) -> Option<&str> {
         self.environment.get(name).map(String::as_str)
     }
 
     /// Checks whether the pod sets a variable, even to a value that it does not show.
-    pub(super) fn sets_variable(&self, name: &str) -> bool {
+    pub(crate) fn sets_variable(&self, name: &str) -> bool {
         let mut variables = items(self.container, "/env").iter();
         variables.any(|it| text(it, "/name") == Some(name))
     }
 
     /// Replaces each `$(NAME)` as Kubernetes does. Returns `None` if a value is unknown, or the result is too long for a path.
-    pub(super) fn expand(&self, template: &str) -> Option<String> {
+    pub(crate) fn expand(&self, template: &str) -> Option<String> {
         const MAX_LEN: usize = 64 << 10;
         let mut expanded = String::new();
         let mut rest = template;
@@ -142,15 +166,50 @@ impl<'a> BrokerPod<'a> {
     }
 
     /// Returns the kind and the name of the object that recreates the pod.
-    pub(super) fn owner(&self) -> Option<(&'a str, &'a str)> {
+    pub(crate) fn owner(&self) -> Option<(&'a str, &'a str)> {
         let owners = items(self.json, "/metadata/ownerReferences");
         let is_controller = |owner: &&Value| owner.get("controller") == Some(&Value::Bool(true));
         let owner = owners.iter().find(is_controller).or(owners.first())?;
         text(owner, "/kind").zip(text(owner, "/name"))
     }
 
+    /// Returns how to pause the pod's operator, if krescue knows it.
+    pub(crate) fn operator_pause(&self) -> Option<OperatorPause<'a>> {
+        match (self.owner()?, self.label(STRIMZI_CLUSTER), self.label(CONFLUENT_TYPE)) {
+            (("StrimziPodSet" | "StatefulSet", _), Some(name), _) => Some(OperatorPause {
+                resource: "kafkas.kafka.strimzi.io".to_owned(),
+                name,
+                annotation: "strimzi.io/pause-reconciliation",
+                condition: Some("ReconciliationPaused"),
+            }),
+            (("StatefulSet", name), _, Some(kind)) => Some(OperatorPause {
+                resource: format!("{kind}s.platform.confluent.io"),
+                name,
+                annotation: "platform.confluent.io/block-reconcile",
+                condition: None,
+            }),
+            _ => None,
+        }
+    }
+
+    /// Returns what the kubelet reports about the broker's container.
+    pub(crate) fn status(&self) -> Option<&'a Value> {
+        items(self.json, "/status/containerStatuses").iter().find(|it| it.get("name") == self.container.get("name"))
+    }
+
+    /// Returns the volume of a container's `mount`.
+    pub(crate) fn volume_of(&self, mount: &Value) -> Option<&'a Value> {
+        items(self.json, "/spec/volumes").iter().find(|volume| volume.get("name") == mount.get("name"))
+    }
+
+    /// Returns the container's command and arguments. Without any, the image's own command runs.
+    pub(crate) fn command(&self) -> Vec<String> {
+        let parts = items(self.container, "/command").iter().chain(items(self.container, "/args"));
+        parts.filter_map(Value::as_str).map(|part| self.expand(part).unwrap_or_else(|| part.to_owned())).collect()
+    }
+
     /// Returns the name of the rescue pod. A long name is shortened at its start, because its end has the node id.
-    pub(super) fn rescue_name(&self) -> String {
+    pub(crate) fn rescue_name(&self) -> String {
         const PREFIX: &str = "krescue-";
         let start = (self.name.len() + PREFIX.len()).saturating_sub(MAX_NAME);
         let end = self.name.get(start..).unwrap_or_default();

@@ -1,0 +1,121 @@
+//! Resolves a container's paths from outside. Its files are untrusted, so no link may lead out of it.
+
+use std::ffi::OsString;
+use std::path::{Component, Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::disk::mounts_seen_from_here;
+use crate::observe::{jar_dirs_in, open_under};
+
+const IMAGE_HOMES: [&str; 3] = ["/opt/kafka", "/opt/bitnami/kafka", "/usr"];
+/// Linux follows this many symbolic links in one path.
+const MAX_LINKS: usize = 40;
+/// No path exists below this one.
+const NOWHERE: &str = "/dev/null";
+
+/// Where the files of a container are on its host.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct ContainerFiles {
+    /// Each mount point in the container, with its directory on the host.
+    pub(super) mounts: Vec<(PathBuf, PathBuf)>,
+    /// The directories that make up the rest, the writable layer first.
+    pub(super) layers: Vec<PathBuf>,
+}
+
+impl ContainerFiles {
+    pub(super) fn new(mounts: Vec<(PathBuf, PathBuf)>, layers: Vec<PathBuf>) -> Self {
+        Self { mounts, layers }
+    }
+
+    /// Returns the directories that may hold Kafka's jars. A layer that adds a plug-in has none of Kafka's own.
+    pub(super) fn jar_dirs(&self) -> Vec<PathBuf> {
+        let dirs = IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home))).filter_map(|it| self.resolve(&it));
+        dirs.flat_map(|it| self.copies(&it)).filter(|it| !it.is_symlink()).collect()
+    }
+
+    /// Checks whether a path of this host is in one of the container's mounts.
+    pub(super) fn is_mounted(&self, path: &Path) -> bool {
+        self.mounts.iter().any(|(point, host)| point.parent().is_some() && path.starts_with(host))
+    }
+
+    /// Reads the mounts of the process at `dir` (`/proc/PID`).
+    pub(super) fn of_process(dir: &Path) -> Self {
+        Self { mounts: mounts_seen_from_here(dir), layers: vec![dir.join("root")] }
+    }
+
+    /// Parses the `SOURCE:DESTINATION[:OPTIONS]` words of a unit's `BindPaths=`. Returns `None` if no path changes.
+    pub(super) fn of_bind_paths(words: &[String]) -> Option<Self> {
+        let mounts = words.iter().filter_map(|word| {
+            let mut parts = word.trim_start_matches('-').split(':');
+            let source = parts.next()?;
+            Some((parts.next()?.into(), source.into()))
+        });
+        let mounts: Vec<_> = mounts.collect();
+        (!mounts.is_empty()).then(|| Self { mounts, layers: vec![PathBuf::from("/")] })
+    }
+
+    /// Returns this host's path of a path in the container. Symbolic links are resolved inside the container.
+    pub(super) fn on_host(&self, path: &Path) -> PathBuf {
+        self.resolve(path)
+            .map_or_else(|| open_under(Path::new(NOWHERE), path), |it| self.place(&it).components().collect())
+    }
+
+    /// Returns the container's path without links, or `None` if it has too many.
+    fn resolve(&self, path: &Path) -> Option<PathBuf> {
+        let parts = |path: &Path| -> Vec<OsString> {
+            let named = path.components().filter(|it| matches!(it, Component::Normal(_) | Component::ParentDir));
+            named.rev().map(|it| it.as_os_str().to_owned()).collect()
+        };
+        let (mut done, mut left, mut links) = (PathBuf::from("/"), parts(path), 0);
+        while let Some(part) = left.pop() {
+            if part == ".." {
+                done.pop();
+                continue;
+            }
+            let next = done.join(part);
+            match self.place(&next).read_link() {
+                Ok(target) if !self.mounts.iter().any(|it| it.0 == next) => {
+                    links += 1;
+                    if links > MAX_LINKS {
+                        return None;
+                    }
+                    if target.is_absolute() {
+                        done = PathBuf::from("/");
+                    }
+                    left.extend(parts(&target));
+                }
+                _ => done = next,
+            }
+        }
+        Some(done)
+    }
+
+    /// Returns each directory of the container with its place on this host.
+    pub(super) fn places(&self) -> Vec<(PathBuf, PathBuf)> {
+        let layers = self.layers.iter().map(|it| (PathBuf::from("/"), it.clone()));
+        self.mounts.iter().cloned().chain(layers).collect()
+    }
+
+    /// Returns where a path without symbolic links is.
+    fn place(&self, path: &Path) -> PathBuf {
+        let in_top_layer = || open_under(self.layers.first().map_or(Path::new(NOWHERE), PathBuf::as_path), path);
+        self.copies(path).into_iter().next().unwrap_or_else(in_top_layer)
+    }
+
+    /// Returns the place of a path without symbolic links in its mount, or else in each layer that has it.
+    fn copies(&self, path: &Path) -> Vec<PathBuf> {
+        let mounts = self.mounts.iter();
+        let mounts = mounts.filter_map(|(point, host)| Some((point, host.join(path.strip_prefix(point).ok()?))));
+        if let Some((_, found)) = mounts.max_by_key(|(point, _)| point.components().count()) {
+            // A single file can be mounted, and its path must not end in a slash.
+            return vec![found.components().collect()];
+        }
+        // A lower layer can have a link where a higher one has a directory.
+        let has = |layer: &&PathBuf| {
+            let mut dirs = path.ancestors().skip(1).filter(|it| it.parent().is_some());
+            open_under(layer, path).symlink_metadata().is_ok() && !dirs.any(|it| open_under(layer, it).is_symlink())
+        };
+        self.layers.iter().filter(has).map(|layer| open_under(layer, path)).collect()
+    }
+}

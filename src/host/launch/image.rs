@@ -1,0 +1,157 @@
+//! Finds the configuration of a container in which no broker is running.
+//!
+//! The common images write it from their variables at each start. A pod loses that file with its container, and a start
+//! script may fail before the file is complete. The configuration is then derived from the variables again.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::Launch;
+use super::files::ContainerFiles;
+use crate::format::config_table::Release;
+use crate::format::properties::{Properties, Property};
+use crate::host::pod::command::variables_after;
+use crate::observe::{Script, read_text};
+use crate::settings::input::provide_input;
+
+/// The configurations that the Confluent, Strimzi, Bitnami and Apache images generate, and the one that Strimzi mounts.
+const GENERATED_CONFIGS: [&str; 6] = [
+    "/etc/kafka/kafka.properties",
+    "/tmp/strimzi.properties",
+    "/opt/bitnami/kafka/config/server.properties",
+    "/opt/bitnami/kafka/config/kraft/server.properties",
+    "/opt/kafka/config/server.properties",
+    "/opt/kafka/custom-config/server.config",
+];
+/// The settings that a command often computes from the pod's name. No plan depends on them.
+const COMPUTED_KEYS: [&str; 4] = ["node.id", "broker.id", "broker.rack", "advertised.listeners"];
+
+/// How an image makes its configuration.
+struct Layout {
+    start_script: &'static str,
+    prefix: &'static str,
+    /// A file of the operator that is used in place of the variables.
+    replacement: Option<&'static str>,
+    /// The file to which the variables are added.
+    base: Option<&'static str>,
+    log_dirs: Option<&'static str>,
+}
+
+const LAYOUTS: [Layout; 3] = [
+    Layout {
+        start_script: "/etc/kafka/docker/run",
+        prefix: "KAFKA_",
+        replacement: None,
+        base: Some("/mnt/shared/config/server.properties"),
+        log_dirs: None,
+    },
+    Layout {
+        start_script: "/etc/confluent/docker/run",
+        prefix: "KAFKA_",
+        replacement: None,
+        base: None,
+        log_dirs: Some("/var/lib/kafka/data"),
+    },
+    Layout {
+        start_script: "/opt/bitnami/scripts/kafka/run.sh",
+        prefix: "KAFKA_CFG_",
+        replacement: Some("/bitnami/kafka/config/server.properties"),
+        base: None,
+        log_dirs: Some("/bitnami/kafka/data"),
+    },
+];
+
+/// Returns the setting that a variable stands for.
+pub(super) fn key_of(variable: &str, prefix: &str) -> Option<String> {
+    let key = variable.strip_prefix(prefix)?.to_lowercase().replace('_', ".").replace("...", "-").replace("..", "_");
+    let is_known = ["listener.name.", "config.providers"].iter().any(|it| key.starts_with(it))
+        || Release::all().any(|release| release.keys().contains_key(key.as_str()));
+    is_known.then_some(key)
+}
+
+/// A container in which no broker is running.
+pub(super) struct IdleContainer {
+    pub(super) files: ContainerFiles,
+    /// The layer with the files that the container has written, if that has outlasted it.
+    pub(super) written: Option<PathBuf>,
+    pub(super) command: Vec<String>,
+    pub(super) variables: BTreeMap<String, String>,
+    /// The path that stands for a derived configuration. No file has it, because the variables may hold passwords.
+    pub(super) derived_path: PathBuf,
+}
+
+impl IdleContainer {
+    /// Returns the launch. Its configuration is the empty path if that is unknown.
+    pub(super) fn launch(self, found_by: String) -> Launch {
+        let named = Script::of_container(&self.command, &self.variables);
+        let named = named.and_then(|it| Some((self.file(it.config.as_ref()?)?, it.overrides, it.cwd)));
+        let (config, overrides, cwd) = named.unwrap_or_else(|| (self.config().unwrap_or_default(), Vec::new(), None));
+        let mut launch = Launch {
+            overrides,
+            is_config_derived: config == self.derived_path,
+            variables: self.variables,
+            ..Launch::of_config(found_by, &config, cwd)
+        };
+        launch.add_jars(self.files.jar_dirs(), super::in_dir);
+        Launch { container: Some(self.files), ..launch }
+    }
+
+    fn file(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
+        Some(self.files.on_host(path.as_ref())).filter(|it| it.is_file())
+    }
+
+    fn config(&self) -> Option<PathBuf> {
+        // A file of the image is a sample.
+        let is_own =
+            |it: &PathBuf| self.files.is_mounted(it) || self.written.as_ref().is_some_and(|top| it.starts_with(top));
+        let generated = GENERATED_CONFIGS.iter().filter_map(|it| self.file(it)).find(is_own);
+        let is_final = self.files.mounts.iter().any(|(_, host)| Some(host) == generated.as_ref());
+        let Some(layout) = LAYOUTS.iter().find(|it| !is_final && self.file(it.start_script).is_some()) else {
+            return generated;
+        };
+        if let Some(file) = layout.replacement.and_then(|it| self.file(it)) {
+            return generated.or(Some(file));
+        }
+        let Some(settings) = self.settings(layout) else {
+            return generated;
+        };
+        let has_all = |file: Properties| settings.keys().all(|key| file.get(key).is_some());
+        if generated.as_deref().and_then(read).is_some_and(has_all) {
+            return generated;
+        }
+        provide_input(&self.derived_path, derived(settings, layout).encode("derived from the container's variables"));
+        Some(self.derived_path.clone())
+    }
+
+    /// Returns what the operator has set. It is `None` if that is nothing, or if the command may change it.
+    fn settings(&self, layout: &Layout) -> Option<BTreeMap<String, String>> {
+        let base = layout.base.and_then(|it| self.file(it)).map_or(Some(Properties::default()), |it| read(&it))?;
+        let mut settings: BTreeMap<_, _> = base.entries.into_iter().map(|it| (it.key, it.value)).collect();
+        for (name, value) in variables_after(&self.command, &self.variables)? {
+            match (key_of(&name, layout.prefix), value) {
+                (Some(key), Some(value)) => settings.insert(key, value),
+                (Some(key), None) if COMPUTED_KEYS.contains(&key.as_str()) => settings.remove(&key),
+                (Some(_), None) => return None,
+                (None, _) => None,
+            };
+        }
+        (!settings.is_empty()).then_some(settings)
+    }
+}
+
+fn read(file: &Path) -> Option<Properties> {
+    Properties::parse(read_text(file).ok()?.as_bytes()).ok()
+}
+
+/// Adds the image's defaults for the log dirs and the listeners.
+fn derived(mut settings: BTreeMap<String, String>, layout: &Layout) -> Properties {
+    if let Some(dirs) = layout.log_dirs {
+        settings.entry("log.dirs".to_owned()).or_insert_with(|| dirs.to_owned());
+    }
+    if let Some(advertised) = settings.get("advertised.listeners") {
+        let bound = |it: &str| Some(format!("{}://:{}", it.split_once("://")?.0, it.rsplit_once(':')?.1));
+        let listeners = advertised.split(',').filter_map(bound).collect::<Vec<_>>().join(",");
+        settings.entry("listeners".to_owned()).or_insert(listeners);
+    }
+    Properties { entries: settings.into_iter().map(|(key, value)| Property { key, value, line: 0 }).collect() }
+}

@@ -1,0 +1,108 @@
+//! Reaches a name or an address as the broker's Docker container does, or would if it were running.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use serde::Deserialize;
+
+use super::docker::DockerContainer;
+use crate::client::network::{Namespace, NetworkPath};
+use crate::observe::{is_listening, read_text};
+
+/// Docker's name server in a container. It also knows the containers on the other hosts of a swarm.
+const DOCKER_DNS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
+/// The network on which Docker resolves no names.
+const DEFAULT_BRIDGE: &str = "bridge";
+
+/// A container's networks by name, and the ports that it publishes.
+#[derive(Clone, Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+pub(super) struct NetworkSettings {
+    networks: Option<BTreeMap<String, Endpoint>>,
+    ports: Option<BTreeMap<String, Option<Vec<PublishedPort>>>>,
+}
+
+#[derive(Clone, Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct Endpoint {
+    aliases: Option<Vec<String>>,
+    /// It is empty while the container is stopped.
+    #[serde(rename = "IPAddress")]
+    ip_address: String,
+}
+
+#[derive(Clone, Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct PublishedPort {
+    host_port: String,
+}
+
+impl DockerContainer {
+    fn endpoints(&self) -> impl Iterator<Item = (&String, &Endpoint)> {
+        self.network_settings.networks.iter().flatten()
+    }
+
+    pub(super) fn is_on(&self, network: &str) -> bool {
+        self.endpoints().any(|(name, _)| name == network)
+    }
+
+    fn publishes(&self, port: u16) -> bool {
+        let mut published = self.network_settings.ports.iter().flat_map(BTreeMap::values).flatten().flatten();
+        published.any(|it| it.host_port.parse() == Ok(port))
+    }
+
+    fn namespace(&self) -> Option<Namespace> {
+        Some(Namespace(Some(File::open(self.root.join(format!("proc/{}/ns/net", self.pid()?))).ok()?)))
+    }
+
+    fn is_named(&self, host: &str, network: &str, endpoint: &Endpoint) -> bool {
+        let short = host.strip_suffix(network).and_then(|it| it.strip_suffix('.')).unwrap_or(host);
+        let mut names = endpoint.aliases.iter().flatten().map(String::as_str).chain([self.name(), self.host_name()]);
+        host == endpoint.ip_address || network != DEFAULT_BRIDGE && names.any(|it| it.eq_ignore_ascii_case(short))
+    }
+
+    /// Returns the addresses of `host` in the container's `/etc/hosts`, which has those of `--add-host` and `--link`.
+    fn in_hosts_file(&self, host: &str) -> Vec<IpAddr> {
+        let address = |line: &str| {
+            let mut words = line.split('#').next()?.split_whitespace();
+            words.next()?.parse().ok().filter(|_| words.any(|it| it.eq_ignore_ascii_case(host)))
+        };
+        read_text(&self.home.join("hosts")).unwrap_or_default().lines().filter_map(address).collect()
+    }
+
+    /// Returns the way to `host`, or `None` if only this host's own way is known.
+    pub(super) fn route(&self, host: &str, port: u16) -> Option<io::Result<NetworkPath>> {
+        let all = Self::all(&self.root, &mut Vec::new());
+        // Compose gives a recreated container the same name.
+        let own = all.iter().find(|it| it.name() == self.name()).filter(|it| !it.is_on("host"))?;
+        let path = |ips: Vec<IpAddr>, namespace| {
+            let addresses: Vec<_> = ips.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
+            (!addresses.is_empty()).then_some(Ok(NetworkPath { addresses, namespace }))
+        };
+        let endpoints = all.iter().flat_map(|peer| peer.endpoints().map(move |(network, it)| (peer, network, it)));
+        let mut peers = endpoints.filter(|(_, network, _)| own.is_on(network));
+        let literal = if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.parse::<IpAddr>().ok() };
+        if let Some(ip) = literal.filter(IpAddr::is_loopback) {
+            // A broker advertises a published port as localhost, for the clients on this host.
+            let is_inside =
+                is_listening(&self.root.join("proc"), own.pid()?, &[port]) && !peers.any(|it| it.0.publishes(port));
+            return path(vec![ip], own.namespace().filter(|_| is_inside)?);
+        }
+        // Another container may have the address that a stopped one has left in its file.
+        let is_outdated = own.pid().is_none() && host == own.host_name();
+        if !is_outdated && let Some(found) = path(own.in_hosts_file(host), own.namespace().unwrap_or_default()) {
+            return Some(found);
+        }
+        let named = peers.filter(|(peer, network, endpoint)| peer.is_named(host, network, endpoint));
+        if let Some((peer, _, endpoint)) = named.min_by_key(|it| it.0.pid().is_none()) {
+            return match peer.namespace() {
+                Some(theirs) => path(vec![endpoint.ip_address.parse().ok()?], own.namespace().unwrap_or(theirs)),
+                None => Some(Err(io::Error::other(format!("the container {} is not running", peer.name())))),
+            };
+        }
+        let namespace = own.namespace().filter(|_| literal.is_none())?;
+        path(namespace.look_up(DOCKER_DNS, host).ok()?, namespace)
+    }
+}

@@ -1,0 +1,75 @@
+//! Answers `kubectl krescue` before it holds a pod and before it releases one.
+
+use crate::disk::{mount_of, read_mounts};
+use crate::engine::JobState;
+use crate::host::pod::Pod;
+use crate::host::pod::spec::mount_path;
+use crate::host::{Host, HostAccess, SearchResult, only_candidate};
+use crate::ops::startup::probe::starting_process;
+use crate::ops::state_dir::has_changes;
+use crate::ops::{Context, OpError};
+use crate::terms::CommandLine;
+
+fn pod() -> Result<&'static Pod, OpError> {
+    Pod::of_session().ok_or_else(|| OpError::usage("only the kubectl plugin can use --plugin"))
+}
+
+/// A broker with an invalid setting or without a log dir can be held too.
+fn open(context: &Context) -> Result<Host, OpError> {
+    Host::open_in_any_state(context, only_candidate(SearchResult::to_check(context)?)?, HostAccess::POLL)
+}
+
+fn set_held(is_held: bool) -> Result<(), OpError> {
+    pod()?.set_held(is_held).map_err(|error| OpError::failed("cannot record whether the pod is held").because(&error))
+}
+
+/// Refuses a hold that would delete data. Returns the lines for the plugin: `serving`, and how to pause an operator.
+pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
+    let (pod, host, mounts) = (pod()?, open(context)?, read_mounts());
+    let broker = &host.candidate.broker;
+    for dir in broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value)) {
+        // The mount table also shows a volume of the image, which hides the pod's.
+        let point = mount_of(&mounts, dir).map(|it| it.mount_point.as_path());
+        if pod.read(|spec| Some(pod.own_mounts(spec).iter().any(|it| Some(mount_path(it)) == point))) != Some(true) {
+            let dir = host.launch.as_seen_by_broker(dir);
+            return Err(OpError::refused(format!("the log dir {} is not on a volume of the pod", dir.display()))
+                .hint("A hold stops the container, which deletes that data. Copy it out with kubectl cp, and mount a claim there."));
+        }
+    }
+    let is_serving = !host.presence.is_down() && starting_process(&host).is_err();
+    let pause = pod.read(|spec| {
+        let pause = spec.operator_pause()?;
+        let words = ["pause", &pause.resource, pause.name, pause.annotation];
+        Some(words.into_iter().chain(pause.condition).collect::<Vec<_>>().join(" "))
+    });
+    Ok(is_serving.then(|| "serving".to_owned()).into_iter().chain(pause).collect())
+}
+
+/// Allows offline plans, for as long as the pod's JSON shows the hold.
+pub(crate) fn confirm_hold() -> Result<(), OpError> {
+    set_held(true)
+}
+
+/// Ends offline plans, unless a job is running. Returns a warning if the audit log and the backups will not last.
+pub(crate) fn release(context: &Context) -> Result<Option<String>, OpError> {
+    let was_held = pod()?.is_held();
+    // This comes first, so that no job passes the gate after the check.
+    set_held(false)?;
+    let busy = open(context).ok().and_then(|host| {
+        let job = host.last_job(context).filter(|it| it.state == JobState::Running).map(|it| format!("job {}", it.id));
+        // A job with another state dir shows only by its locks.
+        job.or_else(|| (was_held && host.presence.is_running()).then(|| "a job".to_owned()))
+    });
+    if let Some(job) = busy {
+        set_held(was_held)?;
+        return Err(OpError::refused(format!("{job} is still running and changing the log dirs"))
+            .hint(format!("Wait for its end, and release the pod again. To see it: {}", CommandLine::jobs())));
+    }
+    let dir = pod()?.temporary_state_dir();
+    Ok(has_changes(&dir).then(|| {
+        format!(
+            "The audit log and the backups are in {} of krescue's container, which ends after a day without use.",
+            dir.display()
+        )
+    }))
+}

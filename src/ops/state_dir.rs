@@ -1,0 +1,127 @@
+//! Checks that the state dir can take a plan, and finds another if it cannot. It may be on the very volume that has to be freed.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use nix::unistd::geteuid;
+
+use super::{Context, DataOrigin, ErrorCode, OpError};
+use crate::disk::{PrivateDir, VolumeSpace, files};
+use crate::engine::{AUDIT_FILE, release_scan_space};
+use crate::host::SearchResult;
+use crate::host::pod::Pod;
+use crate::settings::{Source, Sourced, is_tmpfs, is_writable, own_variable};
+use crate::terms::CommandLine;
+
+/// The free bytes that a plan and its journal need at least.
+const MIN_FREE_BYTES: u64 = 1 << 20;
+
+/// Checks whether the volume of `state_dir` has space for a plan, if need be without the stored scans. The dir need not exist yet.
+///
+/// A volume that cannot be measured passes, because a failed write is reported anyway.
+fn has_free_space(state_dir: &Path) -> bool {
+    release_scan_space(state_dir);
+    let absolute = std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.to_owned());
+    let existing = absolute.ancestors().find(|path| path.exists());
+    let space = existing.and_then(|path| VolumeSpace::of(path).ok());
+    space.is_none_or(|space| space.free >= MIN_FREE_BYTES)
+}
+
+pub(crate) fn is_usable(state_dir: &Path) -> bool {
+    is_writable(state_dir) && has_free_space(state_dir)
+}
+
+/// Checks whether a change has been recorded in `state_dir`.
+pub(crate) fn has_changes(state_dir: &Path) -> bool {
+    state_dir.join(AUDIT_FILE).exists()
+}
+
+/// Refuses a change that the state dir cannot record. The hint is the current command with a state dir that works.
+pub(crate) fn check_state_dir(context: &Context) -> Result<(), OpError> {
+    let Some(error) = fault(context) else {
+        return Ok(());
+    };
+    Err(error.hint(match spare_dir(context) {
+        Some(spare) => format!("This command keeps {}: {}", kept_text(&spare), current_command_with(&spare)),
+        None => "Choose a state dir on another volume with --state-dir DIR.".to_owned(),
+    }))
+}
+
+fn fault(context: &Context) -> Option<OpError> {
+    let message = match context.state_dir().map(|it| &it.value) {
+        Err(error) => return Some(OpError { hints: Vec::new(), ..error }),
+        Ok(dir) if !is_writable(dir) => format!("user {} cannot write to the state dir {}", geteuid(), dir.display()),
+        Ok(dir) if !has_free_space(dir) => {
+            format!("the state dir {} is on a full volume, so the plan and its journal cannot be stored", dir.display())
+        }
+        Ok(_) => return None,
+    };
+    Some(OpError::refused(message).code(ErrorCode::StateDirUnusable))
+}
+
+/// Returns `context` with another state dir, if its own is unusable. The text names what is kept there, and where.
+pub(crate) fn with_spare_dir(context: &Context) -> Option<(Context, String)> {
+    let spare = fault(context).and_then(|_| spare_dir(context))?;
+    let (mut context, text) = (context.clone(), kept_text(&spare));
+    // Printed commands repeat only the settings of flags.
+    context.settings.state_dir = Some(Sourced::new(spare, Source::Flag { name: "--state-dir" }));
+    Some((context, text))
+}
+
+/// Checks whether neither the operator nor the host's policy has named the state dir.
+fn is_default(context: &Context) -> bool {
+    context.settings.state_dir.as_ref().is_none_or(|dir| match &dir.source {
+        Source::Env { name } => !name.starts_with("KRESCUE_"),
+        source => matches!(source, Source::Default | Source::Detected { .. }),
+    })
+}
+
+fn kept_text(dir: &Path) -> String {
+    format!("the undo and the audit log in {}{}", dir.display(), if is_tmpfs(dir) { " until a reboot" } else { "" })
+}
+
+/// Returns a usable state dir, on a disk if there is one.
+fn spare_dir(context: &Context) -> Option<PathBuf> {
+    if context.whose == DataOrigin::Demo || context.settings.policy.state_dir.is_some() {
+        return None;
+    }
+    let in_home =
+        own_variable("HOME").map(|it| Path::new(&it).join(".local/state/krescue")).filter(|it| it.is_absolute());
+    let shared =
+        ["/var/tmp", "/tmp", "/run", "/dev/shm"].map(|it| Path::new(it).join(format!("krescue-{}", geteuid())));
+    // Another user could take the name in a shared directory before the printed command runs.
+    let claim = |dir: &Path| files::create_dir_all(dir, 0o700).is_ok() && PrivateDir::open(dir).is_ok();
+    // After sudo, HOME may be that of another user.
+    let in_home = in_home
+        .filter(|it| it.ancestors().find_map(|it| it.metadata().ok()).is_some_and(|it| it.uid() == geteuid().as_raw()));
+    let mut all = Pod::of_session().map(Pod::temporary_state_dir).into_iter().chain(in_home).chain(shared);
+    all.find(|dir| is_usable(dir) && claim(dir))
+}
+
+/// A plan that could not be stored cannot be applied by its hash, so the command leaves that out too.
+fn current_command_with(state_dir: &Path) -> String {
+    let mut words = vec!["--state-dir".to_owned(), state_dir.display().to_string()];
+    let mut typed = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
+    while let Some(word) = typed.next() {
+        match word.split_once('=').map_or(word.as_str(), |it| it.0) {
+            "--state-dir" | "--yes" if word.contains('=') => {}
+            "--state-dir" | "--yes" => drop(typed.next()),
+            _ => words.push(word),
+        }
+    }
+    CommandLine::text_of(words)
+}
+
+/// Returns the default state dir in a pod. Once a change is recorded in krescue's container, that place stays.
+pub(crate) fn default_in_pod(context: &Context) -> Option<Sourced<PathBuf>> {
+    static CHOSEN: OnceLock<PathBuf> = OnceLock::new();
+    let pod = Pod::of_session().filter(|_| is_default(context))?;
+    let choose = || {
+        let brokers = SearchResult::to_check(context).unwrap_or_default().candidates.into_iter().map(|it| it.broker);
+        let dirs = brokers.flat_map(|it| it.log_dirs.value.into_iter().chain(it.metadata_log_dir.map(|it| it.value)));
+        let temporary = pod.temporary_state_dir();
+        pod.lasting_state_dir(&dirs.collect::<Vec<_>>()).filter(|_| !has_changes(&temporary)).unwrap_or(temporary)
+    };
+    Some(Sourced::new(CHOSEN.get_or_init(choose).clone(), Source::Detected { how: "the pod's volumes".to_owned() }))
+}
