@@ -1,0 +1,335 @@
+"""Drills of `kubectl krescue`. Real Kafka judges each repair."""
+
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+from kit import APACHE, ARCH, BITNAMI, MIB, Terminal, grant, run, tear_tail, wait_for
+from kube_kit import NAMESPACE, Broker, apply, assert_says, get, json_lines, kubectl, processes, stalled_job
+
+RIGHTS = {"pods": "get patch", "pods/log": "get", "pods/exec": "create", "pods/ephemeralcontainers": "patch"}
+LIMITED = ("--context", "limited")
+RECOVER = ("--", "recover", "--hand-over", "clean", "--apply", "--yes-to-all")
+BAD_SETTING = {"num.io.threads": "many"}
+KAFKAS, PAUSE = "kafkas.kafka.strimzi.io", "strimzi.io/pause-reconciliation"
+
+
+def drill_apache():
+    broker = Broker(APACHE).start().seed()
+    check_missing_rights(broker)
+    check_two_users(broker)
+    check_incidents(broker)
+
+
+def drill_bitnami():
+    broker = Broker(BITNAMI).start().seed()
+    check_installation(broker)
+    check_incidents(broker)
+
+
+def drill_full_claim_apache():
+    check_full_claim(Broker(APACHE).start().seed())
+
+
+def drill_full_claim_bitnami():
+    check_full_claim(Broker(BITNAMI).start().seed())
+
+
+def drill_operator():
+    names = {"plural": "kafkas", "kind": "Kafka"}
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    versions = [{"name": "v1beta2", "served": True, "storage": True, "schema": schema}]
+    spec = {"group": "kafka.strimzi.io", "scope": "Namespaced", "names": names, "versions": versions}
+    apply("CustomResourceDefinition", KAFKAS, "apiextensions.k8s.io/v1", spec=spec)
+    first, second = (Broker(APACHE, name, labels={"strimzi.io/cluster": "events"}).start() for name in ("first", "second"))
+    first.seed()
+    second.wait_until_up()
+    apply("Kafka", "events", "kafka.strimzi.io/v1beta2")
+    plan = first.plugin("--", "retention", "orders", "--set", "retention.ms=6h", codes=(3,))
+    assert_says(plan, "Topic Operator", "KafkaTopic")
+    assert re.search(r"kubectl .*kafkatopic.*orders.*21600000", plan.text), plan.text
+    check_operator_pause(first, second)
+
+
+def drill_data_outside_a_volume():
+    broker = Broker(APACHE)
+    # The image declares a volume of its own below this path, which hides the claim.
+    broker.container["volumeMounts"][0]["mountPath"] = "/var/lib/kafka"
+    broker.start().seed()
+    assert_says(broker.plugin("--hold", "--", "status", input="y\n", codes=(4,)), APACHE.log_dir, "volume")
+    broker.assert_not_held()
+    assert broker.status()["restartCount"] == 0
+    broker.oracle.check("orders")
+
+
+def check_incidents(broker):
+    identity = broker.identity()
+    check_live_retention(broker)
+    check_serving_broker_asks(broker)
+    check_bad_setting(broker)
+    check_torn_tail(broker)
+    assert broker.identity() == identity
+    # krescue's containers must not make a deletion wait for the grace period.
+    kubectl("delete", "pod", broker.pod, "--timeout=90s")
+
+
+def wait_until_nothing_is_left():
+    wait_for("the plugin to end", lambda: not processes("kubectl"), timeout=60)
+    wait_for("krescue to end", lambda: not processes("/tmp/krescue/krescue\0"), timeout=60)
+    assert not list(Path("/tmp").glob("krescue.*"))
+
+
+def beside(broker, container, *command):
+    return kubectl("exec", broker.pod, "-c", container, "--", *command).stdout
+
+
+def watch_startup(broker):
+    assert_says(broker.plugin("--", "watch"), "The broker is up.")
+    assert "running" in broker.status()["state"], "watch reported an earlier startup"
+    broker.wait_until_up()
+
+
+def check_missing_rights(broker):
+    for resource, verb in ("pods", "get"), ("pods/ephemeralcontainers", "patch"), ("pods/exec", "create"), ("pods", "patch"):
+        grant(RIGHTS | {resource: RIGHTS[resource].replace(verb, "list")}, NAMESPACE)
+        result = broker.plugin(*LIMITED, "--hold", "--", "status", input="y\n", codes=(1,))
+        assert_says(result, f"the right to {verb} {resource}.", "| krescue rescue-pod")
+        broker.assert_not_held()
+    grant(RIGHTS | {"pods/log": "list"}, NAMESPACE)
+    assert_says(broker.plugin(*LIMITED, "--", "--version"), "the right to get pods/log.")
+
+
+def check_installation(broker):
+    """The script works through a symbolic link, and copies the binary only if it differs."""
+    for folder in "/opt/my tools", "/opt/bin":
+        os.mkdir(folder)
+    shutil.copy(shutil.which("kubectl-krescue"), "/opt/my tools")
+    os.symlink("../my tools/kubectl-krescue", "/opt/bin/kubectl-krescue")
+    command = ["/opt/bin/kubectl-krescue", f"--namespace={NAMESPACE}", "-ckafka", f"pod/{broker.pod}", "--", "krescue", "--version"]
+    assert_says(run(*command, codes=(1,), show=True), f"my tools/krescue-static-{ARCH} is missing", "KRESCUE_BINARY")
+
+    Path("/opt/stub").write_text('#!/bin/sh\nprintf "<%s>" "$@" "$NO_COLOR"; cat; exit 5\n')
+    result = run("env", "KRESCUE_BINARY=/opt/stub", "NO_COLOR=1", *command, "a 'b' $(c) *", "", input="input", codes=(5,))
+    assert result.stdout == "<--version><a 'b' $(c) *><><1>input", result.text
+
+    shutil.copy(shutil.which("krescue"), f"/opt/my tools/krescue-static-{ARCH}")
+    copies = set()
+    for shell in ["dash"], ["bash", "--posix"]:
+        assert run(*shell, *command).text == run("krescue", "--version").text
+        copies.add(beside(broker, "krescue-kafka-live-1", "stat", "-c", "%i %y", "/tmp/krescue/krescue"))
+    assert len(copies) == 1
+    for arguments in ["-c", "other"], ["--hold", "--release"], ["preflight"], ["--context"], ["--release", "--", "status"]:
+        assert_says(run(*broker.command(*arguments), codes=(2,)), "Usage:")
+    assert_says(broker.plugin("--release"), "is not held")
+
+
+def check_two_users(broker):
+    def read(name):
+        return beside(broker, "krescue-kafka-live-1", "cat", f"/tmp/krescue/{name}")
+
+    def log():
+        return kubectl("logs", broker.pod, "-c", "kafka", "--timestamps").stdout
+
+    with Terminal(*broker.command()) as first, Terminal(*broker.command()) as second:
+        for terminal in first, second:
+            terminal.expect("HEALTHY")
+        for name, terminal in ("first", first), ("second", second):
+            broker.oracle.create(name)
+            kubectl("label", "pod", broker.pod, f"{name}=yes")
+            wait_for("the new label", lambda: name in json.loads(read("pod.json"))["metadata"]["labels"])
+            wait_for("each log line once", lambda: sorted(read("server.log").splitlines()) == sorted(log().splitlines()))
+            terminal.press("q")
+            assert terminal.exit_code() == 0
+    wait_until_nothing_is_left()
+
+
+def check_live_retention(broker):
+    grant(RIGHTS | {"pods": "get"}, NAMESPACE)
+    assert_says(broker.plugin(*LIMITED, "--", "status"), "HEALTHY")
+    assert json_lines(broker.plugin(*LIMITED, "--", "status", "--json"))
+    broker.plugin(*LIMITED, "--", "retention", "orders", "--set", "retention.ms=6h", "--apply", "--yes-to-all")
+    assert broker.oracle.config("orders")["retention.ms"] == "21600000"
+    broker.plugin(*LIMITED, "--", "retention", "orders", "--restore", "--apply", "--yes-to-all")
+    assert broker.oracle.config("orders")["retention.ms"] == "604800000"
+    assert len(broker.json()["spec"]["ephemeralContainers"]) == 1
+    assert broker.status()["restartCount"] == 0
+
+
+def check_serving_broker_asks(broker):
+    for answer in "", "n\n":
+        result = broker.plugin("--hold", "--", "status", input=answer, codes=(4,))
+        assert_says(result, "STOP", "[y/N]")
+        assert not result.stdout
+        broker.assert_not_held()
+    assert broker.status()["restartCount"] == 0
+    grant(RIGHTS, NAMESPACE)
+    result = broker.plugin(*LIMITED, "--hold", "--", "preflight", input="y\n")
+    assert_says(result, "SAFE TO START", "still held", " ".join(broker.command(*LIMITED, "--release")))
+    broker.assert_held()
+    assert (broker.log_dir / ".kafka_cleanshutdown").exists()
+
+    # Both begin without the broker's process, and must move beside it.
+    with Terminal(*broker.command()) as dashboard, Terminal(*broker.command("--", "watch")) as watch:
+        dashboard.expect("SAFE TO START")
+        wait_for("watch", lambda: any(Path(f"/proc/{it}/comm").read_text() == "krescue\n" for it in processes("/krescue\0watch")))
+        broker.release(*LIMITED)
+        assert watch.exit_code() == 0
+        watch.expect("(?s)Opening krescue beside it.*The broker is up")
+        wait_for("the dashboard to move", lambda: "/tmp/krescue/krescue\n" in beside(broker, "krescue-kafka-live-2", "ps"))
+        dashboard.expect("HEALTHY")
+        dashboard.press("q")
+        assert dashboard.exit_code() == 0
+    broker.wait_until_up()
+    broker.oracle.check("orders")
+
+
+def check_bad_setting(broker):
+    """Kills the broker under an open dashboard, and leaves it in a crash loop."""
+    with Terminal(*broker.command()) as terminal:
+        terminal.expect("HEALTHY")
+        # As after a power cut, the last batch is newer than the checkpoint of the high watermark.
+        checkpoint = broker.log_dir / "replication-offset-checkpoint"
+        before = checkpoint.read_bytes()
+        broker.oracle.produce("orders", 100)
+        broker.crash_loop(BAD_SETTING)
+        checkpoint.write_bytes(before)
+        terminal.expect(r"(DO NOT START|CRASH LOOP)(.*\n){0,3}.*num\.io\.threads")
+        terminal.press("q")
+        assert terminal.exit_code() == 0
+    broker.wait_for_back_off()
+    assert_says(broker.plugin("--", "preflight", codes=(3,)), "DO NOT START", "num.io.threads")
+
+
+def check_torn_tail(broker):
+    first_lost = tear_tail(broker.log_dir / "orders-0")
+    torn = broker.segments()
+    broker.wait_for_back_off()
+    assert_says(broker.plugin(*RECOVER, codes=(4,)), "--hold")
+    # A release also forbids a plan that is waiting for its confirmation.
+    with Terminal(*broker.command("--hold", "--", "recover", "--apply")) as terminal:
+        phrase = terminal.expect('Type "(.*)" to apply')[1]
+        broker.release()
+        terminal.type(f"{phrase}\n")
+        assert terminal.exit_code() == 4
+        terminal.expect("refused.*can start the broker")
+    assert broker.segments() == torn
+
+    with Terminal(*broker.command("--hold")) as terminal:
+        terminal.expect(f"broker 0 .* Kafka {broker.layout.version} +STOPPED")
+    wait_until_nothing_is_left()
+    broker.assert_held()
+    restarts = broker.status()["restartCount"]
+    broker.configure({})
+
+    with stalled_job(max(torn)) as jobs:
+        connection = subprocess.Popen(broker.command(*RECOVER), stdin=subprocess.DEVNULL, start_new_session=True)
+        wait_for("the job", lambda: jobs or connection.poll() is not None)
+        assert jobs, "the recovery started no job"
+        os.killpg(connection.pid, signal.SIGKILL)
+        connection.wait()
+        assert_says(broker.plugin("--release", codes=(4,)), "job", "still held")
+        broker.assert_held()
+    wait_for("the job to end and be reaped", lambda: not Path(f"/proc/{jobs[0]}").exists())
+    recovered = broker.segments()
+    assert recovered != torn
+    assert broker.status()["restartCount"] == restarts
+    broker.release()
+    watch_startup(broker)
+    assert "Recovering unflushed segment" not in "".join(it for it in broker.log().splitlines() if "orders-0" in it)
+    assert broker.segments() == recovered
+    broker.oracle.check("orders", lost=range(first_lost, 600))
+
+
+def check_full_claim(broker):
+    """A topic fills the claim. Two commands bring the broker back."""
+    identity = broker.identity()
+    broker.oracle.create("clicks", config={"segment.bytes": MIB})
+    while broker.oracle.produce("clicks", 400, size=20_000, may_fail=True, timeout=15) == 400:
+        pass
+    broker.wait_for_back_off()
+
+    with Terminal(*broker.command("--hold")) as terminal:
+        terminal.expect("DO NOT START|DISK FULL")
+        terminal.expect("Next: press R to free")
+        terminal.press("R")
+        announced = int(terminal.expect(r"clicks-0 \(offsets 0 to ([\d,]+)")[1].replace(",", "")) + 1
+        terminal.press("w")
+        terminal.type(terminal.expect(r"To confirm, type: +(.*?) *│\n.*> ▏ +│")[1])
+        terminal.press("Enter")
+        terminal.expect(r"Freed \d")
+        wait_for("the dialog to accept keys", lambda: "(wait)" not in terminal.screen())
+        terminal.press("Escape")
+        terminal.expect(r"(?s)(SAFE TO START|START WITH CARE).*--release.*q Quit")
+        terminal.press("q")
+        assert terminal.exit_code() == 0
+        terminal.expect("still held.*--release")
+    broker.release()
+
+    broker.wait_until_up()
+    assert broker.identity() == identity
+    broker.oracle.produce("orders", 100)
+    broker.oracle.check("orders")
+    broker.oracle.check("clicks", lost=range(announced))
+    assert announced < len(broker.oracle.ledger["clicks", 0]) / 2
+
+
+def check_operator_pause(first, second):
+    def pause():
+        return get(KAFKAS, "events")["metadata"].get("annotations", {}).get(PAUSE)
+
+    def hold(broker, *arguments, **options):
+        return broker.plugin(*arguments, "--hold", "--", "--version", input="y\n", **options)
+
+    rights = RIGHTS | {"pods": "get list patch", "kafkas": "get list watch patch"}
+    grant(rights | {"kafkas": "get"}, NAMESPACE)
+    assert_says(hold(first, *LIMITED, codes=(1,)), f"the right to patch {KAFKAS}", "rescue-pod")
+    first.assert_not_held()
+
+    # The hold waits until the operator confirms the pause. An interrupted hold resumes the operator.
+    grant(rights, NAMESPACE)
+    for is_confirmed in False, True:
+        with Terminal(*first.command(*LIMITED, "--hold", "--", "--version")) as terminal:
+            terminal.expect(r"\[y/N\]")
+            terminal.press("y", "Enter")
+            wait_for("the pause", lambda: pause() == "true" and processes("--for=condition=ReconciliationPaused"))
+            assert first.json()["spec"]["containers"][0]["image"] == first.layout.image
+            if is_confirmed:
+                status = {"status": {"conditions": [{"type": "ReconciliationPaused", "status": "True"}]}}
+                kubectl("patch", KAFKAS, "events", "--type=merge", "-p", json.dumps(status))
+                assert terminal.exit_code() == 0
+        wait_until_nothing_is_left()
+        assert pause() == ("true" if is_confirmed else None)
+    first.assert_held()
+
+    hold(second)
+    first.release(*LIMITED)
+    assert pause() == "true", "another pod is still held"
+    second.release(*LIMITED)
+    assert pause() is None
+
+    for before in "true", "false":
+        kubectl("annotate", KAFKAS, "events", "--overwrite", f"{PAUSE}={before}")
+        hold(second)
+        assert pause() == "true"
+        second.release()
+        assert pause() == before
+
+    forbid_holds(first)
+    first.wait_until_up()
+    assert_says(hold(first, codes=(1,)), "unknown image", "Resumed the operator", "rescue-pod")
+    assert pause() == "false"
+    first.assert_not_held()
+    first.oracle.check("orders")
+
+
+def forbid_holds(broker):
+    api = "admissionregistration.k8s.io/v1"
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["pods"]}
+    check = {"expression": "object.spec.containers.all(it, it.image.contains('/'))", "message": "unknown image"}
+    apply("ValidatingAdmissionPolicy", "images", api, spec={"matchConstraints": {"resourceRules": [rule]}, "validations": [check]})
+    apply("ValidatingAdmissionPolicyBinding", "images", api, spec={"policyName": "images", "validationActions": ["Deny"]})
+    wait_for("the policy", lambda: kubectl("set", "image", f"pod/{broker.pod}", "kafka=other", "--dry-run=server", codes=(1,)))
