@@ -48,7 +48,9 @@ def drill_torn_tail_bitnami():
 
 
 def full_volume(layout, restart):
-    broker = Broker(layout, mib=64, restart=restart).start_with_orders(50000)
+    broker = Broker(layout, settings={"metadata.log.max.snapshot.interval.ms": 3000}, mib=64, restart=restart).start_with_orders(50000)
+    # A startup on a full volume can empty the metadata log. Like a broker that has run for an hour, this one also has a snapshot.
+    wait_for("a snapshot", lambda: any(b"orders" in it.read_bytes() for it in broker.log_dir.glob("__cluster_metadata-0/*.checkpoint")))
 
     def has_crashed():
         if broker.inspect()["RestartCount"]:
@@ -176,7 +178,10 @@ def compose_down(layout):
     assert "DO NOT START" in krescue("preflight", codes=(3, 4)).text
     krescue("cleanup", "--free", "20MiB", "--on", broker.log_dir, "--quarantine", "none", "--apply", "--yes-to-all")
     krescue(*RECOVER)
-    krescue("preflight")
+    # Depending on how fast the records were written, krescue warns that the volume will fill again.
+    verdict = krescue("preflight", codes=(0, 3)).text
+    assert verdict.startswith("START WITH CARE") and f"Kafka {layout.version}" in verdict
+    assert set(re.findall(r"\[(\w+)\]$", verdict, re.M)) <= {"space_still_missing", "host_advice", "not_looked_at"}
     first = first_offset_on_disk(broker)
     assert 18 * MIB < first * 1000 < 22 * MIB, f"{first} records were deleted to free 20 MiB"
     up(broker)
