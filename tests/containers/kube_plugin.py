@@ -254,16 +254,14 @@ def check_full_claim(broker):
 
     with Terminal(*broker.command("--hold")) as terminal:
         terminal.expect("DO NOT START|DISK FULL")
-        terminal.expect("Next: press R to free")
+        proposed = float(terminal.expect(r"Next: press R to free ([\d.]+) MiB")[1])
         terminal.press("R")
         announced = int(terminal.expect(r"clicks-0 \(offsets 0 to ([\d,]+)")[1].replace(",", "")) + 1
         terminal.press("w")
         terminal.type(terminal.expect(r"To confirm, type: +(.*?) *│\n.*> ▏ +│")[1])
         terminal.press("Enter")
         terminal.expect(r"Freed \d")
-        wait_for("the dialog to accept keys", lambda: "(wait)" not in terminal.screen())
-        terminal.press("Escape")
-        terminal.expect(r"(?s)(SAFE TO START|START WITH CARE).*--release.*q Quit")
+        verdict = terminal.expect(r"(?s)(SAFE TO START|START WITH CARE).*--release")[0]
         terminal.press("q")
         assert terminal.exit_code() == 0
         terminal.expect("still held.*--release")
@@ -274,7 +272,8 @@ def check_full_claim(broker):
     broker.oracle.produce("orders", 100)
     broker.oracle.check("orders")
     broker.oracle.check("clicks", lost=range(announced))
-    assert announced < len(broker.oracle.ledger["clicks", 0]) / 2
+    assert announced * 20_000 <= proposed * MIB, "more was deleted than the next step proposed"
+    assert "Fix the cause" not in verdict, "the cause was the full claim, which has space again"
 
 
 def check_operator_pause(first, second):
