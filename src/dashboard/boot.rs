@@ -13,6 +13,7 @@ use super::inspect::Message;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{AppEvent, Level};
 use crate::host::Host;
+use crate::observe::server_log::{BootEnd, is_hang};
 use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
 use crate::ops::check::{Bans, StartupChecker};
@@ -41,8 +42,8 @@ impl BootObserver {
         let stop = Arc::new(AtomicBool::new(false));
         let observer = Self { process, stop: Arc::clone(&stop) };
         let (context, host, messages) = (Arc::clone(context), Arc::clone(host), messages.clone());
-        let has_ended = Arc::new(AtomicBool::new(false));
-        watch_lifecycle(process, Arc::clone(&host), [&has_ended, &stop].map(Arc::clone), messages.clone());
+        let [has_ended, has_failed] = [false; 2].map(|it| Arc::new(AtomicBool::new(it)));
+        watch_lifecycle(process, Arc::clone(&host), [&has_ended, &has_failed, &stop].map(Arc::clone), messages.clone());
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
             let send = |event: AppEvent| drop(messages.send(Message::Event(event)));
@@ -61,6 +62,9 @@ impl BootObserver {
                     if report.end.is_some() {
                         checker.set(None);
                     }
+                    // After a fatal error, Kafka shuts down for seconds without a signal.
+                    let is_fatal = matches!(&report.end, Some(BootEnd::Died { cause }) if !is_hang(cause));
+                    has_failed.store(is_fatal, Ordering::Relaxed);
                     send(AppEvent::Boot(Box::new(report.clone())));
                 },
             };
@@ -84,14 +88,14 @@ impl BootObserver {
 fn watch_lifecycle(
     process: ProcessIdentity,
     host: Arc<Host>,
-    [has_ended, stop]: [Arc<AtomicBool>; 2],
+    [has_ended, has_failed, stop]: [Arc<AtomicBool>; 3],
     messages: UnboundedSender<Message>,
 ) {
     std::thread::spawn(move || {
         let launched_at = launched_at(&host, process);
         let (mut watch, mut last) = (ShutdownWatch::new(process), None);
         while !stop.load(Ordering::Relaxed) {
-            let phase = match (watch.poll(), last, launched_at) {
+            let phase = match (watch.poll() || has_failed.load(Ordering::Relaxed), last, launched_at) {
                 (true, Some(Phase::Stopping(since)), _) => Phase::Stopping(since),
                 (true, ..) => Phase::Stopping(now()),
                 (false, _, Some(at)) if !has_ended.load(Ordering::Relaxed) => Phase::Launching(at),

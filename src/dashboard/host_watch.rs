@@ -115,8 +115,10 @@ pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
         let has_same_dirs = it.real_log_dirs() == candidate.real_log_dirs();
         let has_started = it.pid.is_some() && has_same_dirs;
         let is_found_alike = (it.pid, &it.unit) == (candidate.pid, &candidate.unit);
-        // A container takes its configuration with it, and the next one has another path.
-        let is_replaced = has_same_dirs && candidate.broker.path.as_ref().is_none_or(|it| !it.exists());
+        // A container takes its configuration with it, and one that is derived from its variables is no file.
+        let is_no_file = |path: &PathBuf| !path.exists();
+        let is_replaced =
+            has_same_dirs && (candidate.broker.path.iter().all(is_no_file) || it.broker.path.iter().any(is_no_file));
         is_replaced || it.broker.path == candidate.broker.path && (has_started || is_found_alike)
     };
     let mut found = find_candidates(context).into_iter().flat_map(|it| it.candidates);

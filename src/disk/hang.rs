@@ -122,7 +122,10 @@ fn probe(log_dir: &Path) {
         take_care(log_dir, Care::Remote);
     }
     let _ = std::fs::read_dir(log_dir).map(|mut entries| entries.next());
-    if let Ok(file) = direct::open(&log_dir.join(META_PROPERTIES)) {
+    let meta = log_dir.join(META_PROPERTIES);
+    if super::check_container_links(&meta).is_ok()
+        && let Ok(file) = direct::open(&meta)
+    {
         let _ = direct::read_pages(&file, &mut [0], 0);
     }
 }

@@ -37,9 +37,9 @@ fn is_of_container(path: &Path) -> bool {
     CONTAINER_DIRS.read().unwrap_or_else(PoisonError::into_inner).iter().any(|it| path.starts_with(it))
 }
 
-/// Fails if `dir` is reached through a container's link. A listing follows any other link.
-pub(super) fn check_listable(dir: &Path) -> io::Result<()> {
-    if is_of_container(dir) { Place::of(dir)?.follow(true).map(drop) } else { Ok(()) }
+/// Fails if `path` is reached through a container's link. It is for the calls that follow any other link, such as a listing.
+pub(crate) fn check_container_links(path: &Path) -> io::Result<()> {
+    if is_of_container(path) { Place::of(path)?.follow(true).map(drop) } else { Ok(()) }
 }
 
 /// A link that a user other than root can have placed.

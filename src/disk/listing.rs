@@ -35,7 +35,7 @@ struct Listing {
 /// A file that Kafka renames meanwhile can be absent under both names, which looks like damage. So a directory that
 /// changes is read again.
 pub(super) fn list(dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
-    super::links::check_listable(dir).map_err(DiskError::of(DiskAction::List, dir))?;
+    super::links::check_container_links(dir).map_err(DiskError::of(DiskAction::List, dir))?;
     let mut listing = read_once(dir, spares)?;
     for _ in 1..MAX_READS {
         if !listing.has_changed {

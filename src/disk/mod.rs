@@ -55,7 +55,7 @@ pub(crate) use hang::{
 };
 pub(crate) use held::{HolderSearch, SpaceHolder};
 pub use io_priority::become_idle_reader;
-pub(crate) use links::refuse_links_below;
+pub(crate) use links::{check_container_links, refuse_links_below};
 pub use lock::{LOCK_FILE, LockError, LockState, LogDirLock, lock_state};
 pub use log_dir::{LogDirListing, SubDir};
 pub(crate) use log_dir_proof::{CHECK_LOG_DIRS, NamedBy, is_log_dir, not_a_log_dir_text};

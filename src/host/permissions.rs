@@ -82,6 +82,9 @@ fn read_errors(dir: &LogDirFacts) -> impl Iterator<Item = &String> {
 }
 
 fn listing_denied(dir: &Path) -> Option<String> {
-    let error = fs::read_dir(dir).err().filter(|it| it.kind() == ErrorKind::PermissionDenied)?;
+    let error = crate::disk::check_container_links(dir)
+        .and_then(|()| fs::read_dir(dir))
+        .err()
+        .filter(|it| it.kind() == ErrorKind::PermissionDenied)?;
     Some(format!("cannot list {}: {error}", dir.display()))
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use nix::unistd::geteuid;
@@ -134,7 +135,14 @@ pub(in crate::engine) fn check_set_owner(path: &Path, to: &FileOwner) -> Result<
     }
     check_not_immutable(path)?;
     files::check_attributes(path).map_err(|error| refusal(path, &error))?;
-    check_chown(path, to.uid, to.gid)
+    check_chown(path, to.uid, to.gid)?;
+    match std::fs::metadata(path).map(|it| it.uid()) {
+        Ok(owner) if ![0, owner].contains(&geteuid().as_raw()) => Err(format!(
+            "only root can change {}, which belongs to user {owner}: run as root, or in a rescue pod with --user 0",
+            path.display()
+        )),
+        _ => Ok(()),
+    }
 }
 
 fn refusal(path: &Path, error: &io::Error) -> String {

@@ -1,5 +1,6 @@
 //! The launch of a broker in a Docker container or in a pod, and what its engine knows about it.
 
+use std::cmp::Reverse;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -18,6 +19,7 @@ use crate::observe::server_log::ContainerExit;
 use crate::observe::{read_text, server_log_of};
 use crate::plan::preflight::StartupUser;
 use crate::settings::BrokerConfig;
+use crate::terms::Order;
 
 /// The server logs in the images, for a logging driver of Docker that keeps no file.
 const IMAGE_LOGS: [&str; 3] =
@@ -51,6 +53,8 @@ impl Launches {
         let mut docker = DockerContainer::all(&self.root, &mut self.notes);
         docker
             .retain(|it| it.is_kafka() && self.found.iter().flat_map(|it| &it.docker).all(|busy| busy.home != it.home));
+        // An older container may have the same volume.
+        docker.order_by_cached_key(|it| Reverse((it.is_starting(), it.last_exit().map(|exit| exit.at))));
         let pod = Pod::of_session().filter(|_| self.found.is_empty());
         for launch in docker.into_iter().map(of_docker).chain(pod.and_then(of_pod)) {
             if !launch.config.as_os_str().is_empty() {

@@ -1,7 +1,7 @@
 //! Finds the configuration of a container in which no broker is running.
 //!
 //! The common images write it from their variables at each start. A pod loses that file with its container, and a start
-//! script may fail before the file is complete. The configuration is then derived from the variables again.
+//! script may fail before the file is complete or current. The configuration is then derived from the variables again.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -109,33 +109,38 @@ impl IdleContainer {
         let Some(layout) = LAYOUTS.iter().find(|it| !is_final && self.file(it.start_script).is_some()) else {
             return generated;
         };
-        if let Some(file) = layout.replacement.and_then(|it| self.file(it)) {
-            return generated.or(Some(file));
-        }
         let Some(settings) = self.settings(layout) else {
             return generated;
         };
+        let modified = |file: &Path| file.metadata().and_then(|it| it.modified()).ok();
+        let edited_at = self.mounted_config(layout).and_then(|it| modified(&it));
         let has_all = |file: Properties| settings.keys().all(|key| file.get(key).is_some());
-        if generated.as_deref().and_then(read).is_some_and(has_all) {
+        if generated.as_deref().filter(|it| modified(it) >= edited_at).and_then(read).is_some_and(has_all) {
             return generated;
         }
         provide_input(&self.derived_path, derived(settings, layout).encode("derived from the container's variables"));
         Some(self.derived_path.clone())
     }
 
-    /// Returns what the operator has set. It is `None` if that is nothing, or if the command may change it.
+    fn mounted_config(&self, layout: &Layout) -> Option<PathBuf> {
+        self.file(layout.replacement.or(layout.base)?)
+    }
+
+    /// Returns what the operator has set. It is `None` if that is too little for a broker, or if the command may change it.
     fn settings(&self, layout: &Layout) -> Option<BTreeMap<String, String>> {
-        let base = layout.base.and_then(|it| self.file(it)).map_or(Some(Properties::default()), |it| read(&it))?;
+        let mounted = self.mounted_config(layout);
+        let has_variables = mounted.is_none() || layout.replacement.is_none();
+        let base = mounted.map_or(Some(Properties::default()), |it| read(&it))?;
         let mut settings: BTreeMap<_, _> = base.entries.into_iter().map(|it| (it.key, it.value)).collect();
         for (name, value) in variables_after(&self.command, &self.variables)? {
-            match (key_of(&name, layout.prefix), value) {
+            match (key_of(&name, layout.prefix).filter(|_| has_variables), value) {
                 (Some(key), Some(value)) => settings.insert(key, value),
                 (Some(key), None) if COMPUTED_KEYS.contains(&key.as_str()) => settings.remove(&key),
                 (Some(_), None) => return None,
                 (None, _) => None,
             };
         }
-        (!settings.is_empty()).then_some(settings)
+        ["process.roles", "zookeeper.connect"].iter().any(|it| settings.contains_key(*it)).then_some(settings)
     }
 }
 

@@ -28,11 +28,11 @@ pub(crate) use self::removal::{Removal, RemovedDir};
 pub(crate) use self::server_logs::DAEMON_OUTPUTS;
 pub(crate) use self::service::BrokerService;
 pub(super) use self::sources::Launches;
-use super::Candidate;
 use super::pod::Pod;
+use super::{Candidate, Identity};
 use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_dir};
 use crate::plan::preflight::BrokerView;
-use crate::settings::{BrokerConfig, Environment, SettingsError, own_variable};
+use crate::settings::{BrokerConfig, Environment, SettingsError, Source, Sourced, own_variable};
 
 /// A way to read a broker's configuration: from its path, overrides, working directory and environment.
 pub(super) type ReadConfig =
@@ -125,6 +125,11 @@ impl Launch {
                 *dir = files.on_host(dir);
             }
             self.distrust_links(&broker);
+        }
+        if self.is_config_derived && broker.node_id.is_none() {
+            // The pod's command computes the id, and Kafka starts only if it is that of the log dirs.
+            let id = Identity::read(&broker.log_dirs.value).node_id;
+            broker.node_id = id.map(|it| Sourced::new(it, Source::Detected { how: "meta.properties".to_owned() }));
         }
         Ok(Candidate {
             pid: self.pid,

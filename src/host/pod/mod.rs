@@ -1,4 +1,4 @@
-//! The pod in which `kubectl krescue` runs krescue, in an ephemeral container beside the broker's.
+//! The pod in which `kubectl krescue` runs krescue, in an ephemeral container.
 //!
 //! A pod has no right to read itself, so the plugin keeps copies of its JSON and of the broker's output in a directory.
 

@@ -50,3 +50,8 @@ pub(crate) fn paths_in(cause: &str) -> impl Iterator<Item = &std::path::Path> {
     let paths = words.filter(|word| word.starts_with('/'));
     paths.map(|word| std::path::Path::new(word.trim_end_matches(['.', ':'])))
 }
+
+/// Checks whether an error only says that a log dir had failed before, and not why.
+pub(crate) fn is_about_failed_dir(cause: &str) -> bool {
+    cause.contains("is already offline due to a previous IO exception")
+}

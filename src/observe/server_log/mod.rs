@@ -31,7 +31,7 @@ mod wait;
 pub(crate) use boot::strays::StrayFilter;
 pub use boot::{Boot, BootDir, BootEnd, BootLog, BootPhase, Boots, DoneLog};
 pub use cause::cause;
-pub(crate) use cause_kind::{CauseKind, paths_in};
+pub(crate) use cause_kind::{CauseKind, is_about_failed_dir, paths_in};
 pub use cleaner::{CleanerLog, UncleanablePartition};
 pub use dir_failure::{DirFailure, dir_failures};
 pub use entities::{LoadedLog, RemovedSegment};

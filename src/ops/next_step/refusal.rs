@@ -137,6 +137,10 @@ impl Advisor<'_> {
             }
         }
         let freed = shortage.and_then(|it| self.free_space(&it.path, it.bytes));
+        // Deleting records to restore others gains nothing, and can make the undo impossible.
+        let deletes = |it: &Step| matches!(&it.request, Request::Cleanup { choices, .. } if !choices.is_lossless);
+        let freed =
+            freed.filter(|it| !(matches!(step.request, Request::Undo(_)) && it.step.as_ref().is_some_and(deletes)));
         freed.unwrap_or_else(|| Proposal::outside(&refusal.error))
     }
 }

@@ -3,8 +3,10 @@
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use super::{command, command_line, removal};
+use crate::disk::{LockState, lock_state};
 use crate::engine::{AuditAction, JobState, audit_confirmed};
 use crate::host::launch::BrokerService;
 use crate::host::{Host, Presence, presence_of};
@@ -18,6 +20,7 @@ use crate::terms::shell;
 
 /// The most characters of a program's output that are shown and audited.
 const MAX_OUTPUT: usize = 1000;
+const LOCK_POLL: Duration = Duration::from_millis(100);
 
 /// Checks whether this session can start and stop the broker.
 pub(crate) fn is_available(context: &Context, host: &Host) -> bool {
@@ -118,7 +121,10 @@ pub(crate) fn run(context: &Context, host: &Host, order: &ServiceOrder) -> Resul
 fn run_calls(host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
     let mut output = String::new();
     for words in &order.command.0 {
-        output = call(words)?;
+        output = match (order.action, &host.launch.service) {
+            (ServiceAction::Stop, Some(BrokerService::Docker(_))) => stop_container(host, words)?,
+            _ => call(words)?,
+        };
     }
     if order.action == ServiceAction::Stop
         && let Some(pid) = presence_of(&host.candidate, &host.guarded).pid()
@@ -127,6 +133,23 @@ fn run_calls(host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
             .hint("It may be shutting down, or may have been started in another way."));
     }
     Ok(output)
+}
+
+/// A start script ignores SIGTERM as the first process of a container, and Docker would kill the broker that it starts only
+/// after the timeout. So the stop is repeated for that broker.
+fn stop_container(host: &Host, words: &[String]) -> Result<String, OpError> {
+    let has_locks = || host.guarded.iter().any(|dir| matches!(lock_state(dir), Ok(LockState::Held { .. })));
+    let was_up = has_locks();
+    std::thread::scope(|scope| {
+        let first = scope.spawn(|| call(words));
+        while !was_up && !first.is_finished() {
+            if has_locks() {
+                return call(words);
+            }
+            std::thread::sleep(LOCK_POLL);
+        }
+        first.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }
 
 fn call(words: &[String]) -> Result<String, OpError> {

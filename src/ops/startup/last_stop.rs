@@ -1,6 +1,6 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
 
-use super::still_full::is_still_full;
+use super::still_full::{has_cleanup_since, is_still_full};
 use super::unit_failures::UnitFailures;
 use crate::check::verdict::{Impact, is_unreadable};
 use std::io::ErrorKind;
@@ -13,7 +13,7 @@ use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::launch::DAEMON_OUTPUTS;
 use crate::log::{FindingCode, Severity};
-use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, paths_in};
+use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, is_about_failed_dir, paths_in};
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, SpaceNeed, StartupFacts};
 use crate::present::startup::last_stop::{CauseNow, LastStop};
@@ -243,13 +243,17 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
             port.refused.is_none() && !is_own && (is_named || is_moved)
         }),
         CauseKind::Lock => true,
-        CauseKind::Volume => {
+        kind if kind == CauseKind::Volume || kind == CauseKind::Other && is_about_failed_dir(cause) => {
             let is_short = |it: &Problem| {
                 it.finding.severity > Severity::Routine
                     && matches!(it.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
             };
-            let is_full = SpaceNeed::of(facts, &|_| 0).iter().any(|it| is_still_full(host, it, since));
-            named().next().is_some() && !is_full && !problems.iter().any(is_short)
+            let volumes = SpaceNeed::of(facts, &|_| 0);
+            let is_full = volumes.iter().any(|it| is_still_full(host, it, since));
+            // Some errors of a full volume name neither the volume nor the lack of space. A cleanup since then shows both.
+            let is_ours = kind == CauseKind::Volume && named().next().is_some()
+                || volumes.iter().any(|it| has_cleanup_since(host, it, since));
+            is_ours && !is_full && !problems.iter().any(is_short)
         }
         // The rules miss some causes, such as an ACL, so their silence counts only after a change.
         CauseKind::Access => named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),

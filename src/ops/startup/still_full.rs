@@ -27,7 +27,7 @@ fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {
 }
 
 /// A cleanup may not reach the threshold. Only another startup can show whether it has freed enough.
-fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
+pub(super) fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
     let context = host.context();
     let jobs = host.jobs(context).take_while(|it| it.spec.started_at >= since && it.spec.undoes.is_none());
     let plans =

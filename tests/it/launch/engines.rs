@@ -95,6 +95,20 @@ fn a_bad_variable_is_named_even_if_the_configuration_is_half_written() {
 }
 
 #[test]
+fn an_edit_of_the_mounted_settings_counts_before_the_next_start() {
+    let Some(host) = docker_host() else { return };
+    describe(&host, &json!({}), "");
+    let (mounted, generated) = (format!("{WRITTEN}/mnt/shared/config/server.properties"), format!("{WRITTEN}{CONFIG}"));
+    let text = format!("{SETTINGS}log.dirs={}\nnum.io.threads=many", log_dirs_in("/data").join(","));
+    host.write(&mounted, "num.io.threads=many").write(&generated, &text);
+    let problems = || findings(&host.krescue(ROOT, &["preflight", "--json"]), "config_invalid");
+    assert!(problems().contains("num.io.threads"));
+    fs::File::open(generated).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    host.write(&mounted, "num.io.threads=8");
+    assert_eq!(problems(), "");
+}
+
+#[test]
 fn a_config_provider_reads_the_files_of_the_container_only() {
     let Some(host) = docker_host() else { return };
     describe(&host, &json!({}), "");
@@ -277,7 +291,7 @@ fn the_variables_are_the_settings_only_if_the_command_is_understood() {
     ] {
         describe_pod(&host, "apache/kafka", "waiting", script);
         let check = in_pod(&host, &["preflight", "--json"]);
-        assert_eq!(findings(&check, "config_invalid"), "", "{script}");
+        assert_eq!(findings(&check, "config_invalid") + &findings(&check, "controller_away"), "", "{script}");
         assert_eq!(!check.out.contains("no server.properties is known"), is_known, "{script}: {}", check.out);
         assert!(check.out.contains(IN_CLAIM), "{}", check.out);
     }
