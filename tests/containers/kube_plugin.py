@@ -248,8 +248,12 @@ def check_full_claim(broker):
     """A topic fills the claim. Two commands bring the broker back."""
     identity = broker.identity()
     broker.oracle.create("clicks", config={"segment.bytes": MIB})
-    while broker.oracle.produce("clicks", 400, size=20_000, may_fail=True, timeout=15) == 400:
-        pass
+
+    def has_crashed():
+        broker.oracle.produce("clicks", 400, size=20_000, may_fail=True, timeout=15)
+        return broker.status()["restartCount"] > 1
+
+    wait_for("the records to fill the claim", has_crashed)
     broker.wait_for_back_off()
 
     with Terminal(*broker.command("--hold")) as terminal:

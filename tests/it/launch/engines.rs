@@ -165,9 +165,9 @@ fn a_volume_without_its_container_takes_the_version_from_an_image_or_the_metadat
     let Some(host) = docker_host() else { return };
     host.write("/var/lib/docker/overlay2/old/diff/opt/kafka/libs/kafka_2.13-3.9.1.jar", "");
     let check = || host.krescue(ROOT, &["preflight", "--json"]).out;
-    assert!(check().contains("Kafka 4.4.0, because no other image"), "{}", check());
+    assert!(check().contains(r#""4.4.0","version_source":"no other image"#), "{}", check());
     fs::remove_dir_all(IMAGE).unwrap();
-    assert!(check().contains("Kafka 4.4.0, because the metadata"), "{}", check());
+    assert!(check().contains(r#""4.4.0","version_source":"the metadata"#), "{}", check());
     let run = host.krescue(ROOT, &RECOVER);
     assert!(is_recovered(VOLUME), "{}{}", run.out, run.err);
 }
@@ -195,7 +195,7 @@ fn an_unusable_state_dir_leads_to_a_command_that_works() {
     host.mount(None, "/var/tmp").mode("/home/kafka", 0o500);
     let refusal = host.krescue(KAFKA, &RECOVER).exits(4).err;
     assert!(refusal.contains("the undo and the audit log in /var/tmp/krescue-4242"), "{refusal}");
-    let command = refusal.rsplit_once(" krescue ").unwrap().1.lines().next().unwrap();
+    let command = refusal[refusal.find("--state-dir").unwrap()..].lines().next().unwrap();
     let run = host.krescue(KAFKA, &command.split(' ').collect::<Vec<_>>());
     assert!(is_recovered("/data") && Path::new("/var/tmp/krescue-4242/audit.jsonl").exists(), "{}{}", run.out, run.err);
 }
