@@ -265,7 +265,8 @@ def check_full_claim(broker):
         terminal.type(terminal.expect(r"To confirm, type: +(.*?) *│\n.*> ▏ +│")[1])
         terminal.press("Enter")
         terminal.expect(r"Freed \d")
-        verdict = terminal.expect(r"(?s)(SAFE TO START|START WITH CARE).*--release")[0]
+        # If the last write was torn, krescue offers its own recovery first. Kafka's is as good.
+        verdict = terminal.expect(r"(?s)(SAFE TO START|START WITH CARE).*(--release|press R to recover the broker)")[0]
         terminal.press("q")
         assert terminal.exit_code() == 0
         terminal.expect("still held.*--release")
@@ -277,7 +278,7 @@ def check_full_claim(broker):
     broker.oracle.check("orders")
     broker.oracle.check("clicks", lost=range(announced))
     assert announced * 20_000 <= proposed * MIB, "more was deleted than the next step proposed"
-    assert "Fix the cause" not in verdict, "the cause was the full claim, which has space again"
+    assert "Fix the cause" not in verdict and "Kafka failed" not in verdict, "the cause was the full claim, which has space again"
 
 
 def check_operator_pause(first, second):

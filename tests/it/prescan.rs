@@ -360,7 +360,7 @@ fn a_folder_that_others_can_write_to_is_reported_until_it_is_private_again() {
 fn a_group_is_trusted_only_while_it_can_write_the_log_dir() {
     let tree = Tree::t4();
     let chmod = |mode: &str, dir: &str| {
-        assert!(Command::new("chmod").args(["-R", mode]).arg(tree.path(dir)).status().unwrap().success())
+        assert!(Command::new("chmod").args(["-R", mode]).arg(tree.path(dir)).status().unwrap().success());
     };
     Service::start(&tree, OFTEN).pass();
     chmod("g-w", "d1");
