@@ -10,6 +10,7 @@ use super::broker::{Broker, losses};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::inside;
 use crate::support::program::RunOutput;
+use crate::support::release::hide_release;
 use crate::support::volumes::remount_tmpfs;
 
 const DUMP: &str = "data1/java_pid7.hprof";
@@ -124,6 +125,7 @@ fn a_refused_plan_names_the_way_that_loses_less_once() {
     broker.write(DUMP, vec![1; 4 << 20]);
     let dir = broker.path("data1").display().to_string();
     let both = format!("{dir},{}", broker.path("data2").display());
+    hide_release(&broker.path("data1"));
     let without_version = ["--log-dirs", &both, "cleanup", "--on", &dir].map(str::to_owned);
     let text = broker.run_exactly(&without_version, "--free 1G --quarantine none").out;
     assert!(text.contains("cannot be applied"), "{text}");

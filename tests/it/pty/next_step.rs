@@ -10,6 +10,7 @@ use super::*;
 use crate::support::fake_broker::unreachable_cluster;
 use crate::support::lock::{hold_lock, hold_lock_as_broker};
 use crate::support::namespace::{mount_tmpfs, needs_privileges};
+use crate::support::release::hide_release;
 use crate::support::terminal::{confirmation_phrase, shows_whole};
 
 const SIZE: (u16, u16) = (80, 24);
@@ -297,6 +298,7 @@ fn type_version(terminal: &mut Terminal) {
 #[ignore = "slow"]
 fn an_unknown_version_is_asked_for_and_the_step_follows() {
     let home = sole_replicas();
+    hide_release(&home.path().join("data1"));
     let mut terminal = open(home.path(), &[]);
     terminal.see("Next: press R to enter the broker's Kafka version.");
     terminal.type_keys("R");
@@ -312,6 +314,7 @@ fn an_unknown_version_is_asked_for_and_the_step_follows() {
 #[ignore = "slow"]
 fn the_choices_outlast_the_question_for_the_version() {
     let home = sole_replicas();
+    hide_release(&home.path().join("data1"));
     let mut terminal = open(home.path(), &[]);
     terminal.see("Next: press R");
     terminal.type_keys(":cut-here payments-1\r");
