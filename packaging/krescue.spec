@@ -24,6 +24,8 @@ delete, recovers its log dirs offline, and frees a full disk. It needs no Java.
 mkdir -p %{buildroot}
 cp -a %{staged}/usr %{buildroot}
 
+%post -f %{postinst}
+
 %files
 %defattr(-, root, root, -)
 /usr/bin/krescue

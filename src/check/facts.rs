@@ -11,6 +11,7 @@ use crate::log::Finding;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::Problem;
+use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::volumes::Pressure;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Offset;
@@ -44,7 +45,7 @@ pub(crate) struct CheckFacts {
     pub(crate) pressure: Vec<Pressure>,
     pub(crate) start_risk: Option<StartRisk>,
     pub(crate) recovered_dirs: Vec<PathBuf>,
-    pub(crate) skipped_bytes: u64,
+    pub(crate) saved_scan: SavedScanUse,
 }
 
 /// Damage at which a running startup will truncate a partition. Its files do not show which segments Kafka recovers.

@@ -29,7 +29,7 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
         start_risk: facts.start_risk,
         last_stop: facts.last_stop.clone(),
         recovered_dirs: facts.recovered_dirs.clone(),
-        skipped_bytes: facts.skipped_bytes,
+        saved_scan: facts.saved_scan.clone(),
         next: None,
     }
 }

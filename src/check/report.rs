@@ -10,6 +10,7 @@ use crate::check::verdict::{Assessment, Impact, StartVerdict};
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::{Problem, ProblemKind};
+use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::volumes::Pressure;
 use crate::present::startup::last_stop::LastStop;
 
@@ -65,8 +66,7 @@ pub(crate) struct HostReport {
     pub(crate) last_stop: Option<LastStop>,
     /// The log dirs whose clean shutdown marker is krescue's.
     pub(crate) recovered_dirs: Vec<PathBuf>,
-    /// The bytes that the scan did not read, because `prescan` had.
-    pub(crate) skipped_bytes: u64,
+    pub(crate) saved_scan: SavedScanUse,
     /// Before [`Stage::Complete`], this is set only to a step that is needed whatever the scan finds.
     pub(crate) next: Option<NextStep>,
 }

@@ -50,7 +50,10 @@ impl Context {
             host: host_name(),
             mirror: MirrorSources::default(),
             bootstrap: global.bootstrap.clone(),
-            command_config: global.command_config.clone(),
+            command_config: global
+                .command_config
+                .clone()
+                .or_else(|| std::env::var_os("KRESCUE_COMMAND_CONFIG").filter(|it| !it.is_empty()).map(Into::into)),
         };
         this.enter_demo()?;
         if let Some(dir) = default_in_pod(&this) {

@@ -282,9 +282,9 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
     let plain = || with_quarantine(None);
     match command {
         Command::Scan(args) => command::scan(&with_rate(args.rate, None)?, args, out),
-        Command::Recover { args, donor } => {
+        Command::Recover { args, more } => {
             let context = with_quarantine(args.quarantine.clone())?;
-            command::recover(&context, (args, donor), out)
+            command::recover(&context, (args, more), out)
         }
         Command::Salvage(args) => command::salvage(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Truncate(args) => command::truncate(&with_quarantine(args.quarantine.clone())?, args, out),

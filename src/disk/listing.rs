@@ -15,12 +15,16 @@ use rustix::io::{Errno, retry_on_intr};
 
 use super::error::{DiskAction, DiskError};
 use super::storage::{EntryKind, FileStat, Listed};
+use super::workers::map_while_waiting;
 use crate::terms::Order;
 
 /// The size of the `getdents` buffer, in bytes.
 const DIR_BUFFER_LEN: usize = 16 << 10;
 /// How often a directory that keeps changing is read. The last listing then lacks the entries that vanished during it.
 const MAX_READS: usize = 4;
+
+/// From this many subdirectories on, they are inspected in parallel. File systems spread their inodes over the disk.
+const MANY_DIRS: usize = 32;
 
 /// The result of reading a directory once.
 struct Listing {
@@ -61,7 +65,20 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
     let mut has_lost_entry = false;
     let mut buffer = [MaybeUninit::uninit(); DIR_BUFFER_LEN];
     let mut names = RawDir::new(&opened, &mut buffer);
-    let (mut entries, mut skipped) = (Vec::new(), Vec::new());
+    let (mut entries, mut skipped, mut dirs) = (Vec::with_capacity(16), Vec::new(), Vec::new());
+    let inspect = |name: &CStr| stat_in(&opened, name).map(|it| file_stat(&it));
+    let mut add = |name: &CStr, stat: Result<FileStat, Errno>| {
+        match (stat, name.to_str()) {
+            (Ok(stat), Ok(name)) => entries.push(Listed { name: name.to_owned(), is_utf8: true, stat }),
+            (Ok(stat), Err(_)) => entries.push(Listed { name: name.to_string_lossy().into(), is_utf8: false, stat }),
+            (Err(Errno::NOENT), _) => has_lost_entry = true,
+            (Err(error), _) => {
+                let path = dir.join(OsStr::from_bytes(name.to_bytes()));
+                return Err(DiskError::new(DiskAction::Stat, &path, error.into()));
+            }
+        }
+        Ok(())
+    };
     while let Some(entry) = names.next() {
         let entry = match entry {
             Err(Errno::INTR) => continue,
@@ -79,19 +96,17 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
             skipped.push(name.to_owned());
             continue;
         }
-        match stat_in(&opened, name) {
-            Ok(stat) => entries.push(Listed {
-                name: name.to_string_lossy().into_owned(),
-                is_utf8: name.to_str().is_ok(),
-                stat: file_stat(&stat),
-            }),
-            Err(Errno::NOENT) => has_lost_entry = true,
-            Err(error) => {
-                let path = dir.join(OsStr::from_bytes(name.to_bytes()));
-                return Err(DiskError::new(DiskAction::Stat, &path, error.into()));
-            }
+        if entry.file_type() == FileType::Directory {
+            dirs.push(name.to_owned());
+        } else {
+            add(name, inspect(name))?;
         }
     }
+    let stats = match dirs.len() {
+        ..MANY_DIRS => dirs.iter().map(|name| inspect(name)).collect(),
+        _ => map_while_waiting(&dirs, |name| inspect(name)),
+    };
+    dirs.iter().zip(stats).try_for_each(|(name, stat)| add(name, stat))?;
     Ok(Listing { entries, skipped, has_changed: has_lost_entry || modified() != before })
 }
 

@@ -27,6 +27,7 @@ mod pool;
 mod private_dir;
 mod private_mount;
 mod rate_limit;
+mod read_tally;
 mod reclaimable;
 mod segment_bytes;
 mod session;
@@ -42,6 +43,7 @@ mod view;
 mod volume;
 mod volume_sync;
 mod watchdog;
+mod workers;
 
 pub(crate) use allocator::release_free_memory;
 #[cfg(feature = "tui")]
@@ -71,6 +73,7 @@ pub(crate) use private_mount::{enter_user_namespace, remount_read_only};
 pub use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 pub use rate_limit::ReadRateLimiter;
 pub(crate) use rate_limit::sleep_unless_stopped;
+pub(crate) use read_tally::ReadTally;
 pub use reclaimable::reclaimable_files;
 pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, other_files};
 pub use segment_bytes::{ReadOptions, SegmentBytes, WINDOW, WindowBuffer};
@@ -87,6 +90,7 @@ pub(crate) use view::DiskView;
 pub(crate) use volume::is_on_parents_mount;
 pub use volume::{Volume, VolumeSpace};
 pub(crate) use volume_sync::VolumeSync;
+pub(crate) use workers::{MAX_WAITING, cores, map_while_waiting, run_workers};
 
 #[doc(hidden)]
 pub use crate::compat::disk::*;

@@ -13,6 +13,7 @@ use super::direct;
 use super::error::DiskAction;
 use super::hang::{Care, care_of, guarded, on_helper};
 use super::listing::file_stat;
+use super::read_tally::ReadTally;
 use super::storage::{EntryKind, ReadAt};
 
 /// Holes are skipped in a file that has at least this many bytes in them.
@@ -26,6 +27,7 @@ pub(super) struct PlainFile {
     watched: Option<(PathBuf, Care)>,
     /// Its length when it was opened.
     opened_len: u64,
+    tallies: Vec<Arc<ReadTally>>,
     /// How it is read, which depends on whether it has large holes.
     read: fn(&File, &mut [u8], u64) -> io::Result<usize>,
 }
@@ -51,6 +53,7 @@ impl PlainFile {
             file: Arc::new(file),
             watched: None,
             opened_len: stat.len,
+            tallies: ReadTally::of_file(stat.device, stat.inode),
             read: if stat.len.saturating_sub(stat.allocated) >= MIN_HOLE { read_sparse } else { read_full },
         })
     }
@@ -61,6 +64,12 @@ impl PlainFile {
         let mut byte = [0];
         let last = &mut [io::IoSliceMut::new(&mut byte)];
         end > position && rustix::io::preadv2(&*self.file, last, end - 1, ReadWriteFlags::NOWAIT) == Err(Errno::AGAIN)
+    }
+
+    fn count(&self, position: u64, len: usize) {
+        for tally in &self.tallies {
+            tally.on_read(position..position.saturating_add(len as u64));
+        }
     }
 
     /// Returns the path if the read of this range has to run on a helper thread.
@@ -83,6 +92,7 @@ impl PlainFile {
 
     /// Works like [`ReadAt::read_at`] without a second copy, and returns `bytes` shortened to what was read.
     pub(super) fn read_owned(&self, bytes: Vec<u8>, position: u64) -> io::Result<Vec<u8>> {
+        self.count(position, bytes.len());
         let path = self.may_hang(position, bytes.len());
         let read = self.reader(bytes, position);
         match path {
@@ -94,6 +104,7 @@ impl PlainFile {
 
 impl ReadAt for PlainFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        self.count(position, buffer.len());
         let Some(path) = self.may_hang(position, buffer.len()) else {
             return (self.read)(&self.file, buffer, position);
         };

@@ -31,7 +31,6 @@ pub(crate) mod zookeeper;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 pub(crate) use self::access::{Batches, HostAccess, Network, WhileRunning};
 pub use self::candidate::Candidate;
@@ -49,6 +48,7 @@ pub(crate) use self::topics::cluster_topic_settings;
 pub use self::topics::{TopicSettings, topic_settings};
 pub use self::version::{VersionBasis, VersionChoice, choose_version};
 use crate::disk::NamedBy;
+use crate::engine::ScanLedger;
 use crate::ops::{Context, OpError};
 use crate::plan::version_source::guessed;
 use crate::settings::{SettingsError, check_state_dir};
@@ -81,8 +81,8 @@ pub(crate) struct Host {
     first_topics: Arc<TopicSettings>,
     reads: Arc<DiskReads>,
     answers: Arc<Answers>,
-    /// The bytes that the plans did not read, because `prescan` had.
-    skipped_by_plans: Arc<AtomicU64>,
+    /// What became of the saved scans in the plans that may be applied.
+    pub(crate) plan_ledger: Arc<ScanLedger>,
 }
 
 impl Host {
@@ -163,7 +163,7 @@ impl Host {
             reads: Arc::new(DiskReads::starting_with(&topics)),
             first_topics: topics,
             answers: Arc::default(),
-            skipped_by_plans: Arc::default(),
+            plan_ledger: Arc::default(),
         })
     }
 

@@ -14,6 +14,7 @@ use crate::ops::Context;
 use crate::ops::context::story;
 use crate::ops::startup::last_stop::stopped_with_disk_error;
 use crate::ops::volumes::usage::has_disk_errors;
+use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 use crate::settings::check_state_dir;
 use crate::terms::{KafkaVersion, Timestamp};
 
@@ -92,19 +93,22 @@ impl Host {
         }
     }
 
-    /// Returns the stored scans for one plan, unless this session may not write to the state dir.
+    /// Returns the stored scans for one plan.
     pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<ScanStore> {
         let dir = context.settings.state_dir.as_ref()?;
         let is_usable = context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
-        let mut store = is_usable.then(|| ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it)))?;
+        if !is_usable {
+            return Some(ScanStore::unwritable(&dir.value, spec.reading, spec.records_damage));
+        }
+        let mut store = ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it));
         let is_in_doubt = || {
             let mut saved = self.log_dirs.iter().map(|it| SavedFolders::find(&dir.value, it));
             saved.any(|it| !it.is_empty()) && stopped_with_disk_error(self)
         };
-        if self.reads.ignores_saved_scans.load(Ordering::Relaxed)
-            || spec.reading == Reading::AsBoot && *self.reads.doubts_saved_scans.get_or_init(is_in_doubt)
-        {
-            store.ignore_saved();
+        if self.reads.ignores_saved_scans.load(Ordering::Relaxed) {
+            store.ignore_saved(UnusedReason::Requested);
+        } else if spec.reading == Reading::AsBoot && *self.reads.doubts_saved_scans.get_or_init(is_in_doubt) {
+            store.ignore_saved(UnusedReason::DiskError);
         }
         Some(store)
     }
@@ -115,13 +119,9 @@ impl Host {
         self.reads.ignores_saved_scans.store(true, Ordering::Relaxed);
     }
 
-    /// Returns the bytes that the plans of this host did not read, because `prescan` had.
-    pub(crate) fn skipped_by_plans(&self) -> u64 {
-        self.skipped_by_plans.load(Ordering::Relaxed)
-    }
-
-    pub(crate) fn on_planned_with(&self, store: &ScanStore) {
-        self.skipped_by_plans.fetch_max(store.stored().skipped_bytes, Ordering::Relaxed);
+    /// Returns the use that the latest check has made of the saved scans.
+    pub(crate) fn saved_scan_use(&self) -> SavedScanUse {
+        lock(&self.reads.checked_with).as_ref().map(|it| it.ledger.measured()).unwrap_or_default()
     }
 
     /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.

@@ -1,14 +1,12 @@
 //! Derives damaged ranges from a scan: their positions, the offsets that they covered, and where consumers can resume.
 
-use std::collections::HashMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::offset_order::{Jump, OffsetOrder};
-use super::producer_event::ProducerEvent;
 use super::segment_scan::{ScanStop, SegmentScan};
+use super::transaction_summary::ScannedAbort;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
-use crate::terms::{Offset, Position, ProducerId};
+use crate::terms::{Offset, Position};
 
 /// The offsets that a damaged part of a segment covered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +35,7 @@ impl Damage {
 
 /// The signs of damage that a scan collects in addition to what Kafka's recovery needs.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct DamageSigns {
     pub(super) order: OffsetOrder,
     /// The stretches without a valid batch, from the place where the scan stopped.
@@ -47,12 +46,11 @@ pub struct DamageSigns {
     pub(crate) has_odd_header: bool,
     /// The offset after the batch before each of [`SegmentScan::epochs`].
     pub(crate) before_epochs: Vec<Offset>,
-    /// The aborted transactions, in a scan that keeps no producer events; `None` if they are unknown.
+    /// Every ABORT marker; `None` if they are unknown.
     pub(crate) aborts: Option<Vec<ScannedAbort>>,
+    /// Whether [`SegmentScan::producers`] may lack the events of finished transactions.
+    pub(super) has_summary: bool,
 }
-
-/// The producer of an ABORT marker, the offset of its first batch in the segment, and the offset of the marker.
-pub(crate) type ScannedAbort = (ProducerId, Option<Offset>, Offset);
 
 /// A stretch of a segment that holds no valid batch.
 #[derive(Debug, Clone, Copy)]
@@ -141,22 +139,15 @@ impl SegmentScan {
         self.valid_up_to.0 >= len && order.gaps == 0 && order.misplaced.is_empty() && !self.signs.has_odd_header
     }
 
-    /// Drops the producer events, and keeps only the aborted transactions.
-    pub(crate) fn keep_only_aborts(&mut self) {
-        let mut open = HashMap::new();
-        let abort = |event| match event {
-            ProducerEvent::Data(run) if run.transactional => {
-                open.entry(run.producer_id).or_insert(run.first_base_offset);
-                None
-            }
-            ProducerEvent::Marker(it) => {
-                let first = open.remove(&it.producer_id);
-                it.aborts.then_some((it.producer_id, first, it.offset))
-            }
-            _ => None,
-        };
-        let events = self.producers.take();
-        self.signs.aborts = events.map(|it| it.into_iter().filter_map(abort).collect());
+    /// Returns the aborts if the producer events are only a summary, and so do not show them all.
+    pub(crate) fn summarized_aborts(&self) -> Option<&[ScannedAbort]> {
+        self.signs.aborts.as_deref().filter(|_| self.signs.has_summary && self.producers.is_some())
+    }
+
+    /// Returns the memory that the producer events and the aborts take.
+    pub(crate) fn producer_bytes(&self) -> usize {
+        size_of_val(self.producers.as_deref().unwrap_or_default())
+            + size_of_val(self.signs.aborts.as_deref().unwrap_or_default())
     }
 
     /// Returns how many gaps between batches no overlap explains.

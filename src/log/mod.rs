@@ -27,6 +27,7 @@ mod segment_scanner;
 mod split_walk;
 mod tail_search;
 mod time_walk;
+mod transaction_summary;
 mod transaction_walk;
 mod usage;
 mod walk;
@@ -37,7 +38,7 @@ pub(crate) use scan_state::SavedMark;
 pub(crate) use transaction_walk::OpenTransactions;
 pub(crate) use walk::{
     BatchWalk, Corrected, Correction, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource, Witnesses,
-    correct, header_at, shows_compaction, valid_at,
+    correct, header_at, may_correct, shows_compaction, valid_at,
 };
 
 pub use damage::Damage;

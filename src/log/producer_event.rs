@@ -74,6 +74,15 @@ impl From<EpochStart> for EpochEntry {
 }
 
 impl ProducerEvent {
+    /// Returns the offset at which the event starts, if it has one.
+    pub(super) fn offset(&self) -> Option<Offset> {
+        match self {
+            Self::Data(run) => Some(run.first_base_offset),
+            Self::Marker(marker) => Some(marker.offset),
+            Self::Emptied(_) => None,
+        }
+    }
+
     /// Returns the producer that the event belongs to.
     pub fn producer_id(&self) -> ProducerId {
         match self {

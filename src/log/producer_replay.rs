@@ -68,7 +68,7 @@ impl ProducerReplay {
 
     /// Returns the events; call it once `feed` returned [`Feed::Done`].
     pub fn finish(self) -> Replayed {
-        Replayed { events: self.events.finish().unwrap_or_default(), fatal: self.fatal }
+        Replayed { events: self.events.finish().unwrap_or_default().0, fatal: self.fatal }
     }
 
     /// Processes one batch. An error requests more bytes, or gives the error that Kafka would fail with.

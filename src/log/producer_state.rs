@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::java_map::{Insertion, JavaMap};
 use super::producer_event::{DataRun, Marker, ProducerEvent};
+use super::transaction_summary::ScannedAbort;
 use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -178,16 +179,27 @@ impl ProducerState {
             return Ok(());
         };
         if completed.aborts {
-            let last_stable_offset = self.last_stable_offset(&completed);
-            aborted.push(AbortedTxn {
-                version: 0,
-                producer_id: id,
-                first_offset: completed.first_offset,
-                last_offset: completed.last_offset,
-                last_stable_offset,
-            });
+            let abort = ScannedAbort::of_marker(id, completed.last_offset);
+            aborted.extend(abort.after(Some(completed.first_offset), &self.open_txns).index_entry());
         }
         self.complete(&completed)
+    }
+
+    /// Applies the summary of a segment, and returns its aborted transactions.
+    pub(crate) fn apply_summary(
+        &mut self,
+        events: &[ProducerEvent],
+        mut aborts: &[ScannedAbort],
+    ) -> Result<Vec<AbortedTxn>, String> {
+        let mut aborted = Vec::with_capacity(aborts.len());
+        for event in events {
+            for abort in ScannedAbort::take_up_to(&mut aborts, event) {
+                let own = self.producers.get(abort.producer_id.0).and_then(|it| it.txn_first_offset);
+                aborted.extend(abort.after(own, &self.open_txns).index_entry());
+            }
+            self.apply(event, &mut Vec::new())?;
+        }
+        Ok(aborted)
     }
 
     /// Applies one segment's events as Kafka's producer state rebuild does: grouped by producer, then merged in the
@@ -221,13 +233,6 @@ impl ProducerState {
             Some(entry) => entry.merge(updated),
             None => self.producers.insert(id.0, *updated),
         }
-    }
-
-    fn last_stable_offset(&self, completed: &CompletedTxn) -> Offset {
-        self.open_txns
-            .iter()
-            .find(|(_, id)| **id != completed.producer_id)
-            .map_or(completed.last_offset.plus(1), |(first_offset, _)| *first_offset)
     }
 
     fn complete(&mut self, completed: &CompletedTxn) -> Result<(), String> {

@@ -100,7 +100,11 @@ impl SegmentScanner {
             ProducerEvent::Marker(marker) => Some((marker.offset, marker.offset)),
             ProducerEvent::Emptied(_) => None,
         });
+        let aborts = &self.producers.transactions.aborts;
+        let mut named = aborts.iter().flat_map(|it| [Some(it.offset), it.first, it.oldest_other]).flatten();
         (self.base_offset..=self.next_offset).contains(&end)
+            && aborts.is_sorted_by(|a, b| a.offset < b.offset)
+            && named.all(|it| self.has_scanned(it))
             && spans.clone().is_sorted_by(|a, b| a.0 < b.0)
             && spans.all(|(first, last)| self.has_scanned(first) && (first..end).contains(&last))
     }

@@ -1,14 +1,16 @@
 //! Saves the state of a [`SegmentScanner`] between two batches, so that another process can continue from there.
 //!
-//! A state is a series of increments, and each has only the index entries, epochs and producer events that are new. All
-//! numbers are varints. Only valid batches are described: whatever ended a scan is read again.
+//! A state is a series of increments, and each has only the index entries, epochs and aborts that are new, and the
+//! summary of the new producer events. All numbers are varints.
+//! Only valid batches are described: whatever ended a scan is read again.
 
 use super::offset_order::{Jump, Misplaced, OffsetOrder};
 use super::parser::SegmentLimits;
 use super::producer_event::{DataRun, EpochStart, Marker, ProducerEvent};
-use super::producer_events::MAX_EVENTS;
+use super::producer_events::{ABORTS_PER_EVENT, MAX_EVENTS};
 use super::segment_scan::ScanStop;
 use super::segment_scanner::SegmentScanner;
+use super::transaction_summary::ScannedAbort;
 use crate::format::cursor::{Cursor, put_varlong};
 use crate::format::offset_index;
 use crate::format::time_index;
@@ -16,6 +18,9 @@ use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const OFFSET_WORDS: usize = offset_index::ENTRY_LEN / 4;
 const TIME_WORDS: usize = time_index::ENTRY_LEN / 4;
+
+/// The aborts follow this number. An increment that has every event needs none.
+const END_OF_EVENTS: usize = 0;
 
 /// How much of a scanner's state has been saved.
 #[derive(Debug, Default)]
@@ -25,9 +30,8 @@ pub(crate) struct SavedMark {
     offset_bytes: usize,
     time_bytes: usize,
     epochs: usize,
-    events: usize,
-    /// The saved events that later batches may still extend, with their indexes.
-    open_runs: Vec<(usize, ProducerEvent)>,
+    aborts: usize,
+    next_offset: Offset,
 }
 
 /// Lists the fields that every increment has in full, once for both directions.
@@ -79,34 +83,36 @@ impl SegmentScanner {
         (!self.producers.overflowed).then(|| (self.index.last_indexed_position, ids.max().unwrap_or(-1)))
     }
 
-    /// Returns the mark of the present state.
-    pub(crate) fn mark(&self) -> SavedMark {
-        let events = &self.producers.events;
-        let open = self.producers.runs.values();
+    /// Checks whether the producers' state is complete, so that a recovery need not read the batches for it.
+    pub(crate) fn has_producers(&self) -> bool {
+        !self.producers.overflowed
+    }
+
+    /// Notes that the present state is saved, and returns its mark.
+    pub(crate) fn mark(&mut self) -> SavedMark {
+        self.producers.mark_saved();
         SavedMark {
             position: self.position,
             offset_bytes: self.index.offset_entries.len(),
             time_bytes: self.index.time_entries.len(),
             epochs: self.epochs.len(),
-            events: events.len(),
-            open_runs: open.filter_map(|at| Some((*at, *events.get(*at)?))).collect(),
+            aborts: self.producers.transactions.aborts.len(),
+            next_offset: self.next_offset,
         }
     }
 
-    /// Encodes what has changed since `mark`. The scanner must have a [`Self::resumable_position`].
+    /// Encodes what has changed since the last `mark`. The scanner must have a [`Self::resumable_position`].
     pub(crate) fn increment_since(&self, mark: &SavedMark) -> Vec<u8> {
         let mut out = Vec::new();
         self.put_whole(&mut out);
         let (offsets, times) = (&self.index.offset_entries, &self.index.time_entries);
         put_entries::<OFFSET_WORDS>(offsets, mark.offset_bytes, &mut out);
         put_entries::<TIME_WORDS>(times, mark.time_bytes, &mut out);
-        let events = &self.producers.events;
         put_from(&self.epochs, mark.epochs, &mut out);
         put_from(&self.signs.before_epochs, mark.epochs, &mut out);
-        put_from(events, mark.events, &mut out);
-        let extended =
-            mark.open_runs.iter().filter_map(|(at, saved)| Some((*at, *events.get(*at).filter(|now| *now != saved)?)));
-        extended.collect::<Vec<_>>().put(&mut out);
+        self.producers.unsaved(mark.next_offset).put(&mut out);
+        END_OF_EVENTS.put(&mut out);
+        put_aborts(self.producers.transactions.aborts.get(mark.aborts..).unwrap_or_default(), &mut out);
         out
     }
 
@@ -121,11 +127,9 @@ impl SegmentScanner {
             read_entries::<TIME_WORDS>(from, &mut self.index.time_entries)?;
             self.epochs.append(&mut Field::read(from)?);
             self.signs.before_epochs.append(&mut Field::read(from)?);
-            self.producers.restore(Field::read(from)?);
-            for (at, event) in Vec::<(usize, ProducerEvent)>::read(from)? {
-                *self.producers.events.get_mut(at)? = event;
-            }
-            from.is_empty().then_some(())?;
+            let events = Field::read(from)?;
+            usize::read(from).filter(|it| *it == END_OF_EVENTS)?;
+            self.producers.restore(events, &read_aborts(from)?)?;
         }
         self.is_consistent().then_some(self)
     }
@@ -134,7 +138,7 @@ impl SegmentScanner {
     /// entries and events so far, so it is only good for further increments.
     pub(crate) fn continued(&self, len: u64) -> Option<Self> {
         self.resumable_position().filter(|it| *it <= len)?;
-        let mut next = Self::new(self.base_offset, len, SegmentLimits::NONE);
+        let mut next = Self::summarizing(self.base_offset, len, SegmentLimits::NONE);
         next.index = self.index.with_space_left();
         let mut whole = Vec::new();
         self.put_whole(&mut whole);
@@ -177,6 +181,34 @@ fn read_entries<const WORDS: usize>(from: &mut Cursor<'_>, entries: &mut Vec<u8>
         }
     }
     Some(())
+}
+
+/// Encodes each abort as its differences from the one before, and its distances to the two offsets or 0.
+fn put_aborts(aborts: &[ScannedAbort], out: &mut Vec<u8>) {
+    let (mut id, mut offset) = (0, 0);
+    for abort in aborts {
+        abort.producer_id.0.wrapping_sub(id).put(out);
+        abort.offset.0.wrapping_sub(offset).put(out);
+        (id, offset) = (abort.producer_id.0, abort.offset.0);
+        for earlier in [abort.first, abort.oldest_other] {
+            earlier.map_or(0, |it| offset.wrapping_sub(it.0)).put(out);
+        }
+    }
+}
+
+fn read_aborts(from: &mut Cursor<'_>) -> Option<Vec<ScannedAbort>> {
+    let (mut aborts, mut id, mut offset) = (Vec::new(), 0_i64, 0_i64);
+    while !from.is_empty() && aborts.len() < ABORTS_PER_EVENT * MAX_EVENTS {
+        (id, offset) = (id.wrapping_add(i64::read(from)?), offset.wrapping_add(i64::read(from)?));
+        let mut earlier = || match i64::read(from)? {
+            ..0 => None,
+            0 => Some(None),
+            distance => Some(Some(Offset(offset.checked_sub(distance)?))),
+        };
+        let (first, oldest_other) = (earlier()?, earlier()?);
+        aborts.push(ScannedAbort { producer_id: ProducerId(id), offset: Offset(offset), first, oldest_other });
+    }
+    from.is_empty().then_some(aborts)
 }
 
 /// A value in an increment.

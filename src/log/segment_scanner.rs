@@ -83,6 +83,13 @@ impl SegmentScanner {
         }
     }
 
+    /// Returns a scanner that may leave out producer events. [`SegmentScan::summarized_aborts`] stands in for them.
+    pub(crate) fn summarizing(base_offset: Offset, len: u64, limits: SegmentLimits) -> Self {
+        let mut scanner = Self::new(base_offset, len, limits);
+        scanner.producers.allow_summary();
+        scanner
+    }
+
     /// Verifies an offset index against the batches during the scan. Call this before the first `feed`.
     pub fn check_index(&mut self, entries: Vec<OffsetEntry>) {
         self.index.check(entries);
@@ -111,6 +118,9 @@ impl SegmentScanner {
                 |indexes| (stop, indexes),
             ),
         };
+        self.signs.has_summary = self.producers.is_summary;
+        let producers;
+        (producers, self.signs.aborts) = self.producers.finish().unzip();
         SegmentScan {
             base_offset: self.base_offset,
             file_len: self.file_len,
@@ -125,7 +135,7 @@ impl SegmentScanner {
             time_index: RebuiltIndex::Bytes(indexes.1),
             index_fault,
             epochs: self.epochs,
-            producers: self.producers.finish(),
+            producers,
             producer_end: self.producer_end,
             wrappers: self.wrappers,
             tail: self.tail,

@@ -38,6 +38,7 @@ pub mod retention;
 #[doc(hidden)]
 pub mod salvage;
 pub(crate) mod sample;
+pub(crate) mod saved_scan;
 mod step;
 mod truncation;
 mod undo_data;

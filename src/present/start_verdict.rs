@@ -11,12 +11,6 @@ use crate::present::account;
 use crate::present::text::{bytes, capitalized, count, plural};
 use crate::terms::Order;
 
-/// Says how much the saved scan spared, if anything. `full_scan` says how to read it.
-pub(crate) fn skipped_text(skipped_bytes: u64, full_scan: &str) -> Option<String> {
-    let skipped = (skipped_bytes > 0).then(|| bytes(skipped_bytes))?;
-    Some(format!("Skipped {skipped} that prescan had checked. For a full scan, {full_scan}"))
-}
-
 /// Returns the verdict of a report and its reason.
 pub(crate) fn start_headline(report: &HostReport) -> String {
     let statements = start_statements(&report.assessment, &report.loss);

@@ -273,7 +273,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
     let scan = world.work.as_ref();
     let scan = scan.filter(|it| matches!(it.kind, WorkKind::Scan | WorkKind::Verify));
     // The progress also counts the bytes that a saved scan has spared.
-    let has_read_all = world.logs.report().is_none_or(|it| it.skipped_bytes == 0);
+    let has_read_all = world.logs.report().is_none_or(|it| !it.saved_scan.was_trusted());
     let text = match (scan.filter(|it| has_read_all && it.progress.bytes().0 > 0), world.logs.scanned_at()) {
         (Some(work), _) => {
             let rate = work.mean_rate().map(|it| format!(" at {}", text::rate(it)));

@@ -13,8 +13,9 @@ use crate::check::verdict::{Impact, StartCause, StartVerdict};
 use crate::log::FindingCode;
 use crate::plan::loss::{LossEntry, Unchecked};
 use crate::plan::preflight::{ProblemKind, StartupEffect};
+use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::pressure::{cause_text, filled_text};
-use crate::present::start_verdict::{skipped_text, start_statements};
+use crate::present::start_verdict::start_statements;
 use crate::present::text::{bytes, finding_sentence};
 use crate::terms::rights;
 
@@ -100,7 +101,12 @@ fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVer
         }
         verdict = verdict.with_detail(text);
     }
-    let details = [second, filled_volume(report), skipped_text(report.skipped_bytes, "type :scan.")];
+    let details = [
+        second,
+        filled_volume(report),
+        unused_text(&report.saved_scan),
+        skipped_text(&report.saved_scan, "type :scan."),
+    ];
     details.into_iter().flatten().fold(verdict, |verdict, detail| verdict.with_detail(&detail))
 }
 

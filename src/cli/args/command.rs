@@ -8,8 +8,8 @@ use super::demo::DemoArgs;
 use super::{
     AcceptLossArgs, AuditArgs, BalanceArgs, CleanupArgs, CleanupChoiceArgs, CompletionsArgs, CordonArgs,
     DeleteRecordsArgs, DumpArgs, ElectArgs, EvacuateArgs, ExportArgs, GroupsArgs, JobArgs, JobsArgs, MetadataArgs,
-    MirrorArgs, MoveArgs, PreflightArgs, PrescanArgs, QuarantineAction, QuotaArgs, ReassignmentArgs, RecoverArgs,
-    RecoverDonorArgs, ReplayArgs, ReplicasArgs, RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs,
+    MirrorArgs, MoreRecoverArgs, MoveArgs, PreflightArgs, PrescanArgs, QuarantineAction, QuotaArgs, ReassignmentArgs,
+    RecoverArgs, ReplayArgs, ReplicasArgs, RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs,
     StatusArgs, StopArgs, TransactionsArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
 };
 use crate::terms::TopicPartition;
@@ -28,7 +28,7 @@ pub(in crate::cli) enum Command {
         #[command(flatten)]
         args: RecoverArgs,
         #[command(flatten)]
-        donor: RecoverDonorArgs,
+        more: MoreRecoverArgs,
     },
     /// Check whether it is safe to start or stop the broker
     Preflight(PreflightArgs),

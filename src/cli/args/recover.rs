@@ -12,10 +12,14 @@ use crate::terms::TopicPartition;
 
 // These options are added to `recover` beside `RecoverArgs`, whose fields are public API.
 #[derive(Debug, ClapArgs)]
-pub(in crate::cli) struct RecoverDonorArgs {
+pub(in crate::cli) struct MoreRecoverArgs {
     /// For a salvage, copy the damaged batches from this copy of the partition or of the log dir
     #[arg(long, value_name = "DIR")]
     pub(in crate::cli) from: Option<PathBuf>,
+
+    /// For a service manager: succeed if the broker is running, and wait for its volumes while the host boots
+    #[arg(long, hide_short_help = true)]
+    pub(in crate::cli) before_start: bool,
 }
 
 /// Arguments of `recover`.

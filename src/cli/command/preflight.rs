@@ -97,7 +97,7 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs)
     let Checked { report, by_rules, .. } = check(host, depth, &mut printer)?;
     if !run.json {
         write_account(run.out, &report.loss)?;
-        run.print_skipped(report.skipped_bytes)?;
+        run.print_skipped(&report.saved_scan)?;
         let settings = &context.settings;
         if settings.config.is_none() && settings.log_dirs.is_none() && !crate::cli::output::verbose() {
             writeln!(run.out, "\nChecked: {}", printable(&host.candidate.label()))?;

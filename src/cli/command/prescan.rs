@@ -9,12 +9,14 @@ use crate::cli::report::{JsonReport, Line};
 use crate::cli::signals::StopSignal;
 use crate::host::find_candidates;
 use crate::ops::prescan::run_prescan;
+use crate::ops::service::unattended::without_controllers;
 use crate::ops::{Context, Exit, OpError};
 use crate::present::prescan::PassReport;
 use crate::settings::state_dir_warning;
 
 pub(in crate::cli) fn prescan(context: &Context, args: &PrescanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let stop = StopSignal::on_signals();
+    let context = &without_controllers(context);
     let candidate = only_candidate_with_notes(find_candidates(context)?)?;
     if let Some(warning) = state_dir_warning(&context.state_dir()?.value) {
         warn(warning);

@@ -4,26 +4,37 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use super::plan_run::PlanRun;
-use crate::cli::args::{AcceptLossArgs, RecoverArgs, RecoverDonorArgs, SalvageArgs, TruncateArgs, UndoArgs};
+use crate::cli::args::{AcceptLossArgs, MoreRecoverArgs, RecoverArgs, SalvageArgs, TruncateArgs, UndoArgs};
+use crate::cli::report::{JsonReport, Summary};
 use crate::engine::plan_undo;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::lists;
 use crate::ops::offline::prepare::Draft;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::ops::offline::stored::inspect_broker_of;
+use crate::ops::service::unattended::{await_stopped_broker, without_controllers};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::OnLoss;
 use crate::plan::salvage::choices::SalvageChoices;
 
 pub(in crate::cli) fn recover(
     context: &Context,
-    (args, donor): (&RecoverArgs, &RecoverDonorArgs),
+    (args, more): (&RecoverArgs, &MoreRecoverArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let (rest, given): (Vec<_>, Vec<_>) = args.decide.iter().cloned().partition(|(_, it)| *it == OnLoss::Ask);
     if args.like_kafka && !rest.is_empty() {
         return Err(OpError::usage("--decide rest=best cannot be combined with --like-kafka")
             .hint("Both choose for the remaining partitions. Leave out one of them."));
+    }
+    let context = &without_controllers(context);
+    if more.before_start && !await_stopped_broker(context)? {
+        if args.json {
+            JsonReport::new(out).end(&Summary::empty())?;
+        } else {
+            writeln!(out, "The broker is running, so there is nothing to recover.")?;
+        }
+        return Ok(Exit::Ok);
     }
     let mut decisions = Vec::new();
     for (partition, choice) in given {
@@ -39,7 +50,7 @@ pub(in crate::cli) fn recover(
         rest: if rest.is_empty() { Rest::Undecided } else { Rest::Best },
         like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
-        from: donor.from.clone(),
+        from: more.from.clone(),
     });
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
 }

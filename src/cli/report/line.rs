@@ -10,6 +10,7 @@ use super::live::{
     QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 use crate::check::verdict::StartVerdict;
+use crate::plan::saved_scan::SavedScanUse;
 use crate::present::health::health_headline;
 use crate::present::next_step::NextFields;
 
@@ -382,9 +383,8 @@ pub(crate) struct Advice {
     healthy: Option<bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     diagnoses: Vec<DiagnosisFields>,
-    /// The bytes that were not read, because `prescan` had checked them.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) skipped_bytes: Option<std::num::NonZeroU64>,
+    #[serde(flatten)]
+    pub(crate) saved_scan: SavedScanUse,
     #[serde(flatten)]
     next: NextFields,
 }
@@ -401,7 +401,7 @@ impl Advice {
             healthy: report.health.as_ref().map(|it| it.label == crate::check::label::Label::Healthy),
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
-            skipped_bytes: report.skipped_bytes.try_into().ok(),
+            saved_scan: report.saved_scan.clone(),
             ..Self::of(report.next_step(), Some(&report.loss))
         }
     }

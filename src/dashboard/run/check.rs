@@ -277,7 +277,7 @@ impl Dashboard {
     pub(super) fn wait_for_check(&mut self, request: &PlanRequest) -> bool {
         let world = &self.state.world;
         let is_preparing = *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
-        let has_skipped = world.logs.report().is_some_and(|it| it.skipped_bytes > 0);
+        let has_skipped = world.logs.report().is_some_and(|it| it.saved_scan.was_trusted());
         if has_skipped && self.state.view.pending == Pending::Nothing {
             self.stop_check();
             self.check.is_full = true;

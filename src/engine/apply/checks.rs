@@ -85,7 +85,7 @@ pub(in crate::engine) fn check_and_lock(
         return Ok(CheckedPlan {
             _locks: lock_targets(storage, evacuation, &all, is_resumed, owner)?,
             notes,
-            volumes: Volumes::of(std::iter::empty()),
+            volumes: Volumes::of(std::iter::empty(), None),
             sync_paths: BTreeMap::new(),
             quarantine,
             resumed: HashMap::new(),
@@ -112,11 +112,11 @@ pub(in crate::engine) fn check_and_lock(
         check_unchanged(storage, plan, dir, interrupted)?;
         logs.extend(dir.partitions.iter().map(|plan| (index, dir, plan)));
     }
-    let by_volume = Volumes::of(volumes.iter().map(Option::as_ref));
+    let by_volume = Volumes::of(volumes.iter().map(Option::as_ref), spec.threads.and_then(std::num::NonZeroUsize::new));
     let numbers: Vec<usize> = logs.iter().map(|(index, ..)| *index).collect();
     let resumed = Mutex::new(HashMap::new());
     let devices = Mutex::new(Devices::new());
-    by_volume.for_each_log(spec.threads, &numbers, |number| {
+    by_volume.for_each_log(&numbers, |number| {
         let Some((_, dir, plan)) = logs.get(number) else {
             return Ok(());
         };

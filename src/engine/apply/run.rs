@@ -33,7 +33,7 @@ use crate::engine::backup::quarantine::QuarantineDir;
 use crate::engine::diagnostics::{log_apply_end, log_apply_start, short_hash};
 use crate::engine::job::context::JobContext;
 use crate::engine::job::job_spec::{Confirmed, JobSpec};
-use crate::engine::job::volumes::threads_or_default;
+use crate::engine::job::volumes::Reads;
 use crate::engine::job::worker_pool::Work;
 use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
@@ -333,13 +333,12 @@ impl<'a> ApplyJob<'a> {
         ready: &CheckedPlan,
         work: impl Fn(&'a LogDirPlan, &mut PartitionApply<'a>, &'a PartitionPlan) -> Result<(), ApplyFailure> + Sync,
     ) -> Result<(), ApplyFailure> {
-        let threads = threads_or_default(self.spec.threads.and_then(NonZeroUsize::new));
+        let threads = self.spec.threads.and_then(NonZeroUsize::new).map_or_else(crate::disk::cores, NonZeroUsize::get);
         let per_share = (slots.len() / (threads * SHARES_PER_WORKER)).clamp(1, PARTITIONS_PER_STAGING_DIR);
         let by_dir = slots.chunk_by(|a, b| a.0 == b.0);
         let shares: Vec<_> = by_dir.flat_map(|logs| logs.chunks(per_share)).collect();
         let firsts = shares.iter().filter_map(|share| share.first());
-        let numbers: Vec<usize> = firsts.map(|(dir, _, _)| *dir).collect();
-        let pool = ready.volumes.worker_pool::<()>(&numbers);
+        let pool = ready.volumes.worker_pool::<()>(firsts.map(|(dir, _, _)| (*dir, Reads::Long)));
         let failure: Mutex<Option<ApplyFailure>> = Mutex::new(None);
         let fail = |error| {
             pool.stop();

@@ -1,29 +1,54 @@
 //! Decides the number of worker threads, and how many of them may read from each volume.
 
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::panic::resume_unwind;
+use std::sync::{Mutex, PoisonError};
 
 use super::worker_pool::{Work, WorkerPool};
-use crate::disk::Volume;
+use crate::disk::{MAX_WAITING, Volume, cores, run_workers};
 
-/// The maximum number of readers on a non-rotational device.
+/// The default number of long reads on a device that does not rotate: one for each core, within these bounds. Each holds
+/// the indexes of its segment in memory.
+const MIN_PER_DEVICE: usize = 4;
 const MAX_PER_DEVICE: usize = 8;
-/// The maximum default number of worker threads.
-const MAX_THREADS: usize = 16;
+/// The default limit on the threads of all volumes.
+const MAX_THREADS: usize = 2 * MAX_WAITING;
+
+/// How much a task reads. Each volume has a queue for either kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::engine) enum Reads {
+    /// The disk's throughput sets its time.
+    Long,
+    /// The disk's latency sets its time.
+    Small,
+}
+
+impl Reads {
+    pub(in crate::engine) fn of(bytes: u64) -> Self {
+        if bytes > 1 << 20 { Self::Long } else { Self::Small }
+    }
+}
 
 /// The volumes of the log dirs, and how many readers each may have.
 #[derive(Debug)]
 pub(in crate::engine) struct Volumes {
     /// The index of each log dir's volume.
     of_dir: Vec<usize>,
+    /// The number of long reads on each volume.
     permits: Vec<usize>,
+    /// The number of threads that the operator has chosen.
+    threads: Option<usize>,
 }
 
 impl Volumes {
     /// Groups log dirs by volume. A log dir on an unknown volume forms its own group.
-    pub(in crate::engine) fn of<'a>(dirs: impl Iterator<Item = Option<&'a Volume>>) -> Self {
+    pub(in crate::engine) fn of<'a>(
+        dirs: impl Iterator<Item = Option<&'a Volume>>,
+        threads: Option<NonZeroUsize>,
+    ) -> Self {
         let mut devices: Vec<u64> = Vec::new();
-        let mut volumes = Self { of_dir: Vec::new(), permits: Vec::new() };
+        let mut volumes = Self { of_dir: Vec::new(), permits: Vec::new(), threads: threads.map(NonZeroUsize::get) };
+        let parallel = volumes.threads.unwrap_or_else(|| cores().clamp(MIN_PER_DEVICE, MAX_PER_DEVICE));
         for (volume, unknown) in dirs.zip((0..u64::MAX).rev()) {
             let device = volume.map_or(unknown, |volume| volume.device);
             let known = devices.iter().position(|other| *other == device);
@@ -31,39 +56,54 @@ impl Volumes {
             if known.is_none() {
                 devices.push(device);
                 let is_rotational = volume.and_then(|volume| volume.rotational) == Some(true);
-                let places = if is_rotational { 1 } else { cores().min(MAX_PER_DEVICE) };
-                volumes.permits.push(places);
+                volumes.permits.push(if is_rotational { 1 } else { parallel });
             }
         }
         volumes
     }
 
-    /// Returns how many workers may read from a volume at once.
-    pub(in crate::engine) fn permits(&self, volume: usize) -> usize {
-        self.permits.get(volume).copied().unwrap_or(1)
+    /// Returns how many segments of a partition in this queue other workers may read ahead.
+    pub(in crate::engine) fn ahead(&self, queue: usize) -> usize {
+        self.permits.get(queue).filter(|readers| **readers > 1).map_or(0, |readers| 2 * readers)
     }
 
-    /// Returns a work queue of partition indexes. `dirs_of_logs` has each partition's log dir index.
-    pub(in crate::engine) fn worker_pool<S>(&self, dirs_of_logs: &[usize]) -> WorkerPool<usize, S> {
-        let mut logs: Vec<Vec<usize>> = self.permits.iter().map(|_| Vec::new()).collect();
-        for (log, dir) in dirs_of_logs.iter().enumerate() {
-            let volume = self.of_dir.get(*dir).and_then(|volume| logs.get_mut(*volume));
-            if let Some(volume) = volume {
-                volume.push(log);
+    /// Returns the work queues of the indexes of `tasks`, each of which has the index of its log dir.
+    pub(in crate::engine) fn worker_pool<S>(
+        &self,
+        tasks: impl Iterator<Item = (usize, Reads)>,
+    ) -> WorkerPool<usize, S> {
+        let small = self.permits.iter().map(|_| self.threads.unwrap_or(MAX_WAITING));
+        let mut queues: Vec<_> =
+            self.permits.iter().copied().chain(small).map(|permits| (permits, Vec::new())).collect();
+        for (number, (dir, reads)) in tasks.enumerate() {
+            let first = if reads == Reads::Small { self.permits.len() } else { 0 };
+            if let Some((_, queue)) = self.of_dir.get(dir).and_then(|volume| queues.get_mut(first + volume)) {
+                queue.push(number);
             }
         }
-        WorkerPool::new(self.permits.iter().copied().zip(logs))
+        for (permits, queue) in queues.iter_mut().skip(self.permits.len()) {
+            *permits = queue.len().min(*permits);
+        }
+        WorkerPool::new(queues)
     }
 
-    /// Calls `work` with each partition's index, in parallel. After a failure no new work starts, and the error with
-    /// the lowest index is returned.
+    /// Calls `work` on as many threads as the tasks of `pool` have use for.
+    pub(in crate::engine) fn run<S>(
+        &self,
+        pool: &WorkerPool<usize, S>,
+        work: &(dyn Fn() + Sync),
+    ) -> std::thread::Result<()> {
+        run_workers(self.threads.unwrap_or_else(cores), pool.permits().min(self.threads.unwrap_or(MAX_THREADS)), work)
+    }
+
+    /// Calls `work`, which makes only small reads, with each partition's index in parallel. After a failure no new work
+    /// starts, and the error with the lowest index is returned.
     pub(in crate::engine) fn for_each_log<E: Send>(
         &self,
-        threads: Option<usize>,
         dirs_of_logs: &[usize],
         work: impl Fn(usize) -> Result<(), E> + Sync,
     ) -> Result<(), E> {
-        let pool = self.worker_pool::<()>(dirs_of_logs);
+        let pool = self.worker_pool::<()>(dirs_of_logs.iter().map(|dir| (*dir, Reads::Small)));
         let failure: Mutex<Option<(usize, E)>> = Mutex::new(None);
         let run_worker = || {
             while let Some((task, _permit)) = pool.next() {
@@ -77,24 +117,8 @@ impl Volumes {
                 }
             }
         };
-        let threads = threads_or_default(threads.and_then(NonZeroUsize::new));
-        std::thread::scope(|scope| {
-            for _ in 0..threads.min(dirs_of_logs.len()) {
-                scope.spawn(run_worker);
-            }
-        });
+        self.run(&pool, &run_worker).unwrap_or_else(|panic| resume_unwind(panic));
         let failure = failure.into_inner().unwrap_or_else(PoisonError::into_inner);
         failure.map_or(Ok(()), |(_, error)| Err(error))
     }
-}
-
-/// Returns the number of worker threads to use.
-pub(in crate::engine) fn threads_or_default(threads: Option<NonZeroUsize>) -> usize {
-    threads.map_or_else(|| cores().min(MAX_THREADS), NonZeroUsize::get)
-}
-
-fn cores() -> usize {
-    // Cached, because each query reads the cgroup files.
-    static CORES: OnceLock<usize> = OnceLock::new();
-    *CORES.get_or_init(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get))
 }

@@ -1,6 +1,6 @@
 //! Distributes partitions and segment scans over worker threads.
 //!
-//! Each volume has a fixed number of permits, so that a spinning disk has only one reader. One worker drives a
+//! Each queue has a fixed number of permits, so that a spinning disk has only one long read. One worker drives a
 //! partition from start to end, and queues the segments that it will need next for idle workers to scan.
 
 use std::collections::VecDeque;
@@ -63,6 +63,11 @@ impl<L, S> WorkerPool<L, S> {
             state: Mutex::new(PoolState { volumes, drivers: 0, waiting: 0, stopped: false }),
             changed: Condvar::new(),
         }
+    }
+
+    /// Returns how many workers the queued partitions can keep busy.
+    pub(in crate::engine) fn permits(&self) -> usize {
+        self.lock().volumes.iter().filter(|queue| !queue.logs.is_empty()).map(|queue| queue.permits).sum()
     }
 
     /// Waits for a task. Returns `None` once all work is done or [`Self::stop`] was called.

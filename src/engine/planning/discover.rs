@@ -7,11 +7,12 @@ use super::log_target::LogTarget;
 use super::plan_spec::{BrokerActivity, PlanSpec};
 use crate::disk::SubDir;
 use crate::engine::AcknowledgedCut;
+use crate::engine::job::volumes::Reads;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::plan::preflight::duplicates;
-use crate::plan::{PartitionPlan, RecoveryInputs, Verdict};
+use crate::plan::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
 
 /// The result of reading a log dir's top-level files.
 #[derive(Debug)]
@@ -99,6 +100,7 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         is_gapless,
         dirty_from: (!is_gapless).then(|| cleaned.unwrap_or_default()),
         protects_acknowledged: spec.salvage.acknowledged != AcknowledgedCut::Trim,
+        has_named_repair: on_loss != OnLoss::Ask || spec.salvage.from.is_some(),
         proof: spec.salvage.proof_of(&inputs.topic_partition),
         accepted_end: facts.accepted_end(&sub_dir.name),
         is_tiered: is_tiered && !inputs.config.compact,
@@ -115,6 +117,7 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         broker_user: facts.broker_user.clone(),
         is_denied: false,
         scan_estimate: 0,
+        reads: Reads::Small,
     }
 }
 

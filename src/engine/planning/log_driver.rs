@@ -11,8 +11,9 @@ use super::scan_cache::{PartitionCache, ScanKey};
 use crate::disk::WindowBuffer;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
+use crate::engine::read::segment_file::SegmentFile;
 use crate::engine::{EngineError, JobEvent};
-use crate::log::{Finding, FindingCode, OffsetIndexSearch, Replayed, ScanStop, SegmentScan, Severity};
+use crate::log::{Finding, FindingCode, OffsetIndexSearch, Replayed, ScanStop, SegmentScan, Severity, may_correct};
 use crate::plan::recovery::{Need, Recovery, ReplayRequest, ScanRequest};
 use crate::plan::salvage::{Part, Salvage};
 use crate::plan::{PartitionPlan, Verdict};
@@ -198,6 +199,31 @@ impl LogDriver<'_> {
         Ok(scan)
     }
 
+    /// Checks whether a segment ends in acknowledged records that neither a correction nor a running replica restores.
+    fn has_lost_tail(
+        &self,
+        source: Source<'_>,
+        request: &ScanRequest,
+        scan: &SegmentScan,
+    ) -> Result<bool, ReadFailure> {
+        let (target, end) = (self.target, scan.next_offset);
+        let mut other_ends = target.inputs.replicas.iter().flat_map(|it| &it.ends);
+        let is_open = target.protects_acknowledged
+            && !target.has_named_repair
+            && Some(end) < target.inputs.high_watermark
+            && other_ends.all(|(_, other)| *other <= end);
+        let has_no_batch = scan.tail.as_ref().is_some_and(|it| !it.all_zero && !it.may_hold_good_batches());
+        let follows_legacy = scan.batches > 0 && scan.producer_end != Some(end);
+        if !is_open || !has_no_batch || follows_legacy || request.log.start > 0 || self.reader.is_live {
+            return Ok(false);
+        }
+        let path = source.dir.join(&request.log.file);
+        let mut file = SegmentFile::open(self.reader.storage, &path, request.log.len)?.strict();
+        let is_lost = !may_correct(&mut file, scan.valid_up_to.0..request.log.len);
+        file.check()?;
+        Ok(is_lost)
+    }
+
     fn emit_segment(&self, scan: &SegmentScan) {
         // An intact segment is not logged, because a broker can have a million of them.
         if scan.stop != ScanStop::EndOfFile {
@@ -251,6 +277,9 @@ impl LogDriver<'_> {
                     self.emit_segment(&scan);
                     if let Some(request) = requests.first() {
                         damage.add(target, request, &scan, ReadFor::Recovery);
+                        if self.has_lost_tail(source, request, &scan)? {
+                            recovery.supply_lost_tail(&request.log.file);
+                        }
                     }
                     recovery.supply_scan(scan);
                 }

@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 
 use crate::disk::{EntryKind, FileStat, Listed, Storage};
+use crate::engine::job::volumes::Reads;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::{is_compaction_gap, leftovers};
 use crate::engine::read::file_stamp::stamp;
 use crate::engine::read::segment_file::read_epochs;
 use crate::engine::read::startup_facts::access;
+use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::log::SegmentContext;
@@ -65,6 +67,8 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) is_tiered: bool,
     /// Whether cutting acknowledged records needs a decision, even if none of them is valid.
     pub(in crate::engine) protects_acknowledged: bool,
+    /// Whether the operator has named a repair or a donor for it.
+    pub(in crate::engine) has_named_repair: bool,
     pub(in crate::engine) proof: Option<CopyProof>,
     /// The log end offset below the high watermark that an operator has accepted.
     pub(in crate::engine) accepted_end: Option<Offset>,
@@ -74,6 +78,7 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) is_denied: bool,
     /// The bytes of segments that startup would scan, estimated from names and sizes.
     pub(in crate::engine) scan_estimate: u64,
+    pub(in crate::engine) reads: Reads,
 }
 
 impl LogTarget {
@@ -168,7 +173,7 @@ impl LogTarget {
             self.entries.push(DirEntry { kind: plan_kind(entry.stat.kind), stamp });
         }
         self.segments = self.find_segments();
-        self.scan_estimate = self.estimate();
+        self.scan_estimate = self.scanned_at_startup().map(|(_, len)| len).sum();
     }
 
     /// Gives up the listing, so that it is not in memory twice. The plan takes it in place of its own copy: freeing the
@@ -203,19 +208,26 @@ impl LogTarget {
         self.segments.iter().map(|(_, len)| len).sum()
     }
 
-    fn estimate(&self) -> u64 {
-        if matches!(self.parsed, DirName::Delete(_)) {
-            return 0;
-        }
-        let segments = &self.segments;
+    fn scanned_at_startup(&self) -> impl Iterator<Item = &(Offset, u64)> {
+        let segments = if matches!(self.parsed, DirName::Delete(_)) { &[] } else { self.segments.as_slice() };
         let point = self.inputs.recovery_point_or_zero();
         let first = segments.iter().rfind(|(base, _)| *base <= point);
         let first = first.map_or(Offset(i64::MIN), |(base, _)| *base);
         segments
             .iter()
-            .filter(|(base, _)| *base >= first && !self.inputs.is_clean() || !self.has(*base, FileKind::Index))
-            .map(|(_, len)| len)
-            .sum()
+            .filter(move |(base, _)| *base >= first && !self.inputs.is_clean() || !self.has(*base, FileKind::Index))
+    }
+
+    /// Estimates how much its recovery reads. Of the batches that `prescan` has checked, that is only the indexes.
+    pub(super) fn startup_reads(&self, scans: Option<&ScanStore>) -> Reads {
+        const BYTES_PER_INDEX_BYTE: u64 = 400;
+        let Some(scans) = scans.filter(|_| Reads::of(self.scan_estimate) == Reads::Long) else {
+            return Reads::of(self.scan_estimate);
+        };
+        let paths =
+            self.scanned_at_startup().map(|(base, _)| self.path().join(segment_file_name(*base, FileKind::Log)));
+        let covered: u64 = paths.map(|path| scans.covered_bytes(&path)).sum();
+        Reads::of(self.scan_estimate.saturating_sub(covered) + covered / BYTES_PER_INDEX_BYTE)
     }
 
     /// Returns a plan without steps.

@@ -104,9 +104,9 @@ fn lists_aborts(reader: &LogReader<'_>, target: &LogTarget, scan: &SegmentScan) 
     let entries = txn_index::decode(&bytes);
     scan.signs.aborts.as_ref().is_some_and(|aborts| {
         aborts.len() == bytes.len() / txn_index::ENTRY_LEN
-            && entries.zip(aborts).all(|(entry, &(id, first, last))| {
-                (entry.producer_id, entry.last_offset) == (id, last)
-                    && (Some(entry.first_offset) == first || entry.first_offset < scan.base_offset)
+            && entries.zip(aborts).all(|(entry, abort)| {
+                (entry.producer_id, entry.last_offset) == (abort.producer_id, abort.offset)
+                    && (Some(entry.first_offset) == abort.first || entry.first_offset < scan.base_offset)
             })
     })
 }

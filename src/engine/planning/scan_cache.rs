@@ -83,7 +83,7 @@ impl PartitionCache {
         };
         let bytes = in_memory(&scan.offset_index)
             + in_memory(&scan.time_index)
-            + size_of_val(scan.producers.as_deref().unwrap_or_default())
+            + scan.producer_bytes()
             + size_of_val(scan.epochs.as_slice());
         self.scans.insert(scan.base_offset, key, scan, bytes);
     }

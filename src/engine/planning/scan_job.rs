@@ -1,5 +1,6 @@
 //! Scans log dirs in parallel and builds their recovery or truncation plan.
 
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
@@ -19,11 +20,11 @@ use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use super::reuse::Reusable;
 use super::salvage::expected_bytes;
 use super::scan_cache::lock;
-use crate::disk::{ReadRateLimiter, Storage, WindowBuffer, become_idle_reader};
+use crate::disk::{ReadRateLimiter, Storage, WindowBuffer, become_idle_reader, cores};
 use crate::engine::diagnostics::{log_planning_end, log_planning_start};
 use crate::engine::job::context::JobContext;
-use crate::engine::job::volumes::{Volumes, threads_or_default};
-use crate::engine::job::worker_pool::Work;
+use crate::engine::job::volumes::{Reads, Volumes};
+use crate::engine::job::worker_pool::{Work, WorkerPool};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::log_reader::LogReader;
 use crate::engine::store::contents::Contents;
@@ -58,10 +59,16 @@ impl ScanJob<'_> {
         self.context.enter(Phase::Listing);
         let dirs = self.read_dirs()?;
         let Discovered { mut targets, settled } = discover_partitions(self.spec, &dirs);
-        let volumes = Volumes::of(dirs.iter().map(|dir| match dir {
-            DirReading::Facts(facts) => facts.volume.as_ref(),
-            DirReading::Failed(_) => None,
-        }));
+        // The rate limit, and not the disk, is what a scan of a running broker waits for.
+        let is_limited = self.is_live() && self.spec.reading != Reading::Structure;
+        let threads = self.spec.threads.or(NonZeroUsize::new(cores()).filter(|_| is_limited));
+        let volumes = Volumes::of(
+            dirs.iter().map(|dir| match dir {
+                DirReading::Facts(facts) => facts.volume.as_ref(),
+                DirReading::Failed(_) => None,
+            }),
+            threads,
+        );
         let earlier = self.sources.earlier.as_ref();
         let reusable = earlier.map(|earlier| Reusable::new(earlier, self.spec, &dirs));
         let reusable = reusable.unwrap_or_default();
@@ -159,9 +166,8 @@ impl ScanJob<'_> {
     ) -> Result<Vec<Option<String>>, EngineError> {
         let slots: Vec<Mutex<(&mut LogTarget, Option<String>)>> =
             targets.iter_mut().map(|target| Mutex::new((target, None))).collect();
-        let numbers: Vec<usize> = slots.iter().map(|slot| lock(slot).0.dir_index).collect();
-        let pool = volumes.worker_pool::<()>(&numbers);
-        self.with_workers(|_| {
+        let pool = volumes.worker_pool::<()>(slots.iter().map(|slot| (lock(slot).0.dir_index, Reads::Small)));
+        self.with_workers(volumes, &pool, |_| {
             while let Some((work, _permit)) = pool.next() {
                 if self.context.is_cancelled() {
                     pool.stop();
@@ -179,6 +185,7 @@ impl ScanJob<'_> {
                             let user = slot.0.broker_user.as_ref();
                             let dir = user.and_then(|_| self.storage.stat(&path).ok());
                             slot.0.take_listing(dir.as_ref(), listed);
+                            slot.0.reads = self.expected_reads(slot.0);
                         }
                         Err(error) if self.is_live() && has_left(slot.0, &error) => {
                             slot.0.has_left = true;
@@ -237,15 +244,14 @@ impl ScanJob<'_> {
             scans: self.sources.stored.as_deref(),
             is_live: self.is_live(),
         };
-        let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();
-        let pool: PlanPool = volumes.worker_pool(&numbers);
+        let pool: PlanPool = volumes.worker_pool(targets.iter().map(|target| (target.dir_index, target.reads)));
         let state_dir = self.spec.damage_state_dir.as_deref();
         // A pass over names and sizes finds no new damage, so it records nothing.
         let writes = self.spec.records_damage && self.spec.reading != Reading::Structure;
         let store = state_dir.map(|dir| DamageStore::open(dir, writes));
         let planned = Mutex::new(vec![Vec::new(); self.spec.log_dirs.len()]);
         let targets: Vec<_> = targets.iter_mut().map(Mutex::new).collect();
-        self.with_workers(|buffer| {
+        self.with_workers(volumes, &pool, |buffer| {
             while let Some((work, permit)) = pool.next() {
                 match work {
                     // Run the scan even after cancellation: it ends immediately, and its driver may be waiting for it.
@@ -268,7 +274,7 @@ impl ScanJob<'_> {
                                 reader: &reader,
                                 pool: &pool,
                                 volume: permit.volume(),
-                                ahead: self.ahead(volumes, permit.volume()),
+                                ahead: volumes.ahead(permit.volume()),
                                 cache: &self.sources.cache,
                                 store: store.as_ref(),
                             };
@@ -337,35 +343,30 @@ impl ScanJob<'_> {
         matches!(self.spec.beside, BrokerActivity::LiveBroker { .. })
     }
 
-    /// Returns how many segments of a partition are read ahead on a volume.
-    fn ahead(&self, volumes: &Volumes, volume: usize) -> usize {
-        match self.threads().min(volumes.permits(volume)) {
-            0 | 1 => 0,
-            readers => 2 * readers,
+    /// Estimates from its listing how much the plan of a partition reads.
+    fn expected_reads(&self, target: &LogTarget) -> Reads {
+        let may_read_all = target.has_named_repair || target.inputs.truncation.is_some();
+        match (self.spec.reading, &self.sources.stored) {
+            (Reading::Structure, _) => Reads::Small,
+            (Reading::AsBoot, stored) if !may_read_all => target.startup_reads(stored.as_deref()),
+            _ => Reads::of(target.log_bytes()),
         }
     }
 
-    fn threads(&self) -> usize {
-        threads_or_default(self.spec.threads)
-    }
-
     /// Runs `work` on every worker thread and waits for all.
-    fn with_workers(&self, work: impl Fn(&mut WindowBuffer) + Sync) -> Result<(), EngineError> {
-        std::thread::scope(|scope| {
-            let workers: Vec<_> = (0..self.threads())
-                .map(|_| {
-                    scope.spawn(|| {
-                        if self.is_live() {
-                            become_idle_reader();
-                        }
-                        work(&mut WindowBuffer::default());
-                    })
-                })
-                .collect();
-            workers.into_iter().try_for_each(|worker| {
-                worker.join().map_err(|panic| EngineError::WorkerDied { cause: panic_text(panic.as_ref()) })
-            })
-        })
+    fn with_workers<S>(
+        &self,
+        volumes: &Volumes,
+        pool: &WorkerPool<usize, S>,
+        work: impl Fn(&mut WindowBuffer) + Sync,
+    ) -> Result<(), EngineError> {
+        let run = || {
+            if self.is_live() {
+                become_idle_reader();
+            }
+            work(&mut WindowBuffer::default());
+        };
+        volumes.run(pool, &run).map_err(|panic| EngineError::WorkerDied { cause: panic_text(panic.as_ref()) })
     }
 }
 

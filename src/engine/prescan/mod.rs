@@ -20,8 +20,6 @@ use crate::terms::Offset;
 /// A long pass saves its work whenever this much of it is in memory, or after this time.
 const MAX_PENDING_BYTES: u64 = 16 << 20;
 const MAX_PENDING_TIME: Duration = Duration::from_mins(1);
-/// The scans of unreadable files are kept for this time, because the failure may be temporary.
-const KEEP_UNREADABLE: Duration = Duration::from_mins(30);
 
 /// The reason why a pass left out a log dir, or a part of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -78,6 +76,13 @@ impl PassDir {
         match DirFacts::read(&RealStorage, path) {
             Err(error) => dir.failure = Some(PassFailure::Unreadable(error.message())),
             Ok(DirFacts { unreadable: Some(cause), .. }) => dir.failure = Some(PassFailure::Unreadable(cause)),
+            Ok(facts)
+                if !facts.listing.has_meta_properties()
+                    && facts.listing.sub_dirs().all(|it| it.parsed.partition().is_none()) =>
+            {
+                let cause = "it has no meta.properties and no partition, so its volume may not be mounted";
+                dir.failure = Some(PassFailure::Unreadable(cause.to_owned()));
+            }
             Ok(facts) => {
                 for it in facts.listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata()) {
                     if let DirName::Normal(partition) | DirName::Future(partition) = it.parsed {
@@ -104,8 +109,6 @@ pub(crate) struct Prescanner {
     state_dir: PathBuf,
     scans: SavedScans,
     volumes: SyncedVolumes,
-    /// When the scans of flushed and missing segments were last deleted.
-    pruned_at: Instant,
     /// Limits the reads that miss the page cache, and carries the request to stop.
     rate_limit: ReadRateLimiter,
     /// Checks whether the kernel has reported errors on the disk of a directory.
@@ -124,7 +127,7 @@ impl Prescanner {
             state_dir: state_dir.to_owned(),
             scans: SavedScans::create(state_dir, log_dirs)?,
             volumes: SyncedVolumes::new(state_dir),
-            pruned_at: Instant::now(),
+
             rate_limit,
             has_disk_errors,
         })
@@ -134,6 +137,8 @@ impl Prescanner {
     pub(crate) fn pass(&mut self, mut dirs: Vec<PassDir>, configs: &TopicConfigs) -> Option<PassOutcome> {
         let mut outcome = PassOutcome::default();
         let mut saved_at = Instant::now();
+        // A start script may have formatted the mount point while its volume was missing.
+        let mut unread: Vec<_> = dirs.iter().filter(|it| it.partitions.is_empty()).map(|it| it.path.clone()).collect();
         for index in 0..dirs.len() {
             for partition in self.begin(dirs.get_mut(index)?) {
                 let dir = dirs.get_mut(index)?;
@@ -150,6 +155,7 @@ impl Prescanner {
                         outcome.scanned_bytes += bytes;
                     }
                     Err(error) => {
+                        unread.push(dir.path.join(&partition.dir_name));
                         dir.failure.get_or_insert_with(|| PassFailure::Unreadable(error.message()));
                     }
                 }
@@ -163,13 +169,8 @@ impl Prescanner {
         if self.rate_limit.is_stopped() {
             return None;
         }
-        let is_unreadable =
-            |dir: &PassDir| matches!(dir.failure, Some(PassFailure::Unreadable(_) | PassFailure::StateUntrusted(_)));
-        let prunes = !dirs.iter().any(is_unreadable) || self.pruned_at.elapsed() > KEEP_UNREADABLE;
-        self.scans.end_pass(prunes);
-        if prunes {
-            self.pruned_at = Instant::now();
-        }
+        unread.extend(dirs.iter().filter(|it| it.device.is_none()).map(|it| it.path.clone()));
+        self.scans.end_pass(&unread);
         let unscanned = dirs.iter().map(|dir| {
             matches!(dir.failure, None | Some(PassFailure::StateFull | PassFailure::StateUnwritable(_)))
                 .then(|| self.scans.unscanned_bytes(&dir.path))

@@ -77,7 +77,7 @@ impl LogReader<'_> {
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
-        let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
+        let mut scanner = SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits);
         let writer = self.scans.and_then(|it| it.resume(source.dir, request, &mut scanner));
         source.counter.fetch_add(scanner.position().0, Ordering::Relaxed);
         let scan = self.run_scanner(source, &request.log, scanner, writer, buffer)?;
@@ -91,7 +91,7 @@ impl LogReader<'_> {
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<Option<SegmentScan>, ReadFailure> {
-        let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
+        let mut scanner = SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits);
         let writer = self.scans.and_then(|it| it.resume(source.dir, request, &mut scanner));
         writer.map(|it| self.run_scanner(source, &request.log, scanner, Some(it), buffer)).transpose()
     }
@@ -126,7 +126,7 @@ impl LogReader<'_> {
         let mut scan = self.scan_and_check_index(source, request, buffer)?;
         scan.offset_index = RebuiltIndex::Bytes(Vec::new());
         scan.time_index = RebuiltIndex::Bytes(Vec::new());
-        scan.keep_only_aborts();
+        scan.producers = None;
         Ok(scan)
     }
 
@@ -137,7 +137,7 @@ impl LogReader<'_> {
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
-        let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
+        let mut scanner = SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits);
         let index = segment_file_name(request.base_offset, FileKind::Index);
         // An unreadable or malformed index is reported by the separate index check.
         if let Ok(bytes) = read_whole(self.storage, &source.dir.join(index), limits::INDEX.bytes()) {
@@ -169,7 +169,7 @@ impl LogReader<'_> {
         let is_whole = scanner.position().0 == 0;
         let fed = self.feed(source, log, &mut scanner, buffer, before_read);
         if let (Some(writer), Ok(()) | Err(ReadFailure::Cancelled)) = (&mut writer, &fed) {
-            writer.save(&scanner);
+            writer.save(&mut scanner);
         }
         fed?;
         let scan = scanner.finish();

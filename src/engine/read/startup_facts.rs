@@ -4,14 +4,17 @@
 //! size.
 
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::dir_facts::read_whole;
-use crate::disk::{EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state};
+use crate::disk::{
+    EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state, map_while_waiting,
+};
 use crate::engine::Reading;
 use crate::engine::planning::log_target::plan_kind;
+use crate::engine::planning::scan_cache::lock;
 use crate::engine::segments::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
-use crate::engine::store::parallel::parallel_map;
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK, LOG_START_CHECKPOINT,
     META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE, RECOVERY_POINT_CHECKPOINT, segment_file_name,
@@ -175,6 +178,7 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         facts.entries.push(facts_of_it);
     }
     read.logs.fetch_add(logs.len() as u64, Ordering::Relaxed);
+    let long_reads = Volume::of(path).is_ok_and(|it| it.rotational == Some(true)).then(|| Mutex::new(()));
     let read_log = |(entry, parsed): &(&Listed, DirName)| {
         if read.is_stopped() {
             return None;
@@ -182,7 +186,11 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         let point = parsed.partition().and_then(|it| points.get(it));
         let point = point.unwrap_or(Offset::ZERO);
         let gaps = Gaps::of(reader, parsed, cleaned.as_ref());
-        let log = read_partition(reader, path, entry, parsed.clone(), point, gaps);
+        let mut log = read_partition(reader, path, entry, parsed.clone(), point, gaps);
+        if reader.reading != Reading::Structure && log.unreadable.is_none() && needs_log_epochs(&log.epochs) {
+            let _turn = long_reads.as_ref().map(lock);
+            log.epochs_in_log = epochs_in_log(storage, &path.join(&entry.name), &log);
+        }
         read.logs_done.fetch_add(1, Ordering::Relaxed);
         // A running broker renames the directory of a partition that it moves or deletes.
         let has_left = || match storage.stat(&path.join(&entry.name)) {
@@ -191,11 +199,7 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         };
         (is_still || log.metadata != SmallFile::Missing || !has_left()).then_some(log)
     };
-    facts.partitions = if Volume::of(path).is_ok_and(|it| it.rotational == Some(true)) {
-        logs.iter().filter_map(read_log).collect()
-    } else {
-        parallel_map(&logs, read_log).into_iter().flatten().collect()
-    };
+    facts.partitions = map_while_waiting(&logs, read_log).into_iter().flatten().collect();
     if let Some(log) = facts.partitions.iter().find(|log| log.is_metadata_log()) {
         facts.quorum_state = small(storage, &path.join(&log.dir_name).join(QUORUM_STATE), limits::SMALL_FILE.bytes());
     }
@@ -286,9 +290,6 @@ fn read_partition(
     };
     (facts.metadata, facts.epochs) =
         (read(PARTITION_METADATA, limits::SMALL_FILE), read(LEADER_EPOCH_CHECKPOINT, limits::LEADER_EPOCHS));
-    if reads_batches && needs_log_epochs(&facts.epochs) {
-        facts.epochs_in_log = epochs_in_log(storage, &path, &facts);
-    }
     facts
 }
 

@@ -36,7 +36,7 @@ pub struct RetentionSpec {
     pub is_sole_in_sync: PartitionPredicate,
     /// Checks whether a partition is compacted.
     pub is_compacted: PartitionPredicate,
-    /// The number of worker threads; `None` for min(cores, 16).
+    /// The number of worker threads; `None` adapts it to the cores and the disks.
     pub threads: Option<NonZeroUsize>,
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn read_retention_with_times<'a>(
             }
         }
     }
-    let volumes = Volumes::of(dirs.iter().map(|facts| facts.volume.as_ref()));
+    let volumes = Volumes::of(dirs.iter().map(|facts| facts.volume.as_ref()), spec.threads);
     let mut targets = Vec::new();
     for (index, facts) in dirs.iter().enumerate() {
         targets.extend(targets_of(spec, index, facts));
@@ -159,7 +159,7 @@ pub(crate) fn read_retention_with_times<'a>(
         done.lock().unwrap_or_else(PoisonError::into_inner).push((number, result));
         Ok(())
     };
-    volumes.for_each_log(spec.threads.map(NonZeroUsize::get), &numbers, read)?;
+    volumes.for_each_log(&numbers, read)?;
     let mut done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
     done.order_by_key(|(number, _)| *number);
     for (number, result) in done {

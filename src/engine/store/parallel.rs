@@ -2,7 +2,7 @@
 
 use std::panic::resume_unwind;
 
-use crate::engine::job::volumes::threads_or_default;
+use crate::disk::cores;
 
 /// The number of partitions that are written, read and hashed as one chunk. Changing it changes every plan's hash.
 pub(super) const LOGS_PER_PIECE: usize = 128;
@@ -10,7 +10,7 @@ pub(super) const LOGS_PER_PIECE: usize = 128;
 /// Applies `work` to each piece in parallel and returns the results in order.
 pub(in crate::engine) fn parallel_map<T: Sync, R: Send>(pieces: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let run_worker = |share: &[T]| share.iter().map(&work).collect::<Vec<R>>();
-    let mut shares = pieces.chunks(pieces.len().div_ceil(threads_or_default(None)).max(1));
+    let mut shares = pieces.chunks(pieces.len().div_ceil(cores()).max(1));
     let own = shares.next().unwrap_or_default();
     std::thread::scope(|scope| {
         let others: Vec<_> = shares.map(|share| scope.spawn(move || run_worker(share))).collect();

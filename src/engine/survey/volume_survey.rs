@@ -93,9 +93,9 @@ pub fn survey(
     let cleaned: Vec<Option<BTreeSet<TopicPartition>>> =
         dirs.iter().map(|dir| may_read.then(|| compacted(storage, dir)).flatten()).collect();
     let on: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
-    let volumes = Volumes::of(on.iter().map(Option::as_ref));
+    let volumes = Volumes::of(on.iter().map(Option::as_ref), None);
     let of_logs: Vec<usize> = logs.iter().map(|(dir, _)| *dir).collect();
-    let stopped = volumes.for_each_log(None, &of_logs, |number| {
+    let stopped = volumes.for_each_log(&of_logs, |number| {
         if stop.load(Ordering::Relaxed) {
             return Err(());
         }

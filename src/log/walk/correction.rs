@@ -90,6 +90,27 @@ pub(crate) fn correct(
     has_valid_records(&header, &bytes).then_some(Corrected { header, bytes, corrections })
 }
 
+/// Checks whether [`correct`] may restore a batch of `range`, in which none is valid. It reads nothing before the range.
+pub(crate) fn may_correct(source: &mut impl SegmentSource, range: Range<u64>) -> bool {
+    let mut position = range.start;
+    while let Some(header) = header_at(source, position) {
+        let batch = position..range.end.min(position + limits::CORRECTED_BATCH.bytes());
+        // The search for valid batches does not find the messages that can follow one of an old format.
+        let may_be_legacy = matches!(header.magic, 0 | 1) && header.batch_length > 0 && header.crc != 0;
+        if may_be_legacy
+            || checked_size(source, &header, batch.clone()).is_some()
+            || flipped_bit(source, &header, batch).is_some()
+        {
+            return true;
+        }
+        if !fits(&header, position, range.end) {
+            break;
+        }
+        position += header.size();
+    }
+    false
+}
+
 /// Returns the size at which the stored checksum fits: the stored size, one that differs in a bit, or all of `range`.
 pub(super) fn checked_size(source: &mut impl SegmentSource, header: &BatchHeader, range: Range<u64>) -> Option<u64> {
     let with_length = |batch_length| {

@@ -21,7 +21,7 @@ mod witnesses;
 use std::ops::Range;
 
 pub(crate) use context::SegmentContext;
-pub(crate) use correction::{Corrected, Correction, correct};
+pub(crate) use correction::{Corrected, Correction, correct, may_correct};
 use foldhash::HashMap;
 pub(crate) use range::{DamagedRange, Defect, Doubt, Found};
 pub(crate) use source::{SegmentSource, header_at, valid_at};

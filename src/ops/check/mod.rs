@@ -130,7 +130,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     let mut spec = host.spec(context);
     spec.reading = reading;
     let plan = Arc::new(observer.scan(host.start_check(context, spec)?)?.plan);
-    facts.skipped_bytes = host.stored_scan().skipped_bytes;
+    facts.saved_scan = host.saved_scan_use();
     let starting = starting_process(host).ok().map(|_| startup::check_startup(host, &checked.by_rules, None));
     let is_forbidden = starting.iter().any(|it| !it.hazards.is_empty());
     checked.probe = probe_startup(host, &plan, is_forbidden);
@@ -177,6 +177,11 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     facts.stage = Stage::Complete;
     checked.judge(&facts, sample.as_ref());
     let proposal = checked.choose_step(host, is_scan.then_some(plan), observer);
+    // The trial plans of the step can have read more.
+    if host.saved_scan_use() != facts.saved_scan {
+        facts.saved_scan = host.saved_scan_use();
+        checked.judge(&facts, sample.as_ref());
+    }
     Ok(checked.with_step(proposal))
 }
 

@@ -32,6 +32,7 @@ use crate::plan::cleanup::Choices;
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
 use crate::plan::salvage::choices::SalvageChoices;
+use crate::plan::saved_scan::UnusedReason;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::cleanup::request::CleanupRequest;
@@ -350,16 +351,14 @@ impl Planner<'_> {
         {
             // Kafka would read every unflushed byte.
             if usage == PlanUse::Apply && (spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker) {
-                store.ignore_saved();
+                store.ignore_saved(UnusedReason::Requested);
+            }
+            if usage == PlanUse::Apply {
+                store.ledger.clone_from(&self.host.plan_ledger);
             }
             sources.stored = Some(store.into());
         }
-        let stored = sources.stored.clone().filter(|_| usage == PlanUse::Apply);
-        let made = self.observer.follow(start_plan_from(spec, sources)?)?;
-        if let Some(store) = stored {
-            self.host.on_planned_with(&store);
-        }
-        Ok(made)
+        self.observer.follow(start_plan_from(spec, sources)?)
     }
 }
 

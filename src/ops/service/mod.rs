@@ -2,6 +2,7 @@
 
 pub(crate) mod control;
 pub(crate) mod removal;
+pub(crate) mod unattended;
 
 use crate::host::Host;
 use crate::host::launch::BrokerService;

@@ -39,8 +39,8 @@ impl From<NotAFile> for Interrupt {
 pub(super) struct Facts {
     files: HashMap<String, Option<Vec<u8>>>,
     scans: HashMap<Offset, SegmentScan>,
-    /// The number of producer events in the scans that were put aside.
-    kept_events: usize,
+    /// The memory of the producer events in the scans that were put aside.
+    kept_bytes: usize,
     replays: HashMap<ReplayRequest, Replayed>,
     lookups: HashMap<LookupRequest, Position>,
     walks: HashMap<WalkRequest, Walked>,
@@ -134,10 +134,12 @@ impl Facts {
 
     /// Limits the memory of a scan that is kept for a later phase. That phase replays the events that were dropped.
     pub(super) fn put_aside(&mut self, base_offset: Offset) {
-        const MAX_KEPT_EVENTS: usize = 100_000;
+        const MAX_KEPT_BYTES: usize = 5 << 20;
         if let Some(scan) = self.scans.get_mut(&base_offset) {
-            scan.producers.take_if(|it| self.kept_events + it.len() > MAX_KEPT_EVENTS);
-            self.kept_events += scan.producers.as_ref().map_or(0, Vec::len);
+            if self.kept_bytes + scan.producer_bytes() > MAX_KEPT_BYTES {
+                (scan.producers, scan.signs.aborts) = (None, None);
+            }
+            self.kept_bytes += scan.producer_bytes();
         }
     }
 

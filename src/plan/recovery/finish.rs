@@ -210,7 +210,9 @@ impl Recovery {
             // Zeros hold nothing that a decision could keep.
             let cuts = state.findings.iter();
             let cuts = cuts.filter(|it| it.code != FindingCode::ZeroTail);
-            let bytes = cuts.map(|it| it.lost_bytes).sum();
+            let bytes = cuts.clone().map(|it| it.lost_bytes).sum();
+            let is_lost = |cut: &Finding| cut.file.as_ref().is_some_and(|it| self.lost_tails.contains(it));
+            let has_choice = cuts.filter(|it| it.lost_bytes > 0).any(|it| !is_lost(it));
             let proof = self.proof.filter(|it| match bytes {
                 0 => it.refills(log_end, high_watermark),
                 _ => it.covers(high_watermark),
@@ -219,7 +221,7 @@ impl Recovery {
                 let refetched = findings::refetched_from(proof.leader, log_end, high_watermark);
                 return state.findings.push(refetched);
             }
-            if self.protects_acknowledged && is_settled && bytes > 0 {
+            if self.protects_acknowledged && is_settled && has_choice {
                 state.loss.add(LossReason::BatchesBehindCut, bytes, Some(0));
             }
             let short = findings::end_below_high_watermark(log_end, high_watermark);

@@ -46,6 +46,8 @@ pub struct Recovery {
     is_delete: bool,
     is_tiered: bool,
     protects_acknowledged: bool,
+    /// The segments whose invalid end no repair can restore.
+    lost_tails: Vec<String>,
     proof: Option<CopyProof>,
     /// How many later scans come with each request.
     scans_ahead: usize,
@@ -70,6 +72,7 @@ impl Recovery {
             is_delete: matches!(DirName::parse(&dir_name), DirName::Delete(_)),
             is_tiered: false,
             protects_acknowledged: false,
+            lost_tails: Vec::new(),
             proof: None,
             scans_ahead: recover::SCANS_AHEAD,
             state: State::new(VirtualDir::new(&listing)),
@@ -208,6 +211,11 @@ impl Recovery {
         if !self.pending.is_empty() {
             self.facts.put_aside(base);
         }
+    }
+
+    /// Notes that every repair loses the invalid end of this segment, so that its cut needs no decision.
+    pub(crate) fn supply_lost_tail(&mut self, file: &str) {
+        self.lost_tails.push(file.to_owned());
     }
 
     /// Answers [`Need::Replay`].

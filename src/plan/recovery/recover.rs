@@ -176,6 +176,12 @@ impl Recovery {
             };
             &self.facts.replay(request)?.events
         };
+        if let Some(end) = scan.producer_end {
+            producers.set_end(end);
+        }
+        if let Some(aborts) = scan.summarized_aborts() {
+            return producers.state.apply_summary(events, aborts).map_err(|cause| refused(format!("{file}: {cause}")));
+        }
         let mut aborted: Vec<AbortedTxn> = Vec::new();
         for event in events {
             producers.state.apply(event, &mut aborted).map_err(|cause| refused(format!("{file}: {cause}")))?;
@@ -185,9 +191,7 @@ impl Recovery {
                 return Err(refused(format!("{file}: the end offsets of aborted transactions go backward")));
             }
         }
-        if let Some(end) = scan.producer_end {
-            producers.set_end(end);
-        }
+
         Ok(aborted)
     }
 

@@ -246,6 +246,7 @@ impl<'a> PlanRun<'a> {
         let mut progress = ScanProgress(|_| Ok(()));
         let mut advisor = Advisor::new(self.context, shown.host, scan, &mut progress);
         let next = advisor.repair(base).map_or(NextStep::NOTHING, |it| it.shown);
+        self.print_skipped(&shown.host.plan_ledger.measured())?;
         // The text of a plan that is only shown has opened with the warning.
         let repeats_warning = self.json || self.answers.apply;
         let can_apply_rest = !is_applied && has_work(shown.plan);
@@ -362,7 +363,7 @@ impl<'a> PlanRun<'a> {
     fn end(&mut self, shown: Shown<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
         summary.advice = Advice::of(next, Some(shown.loss));
-        summary.advice.skipped_bytes = shown.host.skipped_by_plans().try_into().ok();
+        summary.advice.saved_scan = shown.host.plan_ledger.measured();
         if self.end_evacuation(shown, &mut summary)? {
             return Ok(summary.exit);
         }

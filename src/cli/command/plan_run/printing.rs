@@ -17,9 +17,12 @@ use crate::ops::OpError;
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::Request;
 use crate::ops::service::is_unattended;
+use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::present::offline::decision::start_warning;
 use crate::present::offline::has_work;
-use crate::present::start_verdict::skipped_text;
+use crate::present::prescan::{skipped_text, unused_text};
+
 use crate::settings::state_dir_warning;
 use crate::terms::CommandLine;
 
@@ -58,7 +61,10 @@ impl PlanRun<'_> {
         if !self.json {
             self.with_text(shown, |text| text.review())?;
         }
-        self.print_skipped(host.skipped_by_plans())?;
+        // The comparison of repair options reads more, so the figures follow it.
+        if !matches!(self.request, Request::Recover(_)) || start_warning(plan, &host.holders()).is_none() {
+            self.print_skipped(&host.plan_ledger.measured())?;
+        }
         let unit = host.candidate.unit.as_ref();
         if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker && !is_unattended()) {
             let hold = UnitCommands::of(unit).hold;
@@ -72,8 +78,12 @@ impl PlanRun<'_> {
     }
 
     /// Says how much the saved scan spared, and offers a full scan. JSON has the number in its summary.
-    pub(in crate::cli::command) fn print_skipped(&mut self, bytes: u64) -> Result<(), OpError> {
-        if let Some(text) = skipped_text(bytes, "run:").filter(|_| !self.json) {
+    pub(in crate::cli::command) fn print_skipped(&mut self, used: &SavedScanUse) -> Result<(), OpError> {
+        if let Some(text) = unused_text(used).filter(|_| !self.json) {
+            writeln!(self.out)?;
+            output::paragraph(self.out, 0, text.as_str())?;
+        }
+        if let Some(text) = skipped_text(used, "run:").filter(|_| !self.json) {
             writeln!(self.out)?;
             output::paragraph(self.out, 0, text.as_str())?;
             let scan = CommandLine::scan().with(&repeated_options(self.context)).to_string();

@@ -100,7 +100,7 @@ impl FollowedSegment {
         let file = folder.dir.edit(&self.name).ok()?;
         let bytes = read_record(&file)?;
         let record = ScanRecord::decode(&bytes)?;
-        let mut prefix = segment.claimed_by(&record)?;
+        let mut prefix = segment.claimed_by(&record).ok().filter(|it| it.scanner.has_producers())?;
         prefix.scanner = prefix.scanner.continued(prefix.position)?;
         if record.end.len < bytes.len() as u64 {
             file.set_len(record.end.len).ok()?;
@@ -262,7 +262,8 @@ impl FollowedSegment {
         let prefix = self.prefix.as_ref()?;
         let bytes = read_record(&folder.dir.read(&self.name).ok()?)?;
         let record = ScanRecord::decode(&bytes).filter(|it| it.end.len == self.end.len)?;
-        let scanner = record.resume(SegmentScanner::new(self.place.base_offset, prefix.position, self.place.limits))?;
+        let scanner =
+            record.resume(SegmentScanner::summarizing(self.place.base_offset, prefix.position, self.place.limits))?;
         let mut end = RecordEnd::default();
         let frames = self.frames(&mut end, prefix, &scanner);
         folder.remove(MERGED_NAME);

@@ -101,7 +101,7 @@ pub(super) fn read_growth(
 ) -> Result<Growth, DiskError> {
     let (place, len) = (segment.place, segment.data_len);
     let from = prefix.map_or(0, |it| it.position);
-    let fresh = || Some(SegmentScanner::new(place.base_offset, len, place.limits));
+    let fresh = || Some(SegmentScanner::summarizing(place.base_offset, len, place.limits));
     let Some(mut scanner) = prefix.map_or_else(fresh, |it| it.scanner.continued(len)) else {
         return Ok(Growth::Truncated);
     };

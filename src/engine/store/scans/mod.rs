@@ -9,6 +9,7 @@ mod boots;
 mod folder;
 mod followed;
 mod growth;
+mod ledger;
 mod peers;
 mod proof;
 mod record;
@@ -27,6 +28,8 @@ use std::time::Instant;
 pub(in crate::engine) use folder::ScanFolder;
 pub(crate) use folder::release_scan_space;
 use folder::{allocated, discard_scans, record_name};
+pub(crate) use ledger::ScanLedger;
+use proof::ScannedPrefix;
 use record::{Checkpoint, MAX_RECORD_BYTES, RecordEnd, ScanRecord, read_record};
 pub(crate) use saved::SavedFolders;
 pub(crate) use saver::SavedScans;
@@ -40,6 +43,7 @@ use crate::log::{Finding, SavedMark, SegmentLimits, SegmentScanner};
 use crate::plan::LogDirPlan;
 use crate::plan::RecoveryPlan;
 use crate::plan::recovery::ScanRequest;
+use crate::plan::saved_scan::UnusedReason;
 use crate::terms::{IoFailure, Offset};
 
 /// A smaller segment is read as quickly as its record.
@@ -51,8 +55,6 @@ const CHECKPOINT_BYTES: u64 = 4 << 20;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct StoredScan {
     pub(crate) bytes: u64,
-    /// The part of them that only `prescan` has read.
-    pub(crate) skipped_bytes: u64,
     /// The speed of the runs that read those bytes.
     pub(crate) bytes_per_second: Option<u64>,
 }
@@ -65,16 +67,18 @@ pub(crate) struct ScanStore {
     reading: Reading,
     /// Checks whether scans of the volume of a directory may be stored and reused.
     is_trusted: fn(&Path) -> bool,
-    /// The identity of each device's mount; `None` if it is not trusted.
-    mounts: Mutex<HashMap<u64, Option<String>>>,
+    /// The identity of each device's mount, or why it is not trusted.
+    mounts: Mutex<HashMap<u64, Result<String, UnusedReason>>>,
     folder: OnceLock<Option<ScanFolder>>,
-    uses_saved: bool,
+    /// Why the plan uses no saved scan.
+    ignores_saved: Option<UnusedReason>,
+    /// Whether the records that the plan puts in doubt may be deleted.
+    may_delete: bool,
     /// The folders of `prescan`, by log dir.
     saved: Mutex<HashMap<PathBuf, Arc<SavedFolders>>>,
-    /// The bytes that only `prescan` has read, by device and inode.
-    skipped: Mutex<HashMap<(u64, u64), u64>>,
-    /// The segments whose records were used, with the bytes that each record covers, by partition dir.
-    resumed: Mutex<HashMap<PathBuf, Vec<(FileVersion, u64)>>>,
+    pub(crate) ledger: Arc<ScanLedger>,
+    /// The bytes that the used records cover, by partition dir.
+    resumed: Mutex<HashMap<PathBuf, u64>>,
     /// The partition dirs whose records are replaced and not used.
     distrusted: Mutex<HashSet<PathBuf>>,
     /// The bytes that may still be written; `None` before the first write.
@@ -94,9 +98,10 @@ impl ScanStore {
             is_trusted,
             mounts: Mutex::default(),
             folder: OnceLock::new(),
-            uses_saved: reading != Reading::Everything,
+            ignores_saved: None,
+            may_delete: true,
             saved: Mutex::default(),
-            skipped: Mutex::default(),
+            ledger: Arc::default(),
             resumed: Mutex::default(),
             distrusted: Mutex::default(),
             budget: Mutex::default(),
@@ -111,9 +116,23 @@ impl ScanStore {
         Self::new(state_dir, Reading::Everything, |_| false)
     }
 
+    /// Returns a store for a session that may not write to the state dir. It reports the saved scans as unused.
+    pub(crate) fn unwritable(state_dir: &Path, reading: Reading, may_delete: bool) -> Self {
+        Self { reading, may_delete, ignores_saved: Some(UnusedReason::ReadOnly), ..Self::bypassed(state_dir) }
+    }
+
     /// Makes the plan read the bytes that only `prescan` has read.
-    pub(crate) fn ignore_saved(&mut self) {
-        self.uses_saved = false;
+    pub(crate) fn ignore_saved(&mut self, reason: UnusedReason) {
+        self.ignores_saved.get_or_insert(reason);
+    }
+
+    /// Estimates how much of a segment `prescan` spares the plan.
+    pub(in crate::engine) fn covered_bytes(&self, segment: &Path) -> u64 {
+        let saved = self.saved_of(segment);
+        let is_used = !saved.is_empty()
+            && self.ignores_saved.is_none()
+            && FileVersion::of(segment).is_some_and(|it| self.mount(segment, it).is_ok());
+        if is_used { saved.covered_bytes(segment) } else { 0 }
     }
 
     /// Returns what the plan has reused or stored.
@@ -121,11 +140,10 @@ impl ScanStore {
         let bytes = self.bytes.load(Ordering::Relaxed);
         let nanos = u128::from(self.nanos.load(Ordering::Relaxed));
         let rate = (u128::from(bytes) * 1_000_000_000).checked_div(nanos);
-        let skipped_bytes: u64 = lock(&self.skipped).values().sum();
+        let has_read_all = !self.ledger.has_used(|_| true);
         StoredScan {
             bytes,
-            skipped_bytes,
-            bytes_per_second: rate.and_then(|it| u64::try_from(it).ok()).filter(|it| *it > 0 && skipped_bytes == 0),
+            bytes_per_second: rate.and_then(|it| u64::try_from(it).ok()).filter(|it| *it > 0 && has_read_all),
         }
     }
 
@@ -142,7 +160,8 @@ impl ScanStore {
         }
         let segment = std::path::absolute(dir.join(&log.file)).ok()?;
         let version = FileVersion::of(&segment).filter(|it| it.len == log.len)?;
-        let origin = self.origin(&segment, version, request.base_offset)?;
+        let origin = self.origin(&segment, version, request.base_offset);
+        let origin = origin.inspect_err(|reason| self.note_unused(&segment, version, *reason)).ok()?;
         let folder = self.folder.get_or_init(|| ScanFolder::create(&self.state_dir));
         let mut writer = folder.as_ref().and_then(|folder| {
             Some(ScanWriter {
@@ -162,18 +181,18 @@ impl ScanStore {
             })
         });
         if self.reading == Reading::Everything || lock(&self.distrusted).contains(dir) {
+            self.note_unused(&segment, version, UnusedReason::Disproved);
             writer.as_ref()?.folder.remove(&record_name(version));
         } else if let Some(resumed) = writer.as_mut().and_then(|it| it.load(request)) {
-            self.note_resumed(dir, version, writer.as_ref()?.mark.position);
+            self.note_resumed(dir, writer.as_ref()?.mark.position);
             *scanner = resumed;
-        } else if self.uses_saved
-            && let Some(mount) = self.mount(&segment, version)
-            && let Some(prefix) = self.saved_of(&segment).proved(&segment, version, request, &mount)
+        } else if let Ok(prefix) =
+            self.proved(&segment, version, request).inspect_err(|reason| self.note_unused(&segment, version, *reason))
         {
             *scanner = prefix.scanner;
-            self.note_resumed(dir, version, prefix.position);
+            self.note_resumed(dir, prefix.position);
             self.count(prefix.position, 0);
-            self.count_skipped(version, prefix.position);
+            self.ledger.note_used(version, prefix.position);
             writer.as_mut()?.skipped = prefix.position;
         }
         if writer.as_ref()?.mark.position < log.len {
@@ -182,22 +201,33 @@ impl ScanStore {
         writer
     }
 
-    fn note_resumed(&self, dir: &Path, version: FileVersion, bytes: u64) {
-        let mut resumed = lock(&self.resumed);
-        let segments = resumed.entry(dir.to_owned()).or_default();
-        segments.reserve_exact(1);
-        segments.push((version, bytes));
+    fn proved(
+        &self,
+        segment: &Path,
+        version: FileVersion,
+        request: &ScanRequest,
+    ) -> Result<ScannedPrefix, UnusedReason> {
+        self.ignores_saved.map_or(Ok(()), Err)?;
+        self.saved_of(segment).proved(segment, version, request, &self.mount(segment, version)?)
+    }
+
+    /// A host without `prescan` needs no explanation, and neither does a full scan.
+    fn note_unused(&self, segment: &Path, version: FileVersion, reason: UnusedReason) {
+        if self.reading == Reading::AsBoot && !self.saved_of(segment).is_empty() {
+            self.ledger.note_unused(version, self.ignores_saved.unwrap_or(reason));
+        }
+    }
+
+    fn note_resumed(&self, dir: &Path, bytes: u64) {
+        *lock(&self.resumed).entry(dir.to_owned()).or_default() += bytes;
     }
 
     /// Makes the plan read a partition's segments from their start. Returns false if it has done so all along.
     pub(in crate::engine) fn distrust(&self, dir: &Path) -> bool {
-        let Some(segments) = lock(&self.resumed).remove(dir) else {
+        let Some(bytes) = lock(&self.resumed).remove(dir) else {
             return false;
         };
-        for (version, bytes) in segments {
-            lock(&self.skipped).remove(&(version.device, version.inode));
-            self.bytes.fetch_sub(bytes, Ordering::Relaxed);
-        }
+        self.bytes.fetch_sub(bytes, Ordering::Relaxed);
         lock(&self.distrusted).insert(dir.to_owned())
     }
 
@@ -209,7 +239,7 @@ impl ScanStore {
 
     /// Deletes the records that a full read of a segment puts in doubt. A disk can change bytes without a write.
     pub(in crate::engine) fn forget(&self, segment: &Path, scan: &SegmentScan, is_stored: bool) {
-        let Some(version) = FileVersion::of(segment) else {
+        let Some(version) = FileVersion::of(segment).filter(|_| self.may_delete) else {
             return;
         };
         self.saved_of(segment).compare(segment, version, scan);
@@ -228,7 +258,7 @@ impl ScanStore {
         };
         let device = |dir: &LogDirPlan| FileVersion::of(&dir.path).map(|it| it.device);
         let failed: Vec<_> = plan.log_dirs.iter().filter(has_failed).map(device).collect();
-        if failed.is_empty() {
+        if failed.is_empty() || !self.may_delete {
             return false;
         }
         discard_scans(&self.state_dir);
@@ -237,16 +267,15 @@ impl ScanStore {
         for dir in plan.log_dirs.iter().filter(|it| failed.contains(&device(it))) {
             SavedFolders::discard(&self.state_dir, dir);
         }
-        lock(&self.mounts).extend(failed.iter().flatten().map(|it| (*it, None)));
-        let mut skipped = lock(&self.skipped);
-        skipped.extract_if(|(device, _), _| failed.contains(&Some(*device))).count() > 0
+        lock(&self.mounts).extend(failed.iter().flatten().map(|it| (*it, Err(UnusedReason::DiskError))));
+        self.ledger.has_used(|device| failed.contains(&Some(device)))
     }
 
     /// Returns the stored state of a segment, whatever its index settings were. It is only for reading its fields.
     pub(in crate::engine) fn peek(&self, segment: &Path, base_offset: Offset) -> Option<SegmentScanner> {
         let segment = std::path::absolute(segment).ok()?;
         let version = FileVersion::of(&segment)?;
-        let origin = self.origin(&segment, version, base_offset)?;
+        let origin = self.origin(&segment, version, base_offset).ok()?;
         let folder = self.folder.get_or_init(|| ScanFolder::open(&self.state_dir));
         let file = folder.as_ref()?.dir.edit(&record_name(version)).ok()?;
         let bytes = read_record(&file)?;
@@ -255,29 +284,26 @@ impl ScanStore {
         if !self.saved_of(&segment).uphold(&segment, version, &file, &record) {
             return None;
         }
-        record.resume(SegmentScanner::new(base_offset, version.len, SegmentLimits::NONE))
+        record.resume(SegmentScanner::summarizing(base_offset, version.len, SegmentLimits::NONE))
     }
 
-    fn mount(&self, segment: &Path, version: FileVersion) -> Option<String> {
-        let identify = || (self.is_trusted)(segment).then(|| mount_identity(segment))?;
+    fn mount(&self, segment: &Path, version: FileVersion) -> Result<String, UnusedReason> {
+        let identify = || {
+            (self.is_trusted)(segment).then_some(()).ok_or(UnusedReason::DiskError)?;
+            mount_identity(segment).ok_or(UnusedReason::Unsupported)
+        };
         lock(&self.mounts).entry(version.device).or_insert_with(identify).clone()
     }
 
-    /// Returns the conditions of a record up to its index settings; `None` if the volume is not trusted.
-    fn origin(&self, segment: &Path, version: FileVersion, base_offset: Offset) -> Option<String> {
+    /// Returns the conditions of a record up to its index settings.
+    fn origin(&self, segment: &Path, version: FileVersion, base_offset: Offset) -> Result<String, UnusedReason> {
         let mount = self.mount(segment, version)?;
-        Some(format!("{} {mount} {base_offset} ", env!("CARGO_PKG_VERSION")))
+        Ok(format!("{} {mount} {base_offset} ", env!("CARGO_PKG_VERSION")))
     }
 
     fn count(&self, bytes: u64, nanos: u64) {
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
         self.nanos.fetch_add(nanos, Ordering::Relaxed);
-    }
-
-    fn count_skipped(&self, version: FileVersion, bytes: u64) {
-        if bytes > 0 {
-            lock(&self.skipped).insert((version.device, version.inode), bytes);
-        }
     }
 
     /// Takes `bytes` from the budget, if it has them.
@@ -324,13 +350,18 @@ impl ScanWriter<'_> {
         let position = record.position_in(self.version)?;
         let skipped = record.checkpoints.first()?.skipped;
         let saved = self.store.saved_of(&self.segment);
-        if skipped > 0 && !self.store.uses_saved || !saved.uphold(&self.segment, self.version, &file, &record) {
+        if skipped > 0 && self.store.ignores_saved.is_some()
+            || !saved.uphold(&self.segment, self.version, &file, &record)
+        {
             self.folder.remove(&record_name(self.version));
             return None;
         }
-        let scanner = record.resume(SegmentScanner::new(request.base_offset, request.log.len, request.limits))?;
+        let mut scanner =
+            record.resume(SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits))?;
         self.skipped = skipped;
-        self.store.count_skipped(self.version, skipped);
+        if skipped > 0 {
+            self.store.ledger.note_used(self.version, skipped);
+        }
         let nanos = record.checkpoints.iter().map(|it| it.nanos);
         self.store.count(position, nanos.fold(0, u64::saturating_add));
         tracing::trace!(target: "engine", path = ?self.segment, position, "Resumed a stored scan");
@@ -339,14 +370,14 @@ impl ScanWriter<'_> {
     }
 
     /// Saves the scanner's state if it has come far enough since the last time.
-    pub(in crate::engine) fn on_progress(&mut self, scanner: &SegmentScanner) {
+    pub(in crate::engine) fn on_progress(&mut self, scanner: &mut SegmentScanner) {
         if scanner.resumable_position() >= Some(self.mark.position + CHECKPOINT_BYTES) {
             self.save(scanner);
         }
     }
 
     /// Saves the scanner's state.
-    pub(in crate::engine) fn save(&mut self, scanner: &SegmentScanner) {
+    pub(in crate::engine) fn save(&mut self, scanner: &mut SegmentScanner) {
         let is_new = scanner.resumable_position() > Some(self.mark.position);
         if is_new && !self.has_failed && self.append(scanner).is_none() {
             tracing::trace!(target: "engine", path = ?self.segment, "Cannot store a scan");
@@ -354,7 +385,8 @@ impl ScanWriter<'_> {
         }
     }
 
-    fn append(&mut self, scanner: &SegmentScanner) -> Option<()> {
+    fn append(&mut self, scanner: &mut SegmentScanner) -> Option<()> {
+        let increment = scanner.increment_since(&self.mark);
         let (mark, at) = (scanner.mark(), self.end.len);
         let since = lock(&self.store.accounted).replace(Instant::now())?;
         let checkpoint = Checkpoint {
@@ -363,7 +395,7 @@ impl ScanWriter<'_> {
             nanos: u64::try_from(since.elapsed().as_nanos()).ok()?,
             skipped: self.skipped,
             evidence: &[],
-            increment: &scanner.increment_since(&self.mark),
+            increment: &increment,
         };
         let mut bytes = match self.file {
             Some(_) => Vec::new(),

@@ -14,6 +14,7 @@ use crate::format::checksum::{crc32c, crc32c_append};
 use crate::format::file_name::{FileKind, PARTITION_METADATA, PartitionFile, segment_file_name};
 use crate::format::record_batch::{BatchHeader, MAGIC};
 use crate::log::{SegmentLimits, SegmentScanner};
+use crate::plan::saved_scan::UnusedReason;
 use crate::terms::Offset;
 
 /// The bytes of a batch that its CRC does not cover.
@@ -80,6 +81,7 @@ pub(super) struct OpenSegment<'a> {
     pub(super) place: &'a SegmentPlace,
     pub(super) opened: IdentifiedFile,
     /// What a record must have in its head. It has no path and no device number, which differ between containers.
+    /// Its first word, the release, is not compared: after an upgrade, the old service may still be running.
     pub(super) conditions: String,
     /// The length of the file up to its first hole.
     pub(super) data_len: u64,
@@ -108,11 +110,25 @@ impl<'a> OpenSegment<'a> {
     }
 
     /// Returns what a record claims about this file. It counts only after [`Self::begins_with`].
-    pub(super) fn claimed_by(&self, record: &ScanRecord<'_>) -> Option<ScannedPrefix> {
-        let last = record.checkpoints.last().filter(|_| record.conditions == self.conditions.as_bytes())?;
+    pub(super) fn claimed_by(&self, record: &ScanRecord<'_>) -> Result<ScannedPrefix, UnusedReason> {
+        let [then, now] = [record.conditions, self.conditions.as_bytes()]
+            .map(|it| it.split(|byte| *byte == b' ').skip(1).collect::<Vec<_>>());
+        // The index settings are the last two words.
+        let is_same_file = then.iter().rev().skip(2).eq(now.iter().rev().skip(2));
+        if !is_same_file || record.checkpoints.last().is_some_and(|it| it.position > self.opened.version.len) {
+            Err(UnusedReason::SegmentChanged)
+        } else if then != now {
+            Err(UnusedReason::SettingsChanged)
+        } else {
+            self.decoded(record).ok_or(UnusedReason::Corrupt)
+        }
+    }
+
+    fn decoded(&self, record: &ScanRecord<'_>) -> Option<ScannedPrefix> {
+        let last = record.checkpoints.last()?;
         // The scanner rejects a longer file only at its first byte.
         let len = Some(self.opened.version.len).filter(|it| i32::try_from(*it).is_ok())?;
-        let scanner = record.resume(SegmentScanner::new(self.place.base_offset, len, self.place.limits))?;
+        let scanner = record.resume(SegmentScanner::summarizing(self.place.base_offset, len, self.place.limits))?;
         let evidence = Evidence::decode(last.evidence)?;
         let header = BatchHeader::decode(&evidence.last_header)?;
         scanner.ends_with(&header).then_some(ScannedPrefix {

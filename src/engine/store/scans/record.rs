@@ -120,6 +120,12 @@ fn decode_position(bytes: [u8; 8]) -> Option<u64> {
     (from.u32().ok()? == !position).then_some(position.into())
 }
 
+/// Checks whether a file is a record of a format that this release cannot read.
+pub(super) fn has_other_format(file: &File) -> bool {
+    let mut start = [0; MAGIC.len()];
+    file.read_exact_at(&mut start, 0).is_ok() && start != *MAGIC && start.starts_with(b"KRSCAN")
+}
+
 /// Reads the position at the end of a file. No checksum is verified, so it is only an estimate.
 pub(super) fn last_position(file: &File) -> Option<u64> {
     let mut bytes = [0; 8];

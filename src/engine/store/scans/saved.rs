@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs::File;
+use std::io;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -15,13 +16,14 @@ use super::boots::has_lost_cache;
 use super::folder::{SUFFIX, ScanFolder, record_name};
 use super::peers::doubted_at;
 use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
-use super::record::{ScanRecord, last_position, read_record};
+use super::record::{ScanRecord, has_other_format, last_position, read_record};
 use crate::disk::{FileVersion, PrivateDir, RealStorage, Storage as _, changes_forbidden};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::RECOVERY_POINT_CHECKPOINT;
 use crate::log::SegmentScan;
 use crate::plan::LogDirPlan;
 use crate::plan::recovery::ScanRequest;
+use crate::plan::saved_scan::UnusedReason;
 
 /// The state dir of the packaged service, and the host-wide one.
 const SYSTEM_STATE_DIRS: [&str; 2] = ["/var/lib/krescue-prescan", "/var/lib/krescue"];
@@ -59,6 +61,8 @@ pub(crate) struct SavedFolders {
     saved: Vec<ScanFolder>,
     /// The stored scans of the log dir's owner, if that is another user. They are never used, only corrected.
     peers: Vec<ScanFolder>,
+    /// Whether a folder of `prescan` exists that cannot be opened or trusted.
+    has_untrusted: bool,
 }
 
 impl SavedFolders {
@@ -67,7 +71,7 @@ impl SavedFolders {
         let owned = [log_dir.to_owned(), log_dir.join(RECOVERY_POINT_CHECKPOINT)];
         let owners = owned.iter().filter_map(|it| Some(RealStorage.stat(it).ok()?.uid));
         let users: BTreeSet<u32> = owners.chain([geteuid().as_raw()]).collect();
-        let (mut saved, mut peers) = (Vec::new(), Vec::new());
+        let (mut saved, mut peers, mut has_untrusted) = (Vec::new(), Vec::new(), false);
         let group = writing_group(log_dir);
         for user in users {
             let account = User::from_uid(Uid::from_raw(user)).ok().flatten();
@@ -75,12 +79,16 @@ impl SavedFolders {
             dirs.insert(state_dir.to_owned());
             dirs.extend(account.map(|it| it.dir.join(STATE_DIR_IN_HOME)));
             let open = |path: PathBuf| PrivateDir::of_user(&path, user, group).ok().map(|dir| ScanFolder { dir });
-            saved.extend(dirs.iter().filter_map(|it| open(folder_path(it, user))));
+            for path in dirs.iter().map(|it| folder_path(it, user)).filter(|it| it.symlink_metadata().is_ok()) {
+                let folder = open(path);
+                has_untrusted |= folder.is_none();
+                saved.extend(folder);
+            }
             if user != geteuid().as_raw() {
                 peers.extend(dirs.iter().filter_map(|it| open(ScanFolder::path_of(it, user))));
             }
         }
-        Self { saved, peers }
+        Self { saved, peers, has_untrusted }
     }
 
     /// Checks that no full read has disproved a stored scan, nor the saved scan from which it took its first bytes.
@@ -91,15 +99,17 @@ impl SavedFolders {
             && (skipped == 0 || self.covered_bytes(segment) >= skipped)
     }
 
+    /// Checks whether nothing shows that `prescan` has run.
     pub(crate) fn is_empty(&self) -> bool {
-        self.saved.is_empty()
+        self.saved.is_empty() && !self.has_untrusted
     }
 
     /// Estimates how much of a segment a recovery would skip. It reads a few bytes of the record and none of the segment.
     pub(crate) fn covered_bytes(&self, segment: &Path) -> u64 {
         let covered = |folder: &ScanFolder| {
             let version = FileVersion::of(segment)?;
-            last_position(&folder.dir.read(&saved_name(segment, version)).ok()?).filter(|it| *it <= version.len)
+            let file = folder.dir.read(&saved_name(segment, version)).ok()?;
+            last_position(&file).filter(|it| *it <= version.len && !has_other_format(&file))
         };
         self.saved.iter().filter_map(covered).max().unwrap_or(0)
     }
@@ -122,32 +132,38 @@ impl SavedFolders {
         version: FileVersion,
         request: &ScanRequest,
         mount: &str,
-    ) -> Option<ScannedPrefix> {
-        let dir = segment.parent()?;
+    ) -> Result<ScannedPrefix, UnusedReason> {
+        use UnusedReason as Reason;
+        let dir = segment.parent().unwrap_or(segment);
         let prove = |folder: &ScanFolder| {
-            let file = folder.dir.read(&saved_name(segment, version)).ok()?;
-            let author = file.metadata().ok()?.uid();
+            let file = folder.dir.read(&saved_name(segment, version)).map_err(|error| match error.kind() {
+                io::ErrorKind::NotFound => Reason::NotSaved,
+                _ => Reason::Untrusted,
+            })?;
+            let author = file.metadata().or(Err(Reason::Untrusted))?.uid();
             let place = SegmentPlace {
                 path: segment.to_owned(),
                 base_offset: request.base_offset,
                 limits: request.limits,
                 mount: crc32c(mount.as_bytes()),
-                snapshots: PartitionNames::read(dir).ok()?.snapshots_in(dir, request.base_offset),
+                snapshots: PartitionNames::read(dir).or(Err(Reason::DiskError))?.snapshots_in(dir, request.base_offset),
             };
-            let open = OpenSegment::open(&place).ok()??;
+            let open = OpenSegment::open(&place).or(Err(Reason::DiskError))?.ok_or(Reason::Unsupported)?;
             // The other user has corrected its own records, but could not correct this user's.
-            let is_doubted = author == geteuid().as_raw() && doubted_at(&self.peers, version).is_some();
-            if is_doubted
-                || open.opened.version != version
-                || ![open.opened.owner, geteuid().as_raw()].contains(&author)
-            {
-                return None;
+            if author == geteuid().as_raw() && doubted_at(&self.peers, version).is_some() {
+                return Err(Reason::Disproved);
+            } else if ![open.opened.owner, geteuid().as_raw()].contains(&author) {
+                return Err(Reason::Untrusted);
             }
-            let bytes = read_record(&file)?;
-            let prefix = open.claimed_by(&ScanRecord::decode(&bytes)?)?;
-            open.begins_with(&prefix).ok()?.then_some(prefix)
+            let bytes = read_record(&file).unwrap_or_default();
+            let malformed = || if has_other_format(&file) { Reason::OtherFormat } else { Reason::Corrupt };
+            let prefix = open.claimed_by(&ScanRecord::decode(&bytes).ok_or_else(malformed)?)?;
+            let holds = open.opened.version == version && open.begins_with(&prefix).or(Err(Reason::DiskError))?;
+            holds.then_some(prefix).ok_or(Reason::SegmentChanged)
         };
-        self.saved.iter().filter_map(prove).max_by_key(|it| it.position)
+        let mut reason = if self.has_untrusted { Reason::Untrusted } else { Reason::NotSaved };
+        let proved = self.saved.iter().filter_map(|it| prove(it).map_err(|own| reason = reason.min(own)).ok());
+        proved.max_by_key(|it| it.position).ok_or(reason)
     }
 
     /// Deletes the records of a segment that a full read contradicts.

@@ -202,19 +202,23 @@ impl SavedScans {
         self.count_pending();
     }
 
-    /// Deletes the records of the segments that a complete pass has not come by: they are flushed or gone.
-    pub(crate) fn end_pass(&mut self, is_complete: bool) {
+    /// Deletes the records of the segments that the pass has not come by: they are flushed or gone. That is not proved
+    /// below the dirs that it has left `unread`.
+    pub(crate) fn end_pass(&mut self, unread: &[PathBuf]) {
         // This succeeds only if the locked folder was deleted or replaced.
         if let Ok(folder) = locked_folder(&self.state_dir, self.group) {
             self.folder = folder;
         }
         let visited = std::mem::take(&mut self.visited);
-        if is_complete {
-            self.segments.retain(|name, _| visited.contains(name));
-            for (name, _) in self.folder.records().filter(|(name, _)| !visited.contains(name)) {
+        self.segments
+            .retain(|name, it| visited.contains(name) || unread.iter().any(|dir| it.place.path.starts_with(dir)));
+        if unread.is_empty() {
+            self.unclaimed.clear();
+        }
+        for (name, _) in self.folder.records() {
+            if !self.segments.contains_key(&name) && !self.unclaimed.contains_key(&name) {
                 self.folder.remove(&name);
             }
-            self.unclaimed.clear();
         }
         self.mounts.clear();
         self.count_pending();

@@ -1,0 +1,102 @@
+//! Runs work on one thread for each core, and on many more once it waits for a disk.
+//!
+//! A disk serves many small reads at once, and a thread that waits needs no CPU. On cached files, the same threads would only
+//! cost memory and contend for locks.
+
+use std::num::NonZeroUsize;
+use std::panic::resume_unwind;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
+
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike as _;
+
+/// How many listings and small reads are kept under way on one volume.
+pub(crate) const MAX_WAITING: usize = 32;
+/// More busy threads than this make no command faster.
+const MAX_CORES: usize = 16;
+/// The pause between two checks for waits doubles from the first of these values to the second.
+const FIRST_PAUSE: Duration = Duration::from_millis(1);
+const MAX_PAUSE: Duration = Duration::from_millis(16);
+
+/// Returns the number of threads for work that does not wait.
+pub(crate) fn cores() -> usize {
+    // Cached, because each query reads the cgroup files.
+    static CORES: OnceLock<usize> = OnceLock::new();
+    *CORES.get_or_init(|| thread::available_parallelism().map_or(1, NonZeroUsize::get).min(MAX_CORES))
+}
+
+/// What this process has used so far.
+#[derive(Default)]
+struct Usage {
+    blocks_read: nix::libc::c_long,
+    waits: nix::libc::c_long,
+    cpu: Duration,
+}
+
+impl Usage {
+    fn now() -> Self {
+        let usage = getrusage(UsageWho::RUSAGE_SELF).map(|it| Self {
+            blocks_read: it.block_reads(),
+            waits: it.voluntary_context_switches(),
+            cpu: Duration::from_micros((it.user_time() + it.system_time()).num_microseconds().unsigned_abs()),
+        });
+        usage.unwrap_or_default()
+    }
+
+    /// A network file system reads no blocks, so threads that mostly sleep count too. One of the waits is the pause itself.
+    fn has_waited_since(&self, before: &Self, pause: Duration) -> bool {
+        let is_idle = pause == MAX_PAUSE && self.cpu.saturating_sub(before.cpu) < pause / 4;
+        self.blocks_read > before.blocks_read || is_idle && self.waits > before.waits + 1
+    }
+}
+
+/// Calls `work` on `first` threads, and on up to `max` if they wait. It must return once no task is left to begin.
+pub(crate) fn run_workers(first: usize, max: usize, work: &(dyn Fn() + Sync)) -> thread::Result<()> {
+    let (end, ended) = mpsc::channel();
+    thread::scope(|scope| {
+        let spawn = |end: mpsc::Sender<()>| {
+            thread::Builder::new().spawn_scoped(scope, move || {
+                work();
+                let _ = end.send(());
+            })
+        };
+        let (mut before, mut pause) = (Usage::now(), FIRST_PAUSE);
+        let mut workers: Vec<_> = (0..first.min(max)).map_while(|_| spawn(end.clone()).ok()).collect();
+        if workers.is_empty() {
+            work();
+        }
+        while workers.len() < max
+            && workers.iter().any(|it| !it.is_finished())
+            && ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout)
+        {
+            let now = Usage::now();
+            if now.has_waited_since(&before, pause) {
+                // A limit on threads only costs time.
+                workers.extend((workers.len()..max).map_while(|_| spawn(end.clone()).ok()));
+                break;
+            }
+            (before, pause) = (now, MAX_PAUSE.min(2 * pause));
+        }
+        workers.into_iter().map(thread::ScopedJoinHandle::join).collect::<Vec<_>>().into_iter().collect()
+    })
+}
+
+/// Applies `work`, which makes only small reads, to each item in parallel. Returns the results in order.
+pub(crate) fn map_while_waiting<T: Sync, R: Send + Sync>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    let (results, next): (Vec<_>, _) = (items.iter().map(|_| OnceLock::new()).collect(), AtomicUsize::new(0));
+    let take = || {
+        let at = next.fetch_add(1, Ordering::Relaxed);
+        items.get(at).zip(results.get(at))
+    };
+    let run = || {
+        while let Some((item, result)) = take() {
+            result.get_or_init(|| work(item));
+        }
+    };
+    run_workers(cores(), MAX_WAITING.min(items.len()), &run).unwrap_or_else(|panic| resume_unwind(panic));
+    results.into_iter().filter_map(OnceLock::into_inner).collect()
+}

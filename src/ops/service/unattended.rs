@@ -1,0 +1,58 @@
+//! What the packaged services do without an operator: choose the broker, and wait for its volumes.
+
+use std::time::{Duration, Instant};
+
+use crate::disk::Volume;
+use crate::host::ports::has_role;
+use crate::host::{Candidate, find_candidates, only_candidate, presence_of};
+use crate::ops::{Context, OpError};
+use crate::settings::{Source, Sourced};
+
+/// systemd waits this long for a device.
+const MOUNT_TIMEOUT: Duration = Duration::from_secs(90);
+const MOUNT_POLL: Duration = Duration::from_millis(200);
+/// A volume that is missing this many seconds after the host's boot has failed, and must not delay each start.
+const BOOT_SECONDS: f64 = 300.0;
+
+fn is_only_controller(node: &Candidate) -> bool {
+    has_role(&node.broker, "controller") && !has_role(&node.broker, "broker")
+}
+
+/// Names the broker's configuration, if the other nodes of this host are controllers. Those have no partitions.
+pub(crate) fn without_controllers(context: &Context) -> Context {
+    let mut context = context.clone();
+    if context.settings.config.is_none() && context.settings.log_dirs.is_none() {
+        let nodes = find_candidates(&context).map(|found| found.candidates).unwrap_or_default();
+        let (controllers, brokers): (Vec<_>, Vec<_>) = nodes.into_iter().partition(is_only_controller);
+        if let ([_, ..], [broker]) = (controllers.as_slice(), brokers.as_slice()) {
+            let named = |path| Sourced::new(path, Source::Flag { name: "--config" });
+            context.settings.config = broker.broker.path.clone().map(named);
+        }
+    }
+    context
+}
+
+/// Prepares the recovery before a start. Returns `false` if the broker is running already.
+pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
+    let node = only_candidate(find_candidates(context)?)?;
+    let log_dirs = &node.broker.log_dirs.value;
+    // A controller that was not named may hide a broker that the search has missed.
+    let is_meant = !is_only_controller(&node) || context.settings.config.is_some();
+    if is_meant && presence_of(&node, log_dirs).is_running() {
+        return Ok(false);
+    }
+    // systemd orders no service after a volume that is mounted with `nofail`.
+    let started = Instant::now();
+    while started.elapsed() < MOUNT_TIMEOUT
+        && is_booting()
+        && log_dirs.iter().any(|dir| Volume::missing_mount(dir).is_some())
+    {
+        std::thread::sleep(MOUNT_POLL);
+    }
+    Ok(true)
+}
+
+fn is_booting() -> bool {
+    let uptime = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
+    uptime.split(' ').next().and_then(|it| it.parse::<f64>().ok()).is_some_and(|seconds| seconds < BOOT_SECONDS)
+}
