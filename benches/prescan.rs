@@ -1,11 +1,13 @@
 //! Measures what `prescan` saves after a crash, and what it costs a real broker before one.
 //!
-//! `cargo bench --bench prescan [-- NAME.. ROUNDS RECORD_SIZE]`, such as `-- cost 1 4100B`. `KRESCUE` names another binary.
+//! `cargo bench --bench prescan [-- NAME.. ROUNDS RECORD_SIZE]`, such as `-- cost 1 4100B`. `KRESCUE_BINARY` names another
+//! binary, and `KRESCUE_OLDER_BINARY` the one that ran before an upgrade.
 //! The benchmark needs root, what the broker tests need, and 9 GiB below the target folder.
 //!
 //! | Name | Figures | A round |
 //! |---|---|---|
 //! | `crash` | Bytes read and time until the logs are loaded | Two crashes, and Kafka's own recovery |
+//! | `cases` | Bytes read after a torn tail, many transactions, a late mount and an upgrade | One crash of each kind |
 //! | `cost` | The service's CPU time, memory, disk reads and state | One pass, after 3 GB of writes |
 //! | `pinned` | The same with the files locked in the page cache, for a host that evicts idle pages early | The same |
 //! | `latency`, `saturated` | The producer's latency | 10 s with the service and 10 s without |
@@ -18,9 +20,10 @@
     reason = "a bench prints ratios, and fails by panicking"
 )]
 
+#[path = "prescan/cases.rs"]
+mod cases;
 #[path = "prescan/latency.rs"]
 mod latency;
-#[expect(dead_code, reason = "a real producer writes these partitions")]
 #[path = "recover/logs.rs"]
 mod logs;
 #[path = "recover/node.rs"]
@@ -45,7 +48,7 @@ use node::{Node, in_folder, partition_dirs};
 use processes::{Producer, Service};
 use slow_disk::SlowDisk;
 
-const NAMES: [&str; 5] = ["crash", "cost", "pinned", "latency", "saturated"];
+const NAMES: [&str; 6] = ["crash", "cases", "cost", "pinned", "latency", "saturated"];
 const MB: u64 = 1_000_000;
 /// Kafka's default from 4.0 on.
 const RECOVERY_THREADS: u32 = 2;
@@ -70,6 +73,7 @@ fn main() {
         println!("{name}: one record of {record_bytes} B in each batch");
         in_folder(name, |folder| match name {
             "crash" => crash(folder, rounds.unwrap_or(1), record_bytes),
+            "cases" => cases::compare(folder, rounds.unwrap_or(1), record_bytes),
             "cost" | "pinned" => cost(folder, rounds.unwrap_or(1), record_bytes, name == "pinned"),
             _ => latency::compare(folder, rounds.unwrap_or(5), record_bytes, name == "saturated"),
         });

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Lines};
-use std::process::{Child, ChildStdout, Stdio};
+use std::process::{Child, ChildStdout, Command, Stdio};
 
 use serde_json::Value;
 
@@ -47,21 +47,35 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    /// Starts the service, and waits for a pass that leaves nothing but the newest metadata records.
-    pub(crate) fn caught_up(node: &Node<'_>, interval: &str) -> Self {
+    pub(crate) fn start(mut program: Command, node: &Node<'_>, interval: &str) -> Self {
         let words = node.words(&format!("prescan --json --interval {interval}"));
-        let mut child = krescue(&words).stdout(Stdio::piped()).spawn().unwrap();
+        let mut child = program.args(words).stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let mut service = Self { child, lines };
-        let is_done = |_| service.next_pass()["unscanned_bytes"].as_u64().unwrap() < 1 << 20;
-        assert!((0..100).any(is_done), "the service does not catch up");
+        Self { child, lines }
+    }
+
+    /// Starts the measured binary, and lets it catch up.
+    pub(crate) fn caught_up(node: &Node<'_>, interval: &str) -> Self {
+        let mut service = Self::start(krescue(&[]), node, interval);
+        service.catch_up();
         service
     }
 
+    /// Waits for a pass that leaves nothing but the newest metadata records.
+    pub(crate) fn catch_up(&mut self) {
+        let is_done = |_| self.next_pass()["unscanned_bytes"].as_u64().unwrap() < 1 << 20;
+        assert!((0..100).any(is_done), "the service does not catch up");
+    }
+
     pub(crate) fn next_pass(&mut self) -> Value {
+        self.passes().next().unwrap()
+    }
+
+    /// Returns the coming passes, until the service exits.
+    pub(crate) fn passes(&mut self) -> impl Iterator<Item = Value> {
         let lines = self.lines.by_ref();
-        let mut values = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
-        values.find(|it| it["kind"] == "pass").unwrap()
+        let values = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
+        values.filter(|it| it["kind"] == "pass")
     }
 
     /// Kills the service, and returns the bytes that it scanned after the last [`Self::next_pass`].

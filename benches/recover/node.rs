@@ -12,7 +12,7 @@ use crate::logs::log_dir;
 use crate::slow_disk::SlowDisk;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::kafka::{Kafka, run, target};
-use crate::support::krescue::Answer;
+use crate::support::krescue::{Answer, binary};
 use crate::support::process::Process;
 
 const VERSION: &str = "4.4.0";
@@ -139,8 +139,7 @@ pub(crate) fn partition_dirs(folder: &Path) -> Vec<PathBuf> {
 }
 
 pub(crate) fn krescue(words: &[String]) -> Command {
-    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
-    let mut command = Command::new(binary);
+    let mut command = Command::new(std::env::var_os("KRESCUE").unwrap_or_else(binary));
     command.args(words);
     command
 }

@@ -1,6 +1,7 @@
 //! The tool under test, called as a script calls it.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
@@ -23,6 +24,11 @@ pub(crate) struct Answer {
     pub(crate) text: String,
 }
 
+/// Returns the binary that `KRESCUE_BINARY` names, or else the one of this build.
+pub(crate) fn binary() -> OsString {
+    std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into())
+}
+
 /// Returns `watch` on the node in `folder`, with options of its own before it.
 pub(crate) fn watch_command(folder: &Path, options: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
@@ -39,8 +45,7 @@ pub(crate) fn watch_command(folder: &Path, options: &[&str]) -> Command {
 impl Target<'_> {
     /// Runs krescue on this node with `arguments` after the global ones.
     pub(crate) fn run(self, arguments: &[&str]) -> Answer {
-        let binary = std::env::var_os("KRESCUE_BINARY");
-        let mut command = Command::new(binary.unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into()));
+        let mut command = Command::new(binary());
         let folder = self.folder;
         command
             .env_remove("XDG_STATE_HOME")
