@@ -10,7 +10,7 @@
 //! | `KRESCUE_DAMAGE` | Comma-separated words. Only kinds of damage with one in their name are used, so they coincide often. |
 //! | `KRESCUE_SOURCE` | A folder with crashed brokers to reuse instead of making new ones. A failing run prints it. |
 //! | `KRESCUE_FRESH` | If set, `partial_plans` and `kills` crash a new broker instead of using `tests/golden/crashed`. |
-//! | `KRESCUE_BINARY` | The binary that `recovery_equivalence` compares with Kafka, such as an installed one. |
+//! | `KRESCUE_BINARY` | The binary for `recovery_equivalence`, the drills and the tests with systemd, such as an installed one. |
 //! | `KRESCUE_KEEP` | If set, the files of a successful run are kept too. |
 
 #![expect(

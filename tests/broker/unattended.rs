@@ -59,22 +59,21 @@ fn recovered_by_kafka(host: &Systemd) -> String {
     output(host, &format!("journalctl -u kafka | grep '{RECOVERING}'"))
 }
 
-#[test]
-fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
-    let host = install("unattended");
+/// Starts the broker and the scan, and kills the broker. Checks that it comes back on the saved scan, with all records.
+fn crash_and_come_back(host: &Systemd) {
     host.run("systemctl start kafka");
     host.wait_for_startup(1);
-    produce(&host);
+    produce(host);
     host.run("! systemctl is-enabled krescue-prescan && systemctl enable --now krescue-prescan");
     host.wait_until(
-        r#""$KRESCUE" status --prometheus /run/metrics; grep 'prescan_unscanned_bytes{.* 0$' /run/metrics"#,
+        r#""$KRESCUE" --config /srv/server.properties status --prometheus /run/metrics; grep 'prescan_unscanned_bytes{.* 0$' /run/metrics"#,
     );
-    produce(&host);
+    produce(host);
 
     host.run(KILL);
     host.wait_for_startup(2);
-    let journal = output(&host, "journalctl -o cat -u 'krescue-*'");
-    assert_eq!(recovered_by_kafka(&host), "", "{journal}");
+    let journal = output(host, "journalctl -o cat -u 'krescue-*'");
+    assert_eq!(recovered_by_kafka(host), "", "{journal}");
     // Root has used the scan of the broker's user.
     assert!(journal.contains("MiB that prescan had checked"), "{journal}");
     assert!(!journal.contains("systemctl"), "{journal}");
@@ -82,6 +81,13 @@ fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
         "{} | awk -F: '/^orders:/ {{ sum += $3 }} END {{ exit sum != 4000 }}'",
         tool("GetOffsetShell")
     ));
+    host.run("! systemctl is-failed krescue-recover");
+}
+
+#[test]
+fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
+    let host = install("unattended");
+    crash_and_come_back(&host);
 
     // Neither a needless start nor a clean restart applies a plan or fails a unit.
     let jobs = output(&host, "ls /var/lib/krescue/jobs");
@@ -124,4 +130,60 @@ fn kafka_starts_after_an_open_decision_a_hang_and_a_missing_program() {
 
     host.run(&format!("rm /usr/local/sbin/krescue && {KILL}"));
     host.wait_for_startup(4);
+}
+
+#[test]
+fn a_refusal_fails_the_unit_and_kafka_still_starts() {
+    let host = install("unattended-refusal");
+    host.run("systemctl start kafka");
+    host.wait_for_startup(1);
+    produce(&host);
+    host.run("mkdir -p /etc/krescue && echo 'forbid_yes_to_all = true' >/etc/krescue/policy.toml");
+    host.run(KILL);
+    host.wait_for_startup(2);
+    host.run("journalctl -u krescue-recover | grep policy.toml");
+    host.run("systemctl is-failed krescue-recover");
+    assert!(recovered_by_kafka(&host).contains("orders-0"));
+}
+
+#[test]
+fn the_units_need_no_setting_beside_a_separate_controller() {
+    let host = install("unattended-controller");
+    host.run(
+        r"set -e; cd /srv; units=/etc/systemd/system
+        cp -a data metadata; sed -i '/^directory.id/d; s/^node.id=1/node.id=2/' metadata/meta.properties
+        rm -rf data/__cluster_metadata-0; sed -i s/=1@/=2@/ server.properties
+        sed 's/=broker,/=/; s/^node.id=1/node.id=2/; s/PLAINTEXT:[^,]*,//; s#/data#/metadata#' server.properties >controller.properties
+        sed -i 's/,controller$//; s/,CONTROLLER:.*//' server.properties
+        sed s/server.properties/controller.properties/ $units/kafka.service >$units/kafka-controller.service
+        systemctl daemon-reload; systemctl start kafka-controller",
+    );
+    host.wait_until("journalctl -u kafka-controller | grep 'Kafka Server started'");
+    crash_and_come_back(&host);
+    host.run("systemctl start kafka && ! systemctl is-failed krescue-recover");
+
+    // After a reboot, the scan can start while only the controller runs.
+    host.run("systemctl stop kafka krescue-prescan && rm -r /var/lib/krescue-prescan/*");
+    host.run("systemctl start krescue-prescan");
+    let latest = "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show --value -p InvocationID krescue-prescan)";
+    host.wait_until(&format!("{latest} | grep Scanned"));
+    host.run(&format!("{latest} && {latest} | grep 'of 2 partitions'"));
+    host.run("test $(journalctl -u kafka-controller | grep -c 'Kafka Server started') = 1");
+}
+
+#[test]
+fn a_login_in_the_defaults_file_reaches_both_units() {
+    let host = install("unattended-login");
+    // The wrapper shows what each unit's user can read.
+    host.run(
+        r#"set -e; cd /usr/local/sbin; mv krescue real
+        printf '#!/bin/sh\ncat "$KRESCUE_COMMAND_CONFIG"\nexec /usr/local/sbin/real "$@"\n' >krescue; chmod 755 krescue
+        echo client.id=unattended | install -D -m 640 -g kafka /dev/stdin /etc/krescue/client.properties
+        echo KRESCUE_COMMAND_CONFIG=/etc/krescue/client.properties >/etc/default/krescue
+        systemctl start krescue-recover krescue-prescan"#,
+    );
+    host.wait_until("journalctl -u krescue-prescan | grep Scanned");
+    for unit in ["krescue-recover", "krescue-prescan"] {
+        host.wait_until(&format!("journalctl -u {unit} | grep client.id=unattended"));
+    }
 }

@@ -87,7 +87,7 @@ pub(super) fn entries(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Tries every position, so that the batches after a damaged one are found too.
-fn add_valid_batches(bytes: &[u8], offsets: &mut BTreeSet<i64>) {
+pub(super) fn add_valid_batches(bytes: &[u8], offsets: &mut BTreeSet<i64>) {
     let mut position = 0;
     while let Some(header) = bytes.get(position..position + HEADER) {
         let int = |at: usize| u32::from_be_bytes(*header[at..].first_chunk().unwrap());

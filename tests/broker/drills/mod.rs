@@ -73,6 +73,7 @@ mod metadata;
 mod missing;
 mod no_fault;
 mod outages;
+mod power_cuts;
 mod prescan;
 mod pressure;
 mod space;

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Output, Stdio};
 
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::kafka::{Kafka, run, target};
-use crate::support::krescue::Answer;
+use crate::support::krescue::{Answer, binary};
 
 /// systemd as process 1 of its own namespaces, which end when this is dropped.
 pub(crate) struct Systemd {
@@ -68,7 +68,7 @@ impl Systemd {
     pub(crate) fn shell(&self, script: &str) -> Output {
         let mut command = Command::new("nsenter");
         command.args(["--all", "--target", &self.init, "bash", "-c", script]);
-        command.env("KRESCUE", env!("CARGO_BIN_EXE_krescue"));
+        command.env("KRESCUE", binary());
         command.env("KRESCUE_STATE_DIR", self.home.join("state"));
         command.stdin(Stdio::null()).output().unwrap()
     }

@@ -20,7 +20,7 @@ use crate::support::random::Random;
 pub(super) use files::Damage;
 pub(super) use growth::{COMPACTED, GROWING};
 use load::Load;
-use volume::Volume;
+pub(super) use volume::Volume;
 
 /// A step outside krescue, such as raising the heap.
 pub(super) struct Remedy {

@@ -1,8 +1,11 @@
 //! A file system on a loop device. It goes away with the drill's mount namespace.
 
 use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use rustix::fs::{major, minor};
 
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::kafka::run;
@@ -23,8 +26,12 @@ pub(in crate::drills) struct Volume {
 impl Volume {
     /// Makes an ext4 file system in `image`, with a copy of the files in `mount_point`.
     pub(super) fn format(image: PathBuf, mount_point: &Path, size: u64) -> Self {
+        Self::format_with_inodes(image, mount_point, size, 4096)
+    }
+
+    pub(in crate::drills) fn format_with_inodes(image: PathBuf, mount_point: &Path, size: u64, inodes: u32) -> Self {
         let mut format = Command::new("mkfs.ext4");
-        format.args(["-q", "-b", "4096", "-m", "0", "-N", "4096"]);
+        format.args(["-q", "-b", "4096", "-m", "0", "-N", &inodes.to_string()]);
         format.args(["-E", "lazy_itable_init=0", "-d"]);
         format.arg(mount_point).arg(&image).arg(format!("{}k", size / 1024));
         run(&mut format, "making a file system, which needs e2fsprogs,");
@@ -39,7 +46,7 @@ impl Volume {
         run(Command::new("mount").args(["-t", "xfs"]).args([image, mount_point]), "mounting XFS on a loop device");
     }
 
-    pub(super) fn mount(&self) {
+    pub(in crate::drills) fn mount(&self) {
         self.mount_from(&self.image);
     }
 
@@ -75,7 +82,7 @@ impl Volume {
     }
 
     /// Unmounts the volume, even if a dashboard is reading it.
-    pub(super) fn unmount(&self) {
+    pub(in crate::drills) fn unmount(&self) {
         run(Command::new("umount").arg("--lazy").arg(&self.mount_point), "unmounting a volume");
     }
 
@@ -127,4 +134,45 @@ impl Volume {
         fs::write(&self.image, bytes).unwrap();
         self.mount();
     }
+
+    /// Works like [`Self::written_bytes`] for a large volume, and writes the image `copy`.
+    pub(in crate::drills) fn save_written(&self, copy: &Path) {
+        loop {
+            let writes = self.counter(Counter::Writes);
+            copy_image(&self.image, copy);
+            if self.counter(Counter::InFlight) == 0 && self.counter(Counter::Writes) == writes {
+                return;
+            }
+        }
+    }
+
+    /// Mounts a copy of `image` in place of the volume.
+    pub(in crate::drills) fn restore(&self, image: &Path) {
+        self.unmount();
+        copy_image(image, &self.image);
+        self.mount();
+    }
+
+    /// Returns the kernel's count of the bytes that were read from the device.
+    pub(in crate::drills) fn bytes_read(&self) -> u64 {
+        512 * self.counter(Counter::SectorsRead)
+    }
+
+    fn counter(&self, counter: Counter) -> u64 {
+        let device = self.mount_point.metadata().unwrap().dev();
+        let stat = fs::read_to_string(format!("/sys/dev/block/{}:{}/stat", major(device), minor(device))).unwrap();
+        stat.split_whitespace().nth(counter as usize).unwrap().parse().unwrap()
+    }
+}
+
+/// A column of a block device's `stat` file.
+#[derive(Clone, Copy)]
+enum Counter {
+    SectorsRead = 2,
+    Writes = 4,
+    InFlight = 8,
+}
+
+fn copy_image(from: &Path, to: &Path) {
+    run(Command::new("cp").arg("--remove-destination").args([from, to]), "copying a volume");
 }

@@ -25,6 +25,7 @@ use crate::examples::commands_under;
 use crate::support::admin::Admin;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::krescue::Answer;
+pub(super) use crate::support::krescue::binary;
 use crate::support::tree;
 
 const MAX_STEPS: usize = 8;
@@ -464,10 +465,6 @@ pub(super) fn options(cluster: &mut Cluster, id: u32) -> Vec<String> {
     let [config, state] = [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
     let options = ["--config", &config, "--kafka-version", &version, "--state-dir", &state];
     options.map(str::to_owned).to_vec()
-}
-
-pub(super) fn binary() -> std::ffi::OsString {
-    std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into())
 }
 
 /// Returns the lines of an answer that an operator reads: all but the inventory and the harmless notes.
