@@ -90,6 +90,10 @@ fn row(folders: &[TempDir; 2], words: &str, note: &str, rounds: i32) {
     let mut costs = [(f64::MAX, f64::MAX); 2];
     for _ in 0..rounds {
         for (folder, lowest) in folders.iter().zip(&mut costs) {
+            // An undo needs the state dir of the change before it.
+            if !CHANGES.contains(&words) {
+                let _ = std::fs::remove_dir_all(folder.path().join("state"));
+            }
             let (seconds, memory) = measure(folder.path(), words);
             *lowest = (lowest.0.min(seconds), lowest.1.min(memory));
         }

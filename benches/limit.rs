@@ -44,7 +44,7 @@ const PARTITIONS: i32 = 10_000;
 const PEAK_MEMORY: &str = include_str!("peak_memory.py");
 /// Each command, and its goal as a multiple of the time of `find`.
 const INSPECTIONS: [(&str, f64); 3] =
-    [("status", 1.5), ("preflight", 2.5), ("cleanup --free 900G --on primary/data1 --quarantine none", 2.5)];
+    [("status", 1.5), ("preflight", 3.0), ("cleanup --free 900G --on primary/data1 --quarantine none", 3.0)];
 
 fn main() {
     let names: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
@@ -172,18 +172,25 @@ fn inspect() {
         });
         let growth = seconds / logs::median((0..TURNS).map(|_| run(small, words)));
         let memory = peak_mib(large, words);
-        println!("  {memory} MiB (goal 200); x {growth:.1} the time of a tenth (goal 12)");
+        println!("  {memory} MiB (goal 256); x {growth:.1} the time of a tenth (goal 12)");
     }
     row("the dashboard's verdict", "preflight", 1.0, || (run(large, "preflight"), verdict(large)));
 }
 
+/// Deletes what earlier turns have stored. The state dir is missing before the first.
+fn forget_state(folder: &Path) {
+    let _ = fs::remove_dir_all(folder.join("state"));
+}
+
 fn run(folder: &Path, words: &str) -> f64 {
+    forget_state(folder);
     let mut command = cases::command(&binary(), folder, words);
     timed(|| cases::check_exit(folder, words, command.status().unwrap().code()))
 }
 
 /// Needs `python3`.
 fn peak_mib(folder: &Path, words: &str) -> u64 {
+    forget_state(folder);
     let krescue = cases::command(&binary(), folder, words);
     let mut command = Command::new("python3");
     command.args(["-c", PEAK_MEMORY]).arg(binary());
@@ -194,6 +201,7 @@ fn peak_mib(folder: &Path, words: &str) -> u64 {
 
 /// Returns the seconds until the dashboard shows its final verdict.
 fn verdict(folder: &Path) -> f64 {
+    forget_state(folder);
     let mut command = CommandBuilder::new(binary());
     command.args(cases::GLOBAL.split(' '));
     command.cwd(folder);

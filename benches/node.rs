@@ -64,13 +64,16 @@ fn main() {
     };
     let measure = |words: &str| {
         let seconds = cold_seconds(krescue().args(words.split(' ')), folder);
+        forget_scans(folder);
         let counts = counts_text(&Reads::of(Reads::tracer(&binary, folder), words).0);
         println!("{words}: {seconds:.2} s, {:.2} x find; {counts}", seconds / find);
         seconds
     };
     let preflight = measure("preflight");
+    forget_scans(folder);
     drop_caches();
     let seconds = verdict_seconds(&krescue(), folder);
+    forget_scans(folder);
     verdict_seconds(&Reads::tracer(&binary, folder), folder);
     let counts = counts_text(&Reads::collect(folder));
     println!("the dashboard's verdict: {seconds:.2} s, {:.2} x preflight; {counts}", seconds / preflight);
@@ -92,12 +95,20 @@ fn counts_text(reads: &Reads) -> String {
     )
 }
 
+/// Deletes the stored scans and plans, if there are any. The record of damage stays, because the last `status` measures it.
+fn forget_scans(folder: &Path) {
+    for name in [&format!("scans-{}", nix::unistd::geteuid()), "plans"] {
+        let _ = fs::remove_dir_all(folder.join("state").join(name));
+    }
+}
+
 fn drop_caches() {
     nix::unistd::sync();
     fs::write("/proc/sys/vm/drop_caches", "3").unwrap();
 }
 
 fn cold_seconds(command: &mut Command, folder: &Path) -> f64 {
+    forget_scans(folder);
     drop_caches();
     let started = Instant::now();
     let output = command.current_dir(folder).stdout(Stdio::null()).output().unwrap();

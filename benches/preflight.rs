@@ -152,6 +152,7 @@ fn read_all(dir: &Path) {
 }
 
 fn preflight(folder: &Path) {
+    let _ = fs::remove_dir_all(folder.join("state"));
     let output = Command::new(env!("CARGO_BIN_EXE_krescue"))
         .current_dir(folder)
         .args(["--config", "server.properties", "--state-dir", "state", "--kafka-version", "4.4.0", "preflight"])

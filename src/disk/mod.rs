@@ -46,8 +46,7 @@ mod watchdog;
 mod workers;
 
 pub(crate) use allocator::release_free_memory;
-#[cfg(feature = "tui")]
-pub(crate) use allocator::share_malloc_arenas;
+
 pub(crate) use deleted::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use direct::PAGE_BYTES;
 pub use error::{DiskAction, DiskError};

@@ -14,7 +14,8 @@ pub(super) struct PackedListing {
 
 impl PackedListing {
     pub(super) fn of(listed: &[Listed]) -> Self {
-        let (mut bytes, mut numbers_before, mut name_before) = (Vec::new(), [0; 13], "");
+        let (mut bytes, mut numbers_before, mut name_before) =
+            (Vec::with_capacity(64 + 40 * listed.len()), [0; 13], "");
         for Listed { name, is_utf8, stat } in listed {
             let pairs = name.bytes().zip(name_before.bytes());
             let shared = pairs.take_while(|(a, b)| a == b).count();

@@ -64,7 +64,9 @@ pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_
 pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
-pub(crate) use segments::{Frontier, last_timed_offset, read_retention_with_times, read_segment_time};
+pub(crate) use segments::{
+    EndNeed, Frontier, UNREAD_END, last_timed_offset, read_log_end, read_retention_with_times, read_segment_time,
+};
 #[cfg(feature = "tui")]
 pub(crate) use segments::{LogDirSampler, SampleRequest};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};

@@ -125,3 +125,73 @@ pub(super) fn without_inner_transactions(events: &[ProducerEvent]) -> Vec<Produc
     };
     events.iter().enumerate().filter(|(at, event)| !is_inner(*at, event)).map(|(_, event)| *event).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::log::producer_events::ProducerEvents;
+    use crate::log::{DataRun, Marker, ProducerState};
+    use crate::terms::{ProducerEpoch, Timestamp};
+
+    fn event(at: i32, (id, kind, epoch): (i64, u8, i16)) -> ProducerEvent {
+        let (producer_id, producer_epoch) = (ProducerId(id), ProducerEpoch(epoch));
+        let (offset, timestamp) = (Offset(at.into()), Timestamp(at.into()));
+        match kind {
+            0 => ProducerEvent::Emptied(producer_id),
+            1..=4 => ProducerEvent::Marker(Marker {
+                producer_id,
+                producer_epoch,
+                offset,
+                aborts: kind < 3,
+                coordinator_epoch: at,
+                timestamp,
+            }),
+            _ => ProducerEvent::Data(DataRun {
+                producer_id,
+                producer_epoch,
+                first_base_offset: offset,
+                transactional: id > 0,
+                last_sequence: at,
+                last_offset: offset,
+                offset_delta: 0,
+                timestamp,
+            }),
+        }
+    }
+
+    proptest! {
+        /// The first piece is in an earlier segment. Of the others, `prescan` knows one at a time, and a scan all so far.
+        #[test]
+        fn a_summary_in_pieces_gives_the_result_of_every_event(
+            pieces in prop::collection::vec(prop::collection::vec((0..4_i64, 0..9_u8, 0..2_i16), 0..80), 2..6),
+            is_prescan: bool,
+        ) {
+            let new = || ProducerEvents::new(usize::MAX);
+            let (mut expected, mut aborted, mut state) = (ProducerState::default(), Vec::new(), None);
+            let (mut scanned, mut restored, mut next) = (new(), new(), 0);
+            for piece in pieces {
+                let from = Offset(next.into());
+                let events: Vec<_> = (next..).zip(piece).map(|(at, it)| event(at, it)).collect();
+                next += 100;
+                for event in &events {
+                    expected.apply(event, &mut aborted).unwrap();
+                }
+                if state.is_none() {
+                    (state, aborted) = (Some(expected.clone()), Vec::new());
+                    continue;
+                }
+                let known = scanned.transactions.aborts.len();
+                scanned.restore(events, &[]).unwrap();
+                restored.restore(scanned.unsaved(from), &scanned.transactions.aborts[known..]).unwrap();
+                restored.mark_saved();
+                if is_prescan { scanned = new() } else { scanned.mark_saved() }
+            }
+            let ((events, aborts), mut state) = (restored.finish().unwrap(), state.unwrap());
+            prop_assert_eq!(state.apply_summary(&events, &aborts).unwrap(), aborted);
+            prop_assert_eq!(state.snapshot(), expected.snapshot());
+            prop_assert_eq!(state.first_unstable_offset(), expected.first_unstable_offset());
+        }
+    }
+}

@@ -178,7 +178,7 @@ fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: 
             "state_full",
             format!(
                 "A part of the scan of {dir} was not saved: the saved scans in {state} have reached their size limit. \
-             Free space on that volume, or lower segment.bytes."
+             Free space or inodes on that volume, or lower segment.bytes."
             ),
         ),
         PassFailure::StateUnwritable(cause) => {

@@ -292,6 +292,11 @@ impl RecoveryPlan {
         self.log_dirs.iter().flat_map(|dir| &dir.partitions)
     }
 
+    /// Checks whether the plan is a recovery, and not the undo of one.
+    pub(crate) fn is_recovery(&self) -> bool {
+        self.act == PlanKind::Recover && self.undoes.is_none()
+    }
+
     /// Checks whether the plan moves several partitions, as only `balance` does.
     pub(crate) fn is_balance(&self) -> bool {
         let mut moves = self.partitions().filter(|log| matches!(log.verdict, Verdict::Move(_)));

@@ -35,8 +35,11 @@ impl<T> Order<T> for [T] {
     }
 }
 
-/// Returns, for each place of the sorted slice, the index of the item that belongs there.
+/// Returns, for each place of the sorted slice, the index of the item that belongs there; nothing if it is sorted.
 fn sorted_indexes(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
+    if (1..len).all(|at| compare(at - 1, at).is_le()) {
+        return Vec::new();
+    }
     let mut indexes: Vec<usize> = (0..len).collect();
     indexes.sort_by(|&a, &b| compare(a, b));
     indexes

@@ -203,6 +203,24 @@ fn a_log_dir_that_is_unreadable_for_a_pass_keeps_its_scan() {
 }
 
 #[test]
+fn an_empty_or_formatted_mount_point_keeps_the_scans_of_its_volume() {
+    let tree = Tree::t4();
+    let pass = || Service::start(&tree, "--log-dirs d1,d2 --interval 1h").pass();
+    tree.add_log_dir("d2", 2);
+    tree.add_partition("d2", "u-0", 1);
+    pass();
+    fs::rename(tree.path("d1"), tree.path("volume")).unwrap();
+    fs::create_dir(tree.path("d1")).unwrap();
+    let unmounted = pass();
+    assert_eq!((bytes(&unmounted), reason(&unmounted)), (json!([0, null]), Some("unreadable")));
+    fs::copy(tree.path("volume/meta.properties"), tree.path("d1/meta.properties")).unwrap();
+    assert_eq!(reason(&pass()), None);
+    fs::remove_dir_all(tree.path("d1")).unwrap();
+    fs::rename(tree.path("volume"), tree.path("d1")).unwrap();
+    assert_eq!(bytes(&pass()), json!([0, 0]));
+}
+
+#[test]
 fn a_broker_that_restarts_with_another_log_dir_is_followed() {
     let tree = Tree::t4();
     tree.add_log_dir("d2", 2);

@@ -62,7 +62,7 @@ pub struct GlobalArgs {
 
     /// The number of threads that read segments
     ///
-    /// The default is one per core, up to 16. At most 8 read one device, and 1 reads a rotating disk.
+    /// The default is one per core, and more while they wait for a disk. Only one scans a rotating disk.
     #[arg(long, global = true, value_name = "N")]
     pub threads: Option<NonZeroUsize>,
 

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::line::path;
 use super::{JsonReport, Line};
 use crate::log::UsageKind;
-use crate::plan::cleanup::{DeletionCost, Way, WayAction};
+use crate::plan::cleanup::{DeletionCost, RowName, Way, WayAction};
 use crate::plan::{Class, GroupBelow};
 use crate::present::cleanup;
 use crate::present::cleanup::list::{List, Row};
@@ -18,12 +18,12 @@ use crate::terms::Timestamp;
 /// to free space come first.
 pub(crate) fn write_json(report: &mut JsonReport<'_>, offer: &FreeOffer, list: Option<&List<'_>>) -> io::Result<()> {
     if let Some(list) = list {
-        let mut total = 0_u64;
+        let (mut total, name_of) = (0_u64, list.names());
         for row in list.rows() {
             report.line(&match row {
                 Row::Line(at, line) => {
                     total = total.saturating_add(line.freed());
-                    Line::Freeable(Box::new(freeable_line(list, (at, line), total)))
+                    Line::Freeable(Box::new(freeable_line(&name_of(row), (at, line), total)))
                 }
                 Row::Way(_, way) => Line::FreeableOther(other_line(list, row, way)),
             })?;
@@ -143,7 +143,7 @@ fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
 }
 
 /// Returns a line of the offer. `total` is what the plan has freed up to it.
-fn freeable_line<'a>(list: &List<'_>, (at, line): (usize, &'a FreeLine), total: u64) -> FreeableLine<'a> {
+fn freeable_line<'a>(name: &RowName, (at, line): (usize, &'a FreeLine), total: u64) -> FreeableLine<'a> {
     let shown = shown(line);
     let (cost, leftover) = match line.cost {
         DeletionCost::Leftover(kind) => ("leftover", Some(kind)),
@@ -156,7 +156,7 @@ fn freeable_line<'a>(list: &List<'_>, (at, line): (usize, &'a FreeLine), total: 
     FreeableLine {
         rank: at as u64 + 1,
         order: row.order(),
-        row: list.name(row).to_string(),
+        row: name.to_string(),
         dir: path(&line.log_dir),
         dir_name: &line.dir_name,
         cost,

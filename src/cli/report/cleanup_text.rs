@@ -119,7 +119,7 @@ fn write_groups(out: &mut dyn Write, title: &str, groups: &[DeletionGroup<'_>], 
 
 /// Writes everything that frees space, least loss first. `--verbose` adds the hidden rows and the details of each one.
 fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
-    let rows = list.rows();
+    let (rows, name_of) = (list.rows(), list.names());
     if rows.is_empty() {
         return Ok(());
     }
@@ -134,7 +134,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
         group.order_by_key(|row| !row.is_marked());
         for (index, row) in group.iter().enumerate() {
             let (risk, class) = row.risk();
-            let name = shell::quote(list.name(*row).to_string());
+            let name = shell::quote(name_of(*row).to_string());
             table.row(vec![
                 if row.is_marked() { "[x]" } else { "[ ]" }.to_owned(),
                 bytes(row.freed()),
@@ -148,7 +148,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
                 (false, Class::C) => 6 + 14 * index,
                 (false, _) => 2 + 6 * index,
             }));
-            for (label, text) in list.details(*row).into_iter().filter(|_| output::verbose()) {
+            for (label, text) in output::verbose().then(|| list.details(*row)).into_iter().flatten() {
                 table.under(format!("     {label}: {text}"));
             }
         }

@@ -118,7 +118,6 @@ pub(crate) struct Start {
 
 /// Does the same as [`run`], beginning at `start`.
 pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<String>> {
-    crate::disk::share_malloc_arenas();
     log_view::capture();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {

@@ -6,7 +6,7 @@ use super::checks::{Devices, check_log_dirs, check_places, check_volume};
 use super::permission::{check_dir_permissions, check_log_permissions};
 use super::space::{JobPlaces, check_space};
 use super::stamps::check_partition;
-use crate::disk::{NamedBy, RealStorage, Storage as _, Volume};
+use crate::disk::{NamedBy, RealStorage, Storage as _, Volume, map_while_waiting};
 use crate::plan::{RecoveryPlan, Step, Verdict};
 
 /// A reason why a job would refuse a plan.
@@ -49,13 +49,11 @@ pub(crate) fn check_obstacles(
     for dir in &plan.log_dirs {
         check_volume(dir, Volume::of(&dir.path).ok().as_ref(), &mut Vec::new())?;
         check_dir_permissions(dir)?;
-        let logs = dir.partitions.iter();
-        for log in logs.filter(|log| log.verdict.is_applied() && !log.steps.is_empty()) {
+        let logs: Vec<_> =
+            dir.partitions.iter().filter(|log| log.verdict.is_applied() && !log.steps.is_empty()).collect();
+        let checked = map_while_waiting(&logs, |log| {
             let path = dir.path.join(&log.dir_name);
-            let Ok(stat) = RealStorage.stat(&path) else {
-                continue;
-            };
-            devices.insert((dir.path.as_path(), log.dir_name.as_str()), stat.device);
+            let device = RealStorage.stat(&path).ok()?.device;
             let steps: Vec<&Step> = log.steps.iter().collect();
             let permitted = check_log_permissions(&RealStorage, &dir.path, &log.dir_name, &steps);
             // Only the job can tell a partition that changed from one that an interrupted run has partly applied.
@@ -64,9 +62,11 @@ pub(crate) fn check_obstacles(
                 log.verdict == Verdict::Recover && log.stamps.is_empty()
                     || check_partition(&RealStorage, &path, &log.stamps).is_ok()
             };
-            if permitted.is_err() && is_unchanged() {
-                permitted?;
-            }
+            Some((log.dir_name.as_str(), device, permitted.err().filter(|_| is_unchanged())))
+        });
+        for (dir_name, device, refusal) in checked.into_iter().flatten() {
+            refusal.map_or(Ok(()), Err)?;
+            devices.insert((dir.path.as_path(), dir_name), device);
         }
     }
     check_space(&RealStorage, plan, places, &devices)

@@ -98,7 +98,7 @@ pub struct JobSpec {
     pub who: Who,
     /// How the plan was confirmed, for the audit log.
     pub confirmed: Confirmed,
-    /// The number of worker threads; `None` for min(cores, 16).
+    /// The number of worker threads; `None` adapts it to the cores and the disks.
     pub threads: Option<usize>,
     /// The hash of the plan that this plan undoes, if it is an undo.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -122,3 +122,21 @@ impl Volumes {
         failure.map_or(Ok(()), |(_, error)| Err(error))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rotating_disk_has_one_long_read_and_many_small_ones() {
+        let here = Volume::of(std::path::Path::new(".")).unwrap();
+        for (rotational, threads, expected) in
+            [(true, 0, [1, 32]), (true, 20, [1, 20]), (false, 20, [20, 20]), (false, 1, [1, 1])]
+        {
+            let volume = Volume { rotational: Some(rotational), ..here.clone() };
+            let volumes = Volumes::of([Some(&volume); 2].into_iter(), NonZeroUsize::new(threads));
+            let permits = |reads| volumes.worker_pool::<()>((0..100).map(|it| (it % 2, reads))).permits();
+            assert_eq!([Reads::Long, Reads::Small].map(permits), expected);
+        }
+    }
+}

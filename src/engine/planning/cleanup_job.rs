@@ -11,9 +11,9 @@ use std::sync::Arc;
 use super::cleanup_choice::Choice;
 use super::cleanup_held::HeldSpace;
 use super::cleanup_log::{CleanupLog, is_regular_file, segments_of, trim_leader_epochs};
-use super::cleanup_ways::{add_ways, removable_bytes};
-use crate::disk::pool_of;
+use super::cleanup_ways::add_ways;
 use crate::disk::{Listed, Storage, SubDir};
+use crate::disk::{map_while_waiting, pool_of};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::follower_logs::topic_id;
 use crate::engine::store::plan_store::DraftPlan;
@@ -173,7 +173,7 @@ impl CleanupFiles {
             .filter(|(_, log)| log.has_unfinished())
             .map(|(dir, log)| (dir.facts.path.clone(), log.name.clone()))
             .collect();
-        let mut logs: Vec<FreeableLog> = spec
+        let logs: Vec<FreeableLog> = spec
             .logs
             .iter()
             .filter(|log| spec.on.contains(&log.log_dir))
@@ -181,8 +181,14 @@ impl CleanupFiles {
             .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
             .map(|log| held.discount_segments(spec.wish, with_evidence(spec, log)))
             .collect();
-        let active = dirs.iter().flat_map(|dir| dir.check_active_segments(&mut logs)).collect();
-        Ok(Self { dirs, leftovers, logs, active, elsewhere, held })
+        let mut files = Self { dirs, leftovers, logs, active: BTreeMap::new(), elsewhere, held };
+        files.check_active_segments();
+        Ok(files)
+    }
+
+    /// Compares the ends of `logs` with the checkpoints, and sets `active`.
+    pub(crate) fn check_active_segments(&mut self) {
+        self.active = self.dirs.iter().flat_map(|dir| dir.check_active_segments(&mut self.logs)).collect();
     }
 
     /// Returns the partitions in the log dirs `on`, except those whose removal would free less than half their space.
@@ -245,14 +251,13 @@ impl CleanupFiles {
 }
 
 /// A partition on the volume to be freed.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 pub(crate) struct PartitionOnDisk<'a> {
     pub(crate) log_dir: &'a Path,
     pub(crate) partition: &'a TopicPartition,
     /// The disk space of all its files.
     pub(crate) allocated: u64,
-    /// The part of that which emptying the replica frees; `None` if it has an entry that cannot be removed.
-    pub(crate) removable: Option<u64>,
+    pub(super) log: &'a CleanupLog,
     /// The high watermark in the checkpoint.
     pub(crate) high_watermark: Option<Offset>,
 }
@@ -266,16 +271,16 @@ struct CleanupDir {
 impl CleanupDir {
     fn read(storage: &dyn Storage, path: &Path) -> Result<Self, EngineError> {
         let facts = DirFacts::read(storage, path)?;
-        let read = |sub_dir: SubDir| {
+        let read = |sub_dir: &SubDir| {
             let listed = if sub_dir.is_utf8 { storage.list(&path.join(&sub_dir.name)) } else { Ok(Vec::new()) };
             let (files, error) = match listed {
                 Ok(files) => (files, None),
                 Err(error) => (Vec::new(), Some(error.message())),
             };
-            CleanupLog { name: sub_dir.name, parsed: sub_dir.parsed, files, error }
+            CleanupLog { name: sub_dir.name.clone(), parsed: sub_dir.parsed.clone(), files, error }
         };
-        let logs = facts.listing.sub_dirs().filter(|sub_dir| sub_dir.parsed != DirName::Invalid).map(read).collect();
-        Ok(Self { facts, logs })
+        let sub_dirs: Vec<_> = facts.listing.sub_dirs().filter(|sub_dir| sub_dir.parsed != DirName::Invalid).collect();
+        Ok(Self { logs: map_while_waiting(&sub_dirs, read), facts })
     }
 
     /// Returns the active segments among the `logs` of this log dir. It removes one that ends before a checkpoint says,
@@ -315,7 +320,7 @@ impl CleanupDir {
                 log_dir: &self.facts.path,
                 partition,
                 allocated: log.files.iter().map(|file| file.stat.allocated).sum(),
-                removable: removable_bytes(log),
+                log,
                 high_watermark: self.facts.high_watermarks.get(partition),
             })
         })
@@ -386,22 +391,21 @@ impl CleanupDir {
     /// Returns the plan of the log dir.
     fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, choice: &Choice<'_>) -> LogDirPlan {
         let path = self.facts.path.clone();
-        let mut starts: BTreeMap<TopicPartition, Offset> = BTreeMap::new();
-        let mut partitions: Vec<PartitionPlan> = Vec::new();
-        for log in &self.logs {
-            if log.parsed == DirName::RemoteLogIndexCache && choice.leftovers(&path, &log.name).is_empty() {
-                continue;
-            }
+        let new_start = |plan: &PartitionPlan| match &plan.verdict {
+            Verdict::Delete(it) if it.deleted_segments > 0 => plan.topic_partition.clone().zip(plan.log_start_offset),
+            _ => None,
+        };
+        let has_plan = |log: &&CleanupLog| {
+            log.parsed != DirName::RemoteLogIndexCache || !choice.leftovers(&path, &log.name).is_empty()
+        };
+        let mut partitions = map_while_waiting(&self.logs.iter().filter(has_plan).collect::<Vec<_>>(), |log| {
             let mut plan = log.plan(storage, spec, &path, &self.facts, choice);
-            if let (Verdict::Delete(deletion), Some(partition), Some(start)) =
-                (&plan.verdict, &plan.topic_partition, plan.log_start_offset)
-                && deletion.deleted_segments > 0
-            {
-                starts.insert(partition.clone(), start);
+            if new_start(&plan).is_some() {
                 trim_leader_epochs(storage, &path, &mut plan);
             }
-            partitions.push(plan);
-        }
+            plan
+        });
+        let starts: BTreeMap<TopicPartition, Offset> = partitions.iter().filter_map(new_start).collect();
         partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
         let log_starts = (!starts.is_empty()).then(|| {
             let known = self.facts.log_starts.entries().iter();

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::cleanup_job::CleanupSpec;
+use super::cleanup_job::{CleanupSpec, PartitionOnDisk};
 use super::cleanup_log::{CleanupLog, is_regular_file};
 use crate::disk::Storage;
 use crate::engine::EngineError;
@@ -115,8 +115,14 @@ fn replica_steps(log: &CleanupLog) -> Option<Vec<Step>> {
     Some(emptying_steps(&listing, false))
 }
 
-/// Returns the disk space that emptying a replica frees.
-pub(super) fn removable_bytes(log: &CleanupLog) -> Option<u64> {
+impl PartitionOnDisk<'_> {
+    /// Returns the disk space that emptying the replica frees; `None` if it has an entry that cannot be removed.
+    pub(crate) fn removable(&self) -> Option<u64> {
+        removable_bytes(self.log)
+    }
+}
+
+fn removable_bytes(log: &CleanupLog) -> Option<u64> {
     let removed: BTreeSet<String> = replica_steps(log)?.into_iter().map(|it| it.file).collect();
     let files = log.files.iter().filter(|it| removed.contains(&it.name));
     Some(files.map(|it| it.stat.allocated).sum())

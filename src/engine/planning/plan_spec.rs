@@ -129,7 +129,7 @@ pub struct PlanSpec {
     pub tiered_topics: TieredTopics,
     /// Looks up a partition's other replicas.
     pub replicas: Replicas,
-    /// The number of worker threads; `None` for min(cores, 16).
+    /// The number of worker threads; `None` adapts it to the cores and the disks.
     pub threads: Option<NonZeroUsize>,
     /// The state dir, for contents that do not fit the memory budget; `None` keeps them in memory.
     pub state_dir: Option<PathBuf>,

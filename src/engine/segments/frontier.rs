@@ -13,6 +13,18 @@ use crate::terms::{Offset, Position, Timestamp};
 /// The timestamp of a segment that was not read. Such a segment never expires, and ranks as the newest.
 const UNREAD: Timestamp = Timestamp(i64::MAX);
 
+/// The log end offset of a log whose end is read later. No closed segment's fate depends on it.
+pub(crate) const UNREAD_END: Offset = Offset(i64::MAX);
+
+/// Whether the end of a log is needed although retention deletes nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EndNeed {
+    Never,
+    /// The log gets [`UNREAD_END`], and the caller uses [`read_log_end`].
+    Later,
+    Now,
+}
+
 /// The limits of one log, which decide how far it is read. Gaps and transactions are not looked for.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Frontier<'a> {
@@ -21,8 +33,7 @@ pub(crate) struct Frontier<'a> {
     pub(crate) max_bytes: Option<u64>,
     /// The log start offset, if it may be greater than the checkpoint says.
     pub(crate) log_start: Offset,
-    /// Whether the log end offset is needed even if retention deletes nothing.
-    pub(crate) needs_end: bool,
+    pub(crate) end: EndNeed,
     /// If no batch may be read, the log is taken to end where its active segment begins.
     pub(crate) reading: Reading,
     /// What a scan has found out about the segments, sorted by base offset.
@@ -30,15 +41,17 @@ pub(crate) struct Frontier<'a> {
 }
 
 impl Frontier<'_> {
-    /// Returns the result of the scan if that found the whole segment valid.
-    fn scan_of(&self, group: &Files) -> Option<HeaderTimes> {
+    /// Returns the result of the scan if that found the whole segment valid, or where the log ends. After a power cut,
+    /// the index of a torn segment may lead to no batch.
+    fn scan_of(&self, group: &Files, is_active: bool) -> Option<HeaderTimes> {
         let at = self.scanned.binary_search_by_key(&group.base_offset, |it| it.base_offset);
         let (scan, len) = (self.scanned.get(at.ok()?)?, group.log?.len);
-        (scan.scanned && scan.valid_bytes == Some(len)).then_some(HeaderTimes {
+        let end = scan.valid_bytes.filter(|valid| *valid == len || is_active && scan.bytes == len)?;
+        scan.scanned.then_some(HeaderTimes {
             first_timestamp: None,
             largest_timestamp: scan.largest_timestamp?,
             next_offset: scan.next_offset,
-            end: Position(len),
+            end: Position(end),
         })
     }
 
@@ -71,16 +84,16 @@ impl LogRead<'_> {
         let is_over_size = |bytes| frontier.max_bytes.is_some_and(|max| bytes >= u128::from(max));
         // Startup trims the segments that it recovers, and the size limit applies to what is left.
         let needs_sizes = is_over_size(bytes_after);
-        let (mut is_reached, mut needs_end, mut end) = (true, frontier.needs_end, None);
+        let (mut is_reached, mut needs_end, mut end) = (true, frontier.end == EndNeed::Now, None);
         for (number, (group, segment)) in groups.iter().zip(&mut segments).enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
             let way = TimestampMethod::of(group, next, recovered_from);
-            let scan = frontier.scan_of(group).filter(|_| way != TimestampMethod::TimeIndex);
+            let scan = frontier.scan_of(group, next.is_none()).filter(|_| way != TimestampMethod::TimeIndex);
             bytes_after -= u128::from(segment.bytes);
             let is_given_up = is_over_size(bytes_after) || next.is_some_and(|next| next <= frontier.log_start);
             let mut tail = scan;
-            if scan.is_some() {
-                *segment = self.segment(group, TimestampMethod::Headers, scan);
+            if let Some(times) = scan {
+                *segment = SegmentFacts { bytes: times.end.0, ..self.segment(group, TimestampMethod::Headers, scan) };
             } else if frontier.reading == Reading::Structure {
                 tail = Some(TimeWalk::new(Position(0), 0).finish());
                 if is_reached && way != TimestampMethod::Headers {
@@ -95,6 +108,9 @@ impl LogRead<'_> {
             needs_end |= is_reached;
             if next.is_none() && needs_end {
                 end = tail.or_else(|| self.tail(group, way));
+            } else if next.is_none() && frontier.end == EndNeed::Later {
+                let next_offset = (segment.bytes > 0).then_some(UNREAD_END);
+                end = tail.or(Some(HeaderTimes { next_offset, ..TimeWalk::new(Position(0), 0).finish() }));
             }
         }
         (segments, end)
@@ -105,6 +121,17 @@ impl LogRead<'_> {
         frontier.expired_before.is_some()
             && (way != TimestampMethod::Headers
                 || self.first_timestamp(group).is_none_or(|it| frontier.has_expired(it)))
+    }
+
+    fn files_of(&self, segment: &SegmentFacts) -> Option<Files> {
+        let stat = |kind| self.files.storage.stat(&self.path(segment.base_offset, kind)).ok();
+        Some(Files {
+            base_offset: segment.base_offset,
+            log: Some(stat(FileKind::Log)?),
+            index: stat(FileKind::Index),
+            time_index: stat(FileKind::TimeIndex),
+            allocated: segment.freed,
+        })
     }
 
     fn timed(&mut self, group: &Files, way: TimestampMethod) -> (SegmentFacts, Option<HeaderTimes>) {
@@ -130,14 +157,16 @@ pub(crate) fn read_segment_time(
     let files =
         LogFiles { storage, pace: live_pace.unwrap_or(&unlimited), is_live: live_pace.is_some(), is_wanted: &|| true };
     let mut reader = LogRead::new(&files, &dir);
-    let stat = |kind| storage.stat(&reader.path(segment.base_offset, kind)).ok();
-    let group = Files {
-        base_offset: segment.base_offset,
-        log: Some(stat(FileKind::Log)?),
-        index: stat(FileKind::Index),
-        time_index: stat(FileKind::TimeIndex),
-        allocated: segment.freed,
-    };
+    let group = reader.files_of(segment)?;
     (*segment, _) = reader.timed(&group, TimestampMethod::of(&group, next, log.recovered_from));
     Some(*segment)
+}
+
+/// Reads the offset after the last batch of a stopped broker's active segment; `None` if it has none, or is unreadable.
+pub(crate) fn read_log_end(storage: &dyn Storage, log: &LogFacts) -> Option<Offset> {
+    let files = LogFiles { storage, pace: &ReadRateLimiter::unlimited(), is_live: false, is_wanted: &|| true };
+    let dir = log.log_dir.join(&log.dir_name);
+    let mut reader = LogRead::new(&files, &dir);
+    let group = reader.files_of(log.segments.last()?)?;
+    reader.tail(&group, TimestampMethod::of(&group, None, log.recovered_from))?.next_offset
 }

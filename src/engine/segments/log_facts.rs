@@ -143,7 +143,7 @@ pub(in crate::engine) fn log_facts(
 
 /// Groups a directory's files by segment.
 pub(super) fn group(listed: &[Listed]) -> (Vec<Files>, Vec<StaleSegment>) {
-    let mut groups: std::collections::BTreeMap<Offset, Files> = std::collections::BTreeMap::new();
+    let mut groups: Vec<Files> = Vec::with_capacity(listed.len() / 3);
     let mut leftovers = Vec::new();
     for entry in listed {
         if entry.stat.kind != EntryKind::File || !entry.is_utf8 {
@@ -156,7 +156,12 @@ pub(super) fn group(listed: &[Listed]) -> (Vec<Files>, Vec<StaleSegment>) {
                 continue;
             }
         };
-        let group = groups.entry(offset).or_insert_with(|| Files { base_offset: offset, ..Files::default() });
+        // The names are sorted, so a new group is nearly always the last.
+        let at = groups.partition_point(|group| group.base_offset < offset);
+        let group = match groups.get_mut(at) {
+            Some(group) if group.base_offset == offset => group,
+            _ => groups.insert_mut(at, Files { base_offset: offset, ..Files::default() }),
+        };
         group.allocated += entry.stat.allocated;
         match kind {
             FileKind::Log => group.log = Some(entry.stat),
@@ -165,8 +170,8 @@ pub(super) fn group(listed: &[Listed]) -> (Vec<Files>, Vec<StaleSegment>) {
             FileKind::TxnIndex | FileKind::Snapshot => {}
         }
     }
-    let groups = groups.into_values().filter(|group| group.log.is_some());
-    (groups.collect(), leftovers)
+    groups.retain(|group| group.log.is_some());
+    (groups, leftovers)
 }
 
 /// Classifies a `.log.deleted`, `.log.cleaned` or `.log.swap` file; `None` for any other.

@@ -12,7 +12,7 @@ mod read_logs;
 #[cfg(feature = "tui")]
 mod sampler;
 
-pub(crate) use frontier::{Frontier, read_segment_time};
+pub(crate) use frontier::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
 pub(crate) use index_end::last_timed_offset;
 pub(in crate::engine) use index_end::{last_position_before, last_written_time};
 pub(in crate::engine) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};

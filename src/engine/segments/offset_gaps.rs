@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::index_end::last_timed_offset;
 use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
-use crate::disk::{Listed, ReadRateLimiter, Storage};
+use crate::disk::{EntryKind, Listed, ReadRateLimiter, Storage};
 use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, leftovers};
 use crate::engine::read::segment_file::segment_context;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
@@ -44,7 +44,7 @@ pub(super) fn without_compaction_gaps(
 
 /// Returns the gap that names and sizes prove. Any other takes the end of a segment to prove.
 pub(in crate::engine) fn listed_gaps(listed: &[Listed]) -> GapSearch {
-    let gap = gap_at_start(listed, &group(listed).0).filter(|_| !listed.iter().any(is_swap));
+    let gap = gap_at_start(listed).filter(|_| !listed.iter().any(is_swap));
     GapSearch { gaps: gap.into_iter().collect(), unread: 0 }
 }
 
@@ -137,8 +137,20 @@ fn with_orphans(listed: &[Listed], groups: &[Files]) -> impl Iterator<Item = usi
 
 /// Returns the gap before the first segment, if an index with entries is all that is left of an earlier one. When Kafka
 /// deletes a segment, it renames the indexes with it, and an interrupted deletion leaves a renamed file.
-fn gap_at_start(listed: &[Listed], groups: &[Files]) -> Option<OffsetGap> {
-    let to = groups.first()?.base_offset;
+fn gap_at_start(listed: &[Listed]) -> Option<OffsetGap> {
+    let (mut first_log, mut first_index) = (None, Offset(i64::MAX));
+    for entry in listed {
+        match PartitionFile::parse(&entry.name) {
+            PartitionFile::Segment { offset, kind: FileKind::Log }
+                if entry.stat.kind == EntryKind::File && entry.is_utf8 =>
+            {
+                first_log = Some(offset.min(first_log.unwrap_or(offset)));
+            }
+            PartitionFile::Segment { offset, kind } if kind.is_index() => first_index = first_index.min(offset),
+            _ => {}
+        }
+    }
+    let to = first_log.filter(|it| first_index < *it)?;
     let left = leftovers(listed.iter().map(|it| (&*it.name, it.stat.len)));
     let from = *left.first().filter(|it| **it < to)?;
     Some(OffsetGap { after: from, from, to })
@@ -167,7 +179,7 @@ impl LogRead<'_> {
             Gaps::All => (0..closed).collect(),
         };
         let mut search = GapSearch::default();
-        search.gaps.extend(gap_at_start(listed, groups));
+        search.gaps.extend(gap_at_start(listed));
         for number in numbers {
             let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
                 continue;

@@ -11,6 +11,7 @@ mod log_row;
 pub(in crate::engine) mod parallel;
 mod plan_file;
 pub(in crate::engine) mod plan_hash;
+mod plan_outline;
 pub(in crate::engine) mod plan_scan;
 pub(in crate::engine) mod plan_store;
 pub(in crate::engine) mod prune;

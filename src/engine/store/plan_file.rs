@@ -38,9 +38,14 @@ pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
     Ok(lines?.concat())
 }
 
+/// Parses only the plan and its log dirs, without their partitions.
+pub(super) fn unpack_head(packed: impl io::Read) -> io::Result<RecoveryPlan> {
+    Ok(serde_json::from_str(&unpacked_line(packed)?)?)
+}
+
 /// Parses the output of [`pack`]. Only the plan's hash reveals missing chunks.
 pub(super) fn unpack(mut packed: &[u8]) -> io::Result<RecoveryPlan> {
-    let mut plan: RecoveryPlan = serde_json::from_str(&unpacked_line(&mut packed)?)?;
+    let mut plan = unpack_head(&mut packed)?;
     while !packed.is_empty() {
         let mut lines = Vec::new();
         while !packed.is_empty() && lines.len() < MAX_UNPACKED_LINES {
@@ -56,7 +61,7 @@ pub(super) fn unpack(mut packed: &[u8]) -> io::Result<RecoveryPlan> {
     Ok(plan)
 }
 
-fn unpacked_line(packed: &mut &[u8]) -> io::Result<String> {
+fn unpacked_line(packed: impl io::Read) -> io::Result<String> {
     let mut line = String::new();
     FrameDecoder::new(packed).read_to_string(&mut line)?;
     Ok(line)

@@ -1,4 +1,4 @@
-//! Stores plans for a later apply: `STATE/plans/HASH/{plan.jsonl.lz4, contents, loss.json, scanned.json}`.
+//! Stores plans for a later apply: `STATE/plans/HASH/{plan.jsonl.lz4, contents, loss.json, scanned.json, outline.json}`.
 //!
 //! A plan's folder appears atomically: it is filled under a temporary name and then renamed.
 
@@ -15,7 +15,7 @@ use crate::disk::{DiskAction, DiskError, files, release_free_memory};
 use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
-use crate::plan::{Content, PlanKind, RecoveryPlan, StepAction};
+use crate::plan::{Content, RecoveryPlan, StepAction};
 
 const PLAN: &str = "plan.jsonl.lz4";
 pub(super) const CONTENTS: &str = "contents";
@@ -243,6 +243,11 @@ impl PlanStore {
 
     /// Returns the stored recovery plans of these log dirs, newest first. Each is read lazily.
     pub fn recoveries<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = RecoveryPlan> + 'a {
+        self.recovery_hashes(log_dirs).filter_map(|hash| self.read(&hash).ok())
+    }
+
+    /// Returns the hashes of those plans. It reads only the first line of each plan.
+    pub(super) fn recovery_hashes<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = String> + 'a {
         let mut by_time: Vec<(std::time::SystemTime, String)> = self
             .hashes()
             .unwrap_or_default()
@@ -253,21 +258,30 @@ impl PlanStore {
             })
             .collect();
         by_time.sort();
-        let plans = by_time.into_iter().rev().filter_map(|(_, hash)| self.open(&hash).ok());
-        plans.map(|stored| stored.plan).filter(move |plan| {
-            let dirs = plan.log_dirs.iter().map(|dir| &dir.path);
-            plan.act == PlanKind::Recover && plan.undoes.is_none() && dirs.eq(log_dirs)
+        by_time.into_iter().rev().map(|(_, hash)| hash).filter(move |hash| {
+            File::open(self.plans.join(hash).join(PLAN))
+                .and_then(plan_file::unpack_head)
+                .is_ok_and(|plan| plan.is_recovery() && plan.log_dirs.iter().map(|dir| &dir.path).eq(log_dirs))
         })
     }
 
-    fn open(&self, hash: &str) -> Result<StoredPlan, EngineError> {
-        let folder = self.plans.join(hash);
-        let path = folder.join(PLAN);
-        let in_use = mark_in_use(&folder);
+    /// Reads the plan like [`Self::find`]. With a full hash, it reads none of the contents that the plan writes.
+    pub(crate) fn read(&self, hash: &str) -> Result<RecoveryPlan, EngineError> {
+        if !is_plan_hash(hash) {
+            return Ok(self.find(hash)?.plan);
+        }
+        let path = self.plans.join(hash).join(PLAN);
         let plan = read_plan(&path)?;
         if plan_hash(&plan) != hash {
             return Err(EngineError::damaged(&path, &"it does not match its hash"));
         }
+        Ok(plan)
+    }
+
+    fn open(&self, hash: &str) -> Result<StoredPlan, EngineError> {
+        let folder = self.plans.join(hash);
+        let in_use = mark_in_use(&folder);
+        let plan = self.read(hash)?;
         let pack = ContentPack::open(&folder.join(CONTENTS))?;
         Ok(StoredPlan { hash: hash.to_owned(), plan, pack, _in_use: in_use })
     }

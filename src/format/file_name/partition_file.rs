@@ -125,15 +125,17 @@ impl PartitionFile {
 
     /// A shortcut for the names that Kafka writes, which an inspection parses a million times.
     fn parse_usual(name: &str) -> Option<Self> {
-        let (digits, suffix) = name.as_bytes().split_first_chunk::<OFFSET_WIDTH>()?;
-        let mut kinds = FileKind::ALL.into_iter();
-        let kind = kinds.find(|kind| suffix == kind.suffix().as_bytes())?;
-        let ([b'0', b'0', digits @ ..], true) = (digits, digits.iter().all(u8::is_ascii_digit)) else {
-            return None;
+        let Some((digits, suffix)) = name.as_bytes().strip_prefix(b"0000").and_then(<[u8]>::split_first_chunk::<16>)
+        else {
+            return match name {
+                LEADER_EPOCH_CHECKPOINT => Some(Self::LeaderEpochCheckpoint),
+                PARTITION_METADATA => Some(Self::PartitionMetadata),
+                _ => None,
+            };
         };
-        let add = |value: i64, digit: &u8| value * 10 + i64::from(digit - b'0');
-        let offset = Offset(digits.iter().fold(0, add));
-        Some(Self::Segment { offset, kind })
+        let kind = FileKind::ALL.into_iter().find(|kind| suffix == kind.suffix().as_bytes())?;
+        let (high, low) = (eight_digits(*digits.first_chunk()?)?, eight_digits(*digits.last_chunk()?)?);
+        Some(Self::Segment { offset: Offset(high * 100_000_000 + low), kind })
     }
 
     fn parse_any(name: &str) -> Self {
@@ -159,13 +161,22 @@ impl PartitionFile {
             return offset.map_or(Self::BadNumber, |offset| Self::Segment { offset, kind });
         }
         match name {
-            LEADER_EPOCH_CHECKPOINT => Self::LeaderEpochCheckpoint,
-            PARTITION_METADATA => Self::PartitionMetadata,
             QUORUM_STATE => Self::QuorumState,
             _ if name.ends_with(".checkpoint.part") => Self::MetadataSnapshotPart,
             _ => parse_metadata_snapshot(name).unwrap_or(Self::Other),
         }
     }
+}
+
+/// Parses eight decimal digits at once: it joins neighbors to pairs, and those to groups of four.
+fn eight_digits(text: [u8; 8]) -> Option<i64> {
+    let digits = u64::from_be_bytes(text) ^ 0x3030_3030_3030_3030;
+    if (digits | digits.wrapping_add(0x0606_0606_0606_0606)) & 0xf0f0_f0f0_f0f0_f0f0 != 0 {
+        return None;
+    }
+    let pairs = ((digits >> 8) * 10 + digits) & 0x00ff_00ff_00ff_00ff;
+    let fours = ((pairs >> 16) * 100 + pairs) & 0x0000_ffff_0000_ffff;
+    Some(((fours >> 32) * 10_000 + (fours & 0xffff)).cast_signed())
 }
 
 fn parse_metadata_snapshot(name: &str) -> Option<PartitionFile> {
@@ -189,9 +200,13 @@ pub fn leading_offset(name: &str) -> Option<Offset> {
 pub fn segment_file_name(offset: Offset, kind: FileKind) -> String {
     let sign = if offset.0 < 0 { "-" } else { "" };
     // `format!` pads one character at a time, and planning one partition builds dozens of names.
-    let digits = offset.0.unsigned_abs().to_string();
-    let zeros = "00000000000000000000".get(digits.len()..).unwrap_or_default();
-    [sign, zeros, &digits, kind.suffix()].concat()
+    let (mut digits, mut rest) = ([b'0'; OFFSET_WIDTH], offset.0.unsigned_abs());
+    let mut places = digits.iter_mut().rev();
+    while let (1.., Some(digit)) = (rest, places.next()) {
+        *digit += (rest % 10) as u8;
+        rest /= 10;
+    }
+    [sign, str::from_utf8(&digits).unwrap_or_default(), kind.suffix()].concat()
 }
 
 /// Returns the name of a snapshot of KRaft's metadata.
@@ -208,7 +223,7 @@ mod tests {
     proptest! {
         #[test]
         fn the_shortcut_agrees_with_the_full_rules(
-            name in "0{0,3}[0-9]{16,19}[0-9x.-]\\.(log|index|timeindex|txnindex|snapshot)(\\.swap)?"
+            name in "(0{0,3}[0-9]{16,19}|0000[0-9]{7}[0-9:/][0-9]{7})[0-9x.:-]\\.(log|index|timeindex|txnindex|snapshot)(\\.swap)?"
         ) {
             prop_assert_eq!(PartitionFile::parse(&name), PartitionFile::parse_any(&name));
         }

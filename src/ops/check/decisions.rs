@@ -1,7 +1,6 @@
 //! Finds in the stored plans which partitions still need a decision, and which losses were decided.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::engine::PlanStore;
 use crate::format::file_name::PartitionFile;
@@ -9,7 +8,7 @@ use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
 use crate::plan::loss::{Cause, Count, Holders, LossAccount, LossEntry, has_lost_tail};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{METADATA_LOG_DIR, Problem, StartupEffect};
 use crate::plan::{FileStamp, LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::terms::{Order, TopicPartition};
 
@@ -35,44 +34,36 @@ impl OpenDecisions {
     /// Returns `None` if no stored plan covers these log dirs. `now` has the current names and sizes.
     pub(super) fn of(context: &Context, host: &Host, now: &RecoveryPlan) -> Option<Self> {
         let dir = context.settings.state_dir.as_ref()?;
-        let mut left: BTreeMap<(PathBuf, String), &PartitionPlan> = BTreeMap::new();
-        for dir in &now.log_dirs {
-            for log in &dir.partitions {
-                left.insert((dir.path.clone(), log.dir_name.clone()), log);
-            }
-        }
-        let mut asks: Option<Self> = None;
-        let holders = host.holders();
         let store = PlanStore::new(&dir.value);
-        for plan in store.recoveries(&host.log_dirs).take(MAX_PLANS) {
-            let asks = asks.get_or_insert_default();
-            for dir in plan.log_dirs {
-                for log in dir.partitions {
-                    asks.take(&mut left, &dir.path, log, &holders);
+        let mut outlines = store.outlines(&host.log_dirs).take(MAX_PLANS).peekable();
+        outlines.peek()?;
+        // The partitions that no newer plan has covered. None covers the metadata log.
+        let mut left: Vec<HashMap<&str, &PartitionPlan>> = Vec::new();
+        for path in &host.log_dirs {
+            let logs = now.log_dirs.iter().filter(|dir| dir.path == *path).flat_map(|dir| &dir.partitions);
+            left.push(logs.filter(|log| log.dir_name != METADATA_LOG_DIR).map(|log| (&*log.dir_name, log)).collect());
+        }
+        let (mut asks, holders) = (Self::default(), host.holders());
+        for outline in outlines {
+            for (dir, left) in outline.into_iter().zip(&mut left) {
+                for name in &dir.routine {
+                    left.remove(name.as_str());
+                }
+                for log in dir.others {
+                    if let Some(now) = left.remove(log.dir_name.as_str()) {
+                        asks.take(log, now, &holders);
+                    }
                 }
             }
-            if left.is_empty() {
+            if left.iter().all(HashMap::is_empty) {
                 break;
             }
         }
-        asks
+        Some(asks)
     }
 
-    /// Records what a plan says about a partition, unless a newer plan has covered it.
-    fn take(
-        &mut self,
-        left: &mut BTreeMap<(PathBuf, String), &PartitionPlan>,
-        dir: &Path,
-        log: PartitionPlan,
-        holders: &dyn Fn(&TopicPartition) -> Holders,
-    ) {
-        // A plan for other partitions says nothing about this one.
-        if matches!(log.verdict, Verdict::Skipped { .. }) {
-            return;
-        }
-        let Some(now) = left.remove(&(dir.to_owned(), log.dir_name.clone())) else {
-            return;
-        };
+    /// Records what a plan says about a partition.
+    fn take(&mut self, log: PartitionPlan, now: &PartitionPlan, holders: &dyn Fn(&TopicPartition) -> Holders) {
         match &log.verdict {
             // Leaving a log changes no segment, so equal files do not show whether that was applied.
             Verdict::Ask(ask) if ask.accepted && ask.decided != OnLoss::Leave && is_same(&log, now) => {
@@ -142,8 +133,8 @@ pub(super) fn confirmed_cuts(host: &Host, scan: &RecoveryPlan, loss: &mut LossAc
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
     let mut decided = BTreeSet::new();
     let jobs = host.jobs(host.context()).filter(|it| it.spec.undoes.is_none());
-    for applied in jobs.take(MAX_PLANS).filter_map(|job| store.find(&job.spec.plan).ok()) {
-        let planned = applied.plan.partitions();
+    for applied in jobs.take(MAX_PLANS).filter_map(|job| store.read(&job.spec.plan).ok()) {
+        let planned = applied.partitions();
         decided.extend(planned.filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted)).map(ends));
     }
     let holders = host.holders();

@@ -124,12 +124,17 @@ pub(crate) fn check_rules(host: &Host) -> HostReport {
 pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver) -> Result<Checked, OpError> {
     let (context, startup, reading) = (host.context(), host.startup(), depth.reading(host));
     let is_scan = reading != Reading::Structure;
-    let mut facts = gather::first_facts(host);
-    let mut checked = Checked::before_scan(host, &mut facts, is_scan, observer)?;
-
-    let mut spec = host.spec(context);
-    spec.reading = reading;
-    let plan = Arc::new(observer.scan(host.start_check(context, spec)?)?.plan);
+    let (mut facts, mut checked, plan) = std::thread::scope(|scope| {
+        // The host remembers the volumes. They are read here because the rules use only one core.
+        if host.presence.is_down() {
+            let _ = std::thread::Builder::new().spawn_scoped(scope, || pressures(context, host));
+        }
+        let mut facts = gather::first_facts(host);
+        let checked = Checked::before_scan(host, &mut facts, is_scan, observer)?;
+        let mut spec = host.spec(context);
+        spec.reading = reading;
+        Ok::<_, OpError>((facts, checked, Arc::new(observer.scan(host.start_check(context, spec)?)?.plan)))
+    })?;
     facts.saved_scan = host.saved_scan_use();
     let starting = starting_process(host).ok().map(|_| startup::check_startup(host, &checked.by_rules, None));
     let is_forbidden = starting.iter().any(|it| !it.hazards.is_empty());

@@ -13,7 +13,7 @@ use crate::terms::{Order, Timestamp};
 
 impl CleanupInspection {
     /// Returns for each candidate log its index in `logs` followed by `unlisted`.
-    fn sources(&self) -> Vec<Option<usize>> {
+    pub(super) fn sources(&self) -> Vec<Option<usize>> {
         let all = self.logs.iter().chain(&self.unlisted).enumerate();
         let all: HashMap<_, _> = all.map(|(at, it)| ((&it.facts.log_dir, &it.facts.dir_name), at)).collect();
         let candidates = self.files.logs.iter();
@@ -92,7 +92,8 @@ impl CleanupInspection {
             }
             let mut logs: Vec<RetainedLog> = logs.iter().copied().cloned().collect();
             for RetainedLog { facts, .. } in &mut logs {
-                for index in 0..facts.segments.len() {
+                // No suggestion counts the active segment.
+                for index in 0..facts.segments.len().saturating_sub(1) {
                     read_segment_time(&self.disk, self.live_pace.as_ref(), facts, index);
                 }
             }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::lost_metadata::SegmentQuery;
 use super::mirrors::with_mirrors;
+use crate::engine::UNREAD_END;
 use crate::host::Host;
 use crate::log::FindingCode;
 use crate::ops::retention::{HostLogs, Unsure};
@@ -111,9 +112,9 @@ fn listed_with_active_segments<'a>(query: &SegmentQuery<'_>, logs: &'a [Retained
 }
 
 /// Such a follower would skip the records that its leader writes next, if its log started at its end.
-fn is_ahead_of_leader(host: &Host, log: &RetainedLog) -> bool {
+pub(super) fn is_ahead_of_leader(host: &Host, log: &RetainedLog) -> bool {
     let leader = host.cluster().and_then(|it| it.leaders.get(&log.facts.topic_partition));
-    leader.is_some_and(|it| Some(it.log_end) < log.facts.log_end_offset)
+    leader.is_some_and(|it| Some(it.log_end) < log.facts.log_end_offset.filter(|end| *end != UNREAD_END))
 }
 
 /// Returns the logs of the named topics and partitions, or all logs if `names` is empty.

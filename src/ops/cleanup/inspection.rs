@@ -11,7 +11,7 @@ use super::space::{followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
 use super::ways::{WayFinder, add_deleted_by_leader};
 use crate::disk::{ReadRateLimiter, Snapshot};
-use crate::engine::{CleanupFiles, CleanupSpec, CommitReach, moves_a_log_start};
+use crate::engine::{CleanupFiles, CleanupSpec, CommitReach, EndNeed, moves_a_log_start};
 use crate::host::{Host, Presence};
 use crate::log::{Finding, UsageKind};
 use crate::ops::offline::account::{DiskReading, commits_within};
@@ -124,15 +124,32 @@ impl CleanupInspection {
         asked: (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<Self, OpError> {
-        Ok(Self::read_with_facts(context, host, asked, beside_broker)?.0)
+        Ok(Self::read_ends_when(context, host, asked, beside_broker, EndNeed::Now)?.0)
     }
 
-    /// Works like [`Self::read`], and also returns what the loss account would otherwise read again.
+    /// Works like [`Self::read`], and also returns what the loss account would otherwise read again. The result is
+    /// only good for the selection that was asked for.
     pub(crate) fn read_with_facts(
+        context: &Context,
+        host: &Host,
+        asked: (&CleanupRequest, &Choices),
+        beside_broker: bool,
+    ) -> Result<(Self, DiskReading), OpError> {
+        if super::ends::can_wait(host, asked.0, asked.1) {
+            let mut read = Self::read_ends_when(context, host, asked, beside_broker, EndNeed::Later)?;
+            if read.0.read_listed_ends(host).is_some() {
+                return Ok(read);
+            }
+        }
+        Self::read_ends_when(context, host, asked, beside_broker, EndNeed::Now)
+    }
+
+    fn read_ends_when(
         context: &Context,
         host: &Host,
         (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
+        ends: EndNeed,
     ) -> Result<(Self, DiskReading), OpError> {
         let (mut from_files, mut unlisted) = (None, Vec::new());
         let mut spec = cleanup_spec(context, host, request, beside_broker)?;
@@ -145,15 +162,16 @@ impl CleanupInspection {
         let (mut deletable, mut findings, mut logs) = (Deletable::default(), Vec::new(), Vec::new());
         let is_served = beside_broker && super::spares_broker(host, request, &choices.rows);
         if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
-            let query = SegmentQuery { ask: &request.ask, choices, on: &spec.on, may_read };
+            let query = SegmentQuery { ask: &request.ask, choices, on: &spec.on, may_read, ends };
             let read;
             (read, deletable) = query.answer(context, host)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
             findings = read.findings;
+            let devices: BTreeMap<_, _> = host.log_dirs.iter().map(|dir| (dir, device_of(dir))).collect();
             let all = read.host.logs.into_iter();
             (logs, unlisted) = all.partition(|RetainedLog { facts, .. }| {
                 read.unsure.get(&facts.topic_partition.topic) != Some(&Unsure::Unknown)
-                    && device_of(&facts.log_dir.join(&facts.dir_name)) == device_of(&facts.log_dir)
+                    && Some(&device_of(&facts.log_dir.join(&facts.dir_name))) == devices.get(&facts.log_dir)
             });
         }
         let facts = host.startup();

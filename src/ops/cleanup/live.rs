@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::dirs_of_volume;
 use super::other_files::{backups, files};
 use crate::disk::Storage as _;
+use crate::engine::EndNeed;
 use crate::engine::HeldSpace;
 use crate::format::file_name::DirName;
 use crate::host::{Host, Presence};
@@ -105,7 +106,7 @@ fn read_ways(
     let pressure = volumes.iter().find(|it| on.iter().any(|dir| it.holds(dir)));
     let pressure =
         pressure.ok_or_else(|| OpError::failed(format!("cannot read the free space of {}", dir.display())))?;
-    let mut read = ask_and_read(context, host, None, Extent::Cleanup(&[], WhatIf::default()))?;
+    let mut read = ask_and_read(context, host, None, Extent::Cleanup(&[], WhatIf::default(), EndNeed::Now))?;
     let image = &host.all_topics().image;
     let holders = |topic: &str, only: Option<&TopicPartition>| {
         let Some(image) = image.as_deref() else {

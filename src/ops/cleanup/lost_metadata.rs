@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::deletable::{Deletable, deletable_logs};
+use crate::engine::EndNeed;
 use crate::host::Host;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::extent::Extent;
@@ -25,6 +26,7 @@ pub(super) struct SegmentQuery<'a> {
     pub(super) on: &'a [PathBuf],
     /// Whether batches may be read.
     pub(super) may_read: bool,
+    pub(super) ends: EndNeed,
 }
 
 impl SegmentQuery<'_> {
@@ -42,7 +44,7 @@ impl SegmentQuery<'_> {
             CleanupAsk::Shorten(it) => (it.names.as_slice(), it.limits),
             _ => (&[][..], WhatIf::default()),
         };
-        let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits))?;
+        let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits, self.ends))?;
         let is_here = |topic: &str| read.host.logs.iter().any(|it| it.facts.topic_partition.topic == topic);
         if let Some(topic) = self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|it| !is_here(it))
         {

@@ -114,7 +114,7 @@ fn unread(facts: &ClusterFacts) -> Vec<String> {
 }
 
 /// Returns a partition dir that indicates a mirror, preferably one with offset syncs.
-fn first_mirror_dir(host: &Host) -> Option<String> {
+pub(super) fn first_mirror_dir(host: &Host) -> Option<String> {
     let dirs = host.log_dirs.iter();
     let listed = dirs.filter_map(|dir| host.disk().list(dir).ok()).flatten();
     let here = listed.map(|entry| entry.name).filter(|name| {

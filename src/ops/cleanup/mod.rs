@@ -6,6 +6,7 @@
 mod ages;
 mod alternatives;
 mod deletable;
+mod ends;
 mod inspection;
 mod live;
 mod lost_metadata;

@@ -171,7 +171,7 @@ impl WayFinder<'_> {
     fn replica(&self, it: PartitionOnDisk<'_>, log_end: impl Fn(&TopicPartition) -> Option<Offset>) -> Option<Way> {
         let follower = self.followers.get(it.partition)?;
         let proof = self.host.cluster()?.proof(it.partition)?;
-        let freed = it.removable?;
+        let freed = it.removable()?;
         // The indexes and the partly used blocks come back in the same proportion.
         let more = follower.leader.bytes.saturating_sub(follower.catch_up);
         let refetch = (u128::from(more) * u128::from(freed)).checked_div(follower.bytes.into())?;

@@ -152,12 +152,14 @@ impl Books<'_> {
         let state_dir = signs.first().and(self.context.settings.state_dir.as_ref());
         let store = PlanStore::new(&state_dir?.value);
         let jobs = list_jobs(&state_dir?.value).ok()?.into_iter().rev();
-        let applied = jobs.filter_map(|job| store.find(&job.spec.plan).ok());
-        Some(applied.take(MAX_JOBS).any(|then| {
-            let unchecked = store.loss_of(&then).unchecked;
-            let dirs = then.plan.log_dirs.iter();
-            for dir in dirs.filter(|it| self.host.log_dirs.contains(&it.path)) {
-                signs.retain(|it| unchecked.contains(&Unchecked::LostWrites) || !dir.explains_sign(it));
+        let mut without_signs = jobs.take(MAX_JOBS).filter_map(|job| {
+            let hash = &job.spec.plan;
+            let loss = store.saved_loss(hash).or_else(|| Some(store.loss_of(&store.find(hash).ok()?)))?;
+            (!loss.unchecked.contains(&Unchecked::LostWrites)).then(|| store.read(hash).ok())?
+        });
+        Some(without_signs.any(|then| {
+            for dir in then.log_dirs.iter().filter(|it| self.host.log_dirs.contains(&it.path)) {
+                signs.retain(|it| !dir.explains_sign(it));
             }
             signs.is_empty()
         }))

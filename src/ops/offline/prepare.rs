@@ -180,6 +180,7 @@ impl Draft {
             let store = PlanStore::new(&dir);
             store.save_change_times(stored, host.disk())?;
             store.save_loss(&stored.hash, &loss)?;
+            store.save_outline(stored);
         }
         Ok(Prepared { kept, loss })
     }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
 use super::EffectiveConfig;
-use crate::engine::{Frontier, Reading};
+use crate::engine::{EndNeed, Frontier, Reading};
 use crate::ops::cluster::ReportedLogs;
 use crate::plan::retention::{BrokerRules, LogFacts, RetentionLimits, WhatIf};
 use crate::plan::{RecoveryPlan, Verdict};
@@ -21,7 +21,7 @@ pub(crate) enum Extent<'a> {
     /// Only what the next retention pass deletes is needed. Segments that the plan has scanned are not read again.
     NextPass(Option<&'a RecoveryPlan>),
     /// The log ends are needed too, and what other limits would delete from the named topics and partitions.
-    Cleanup(&'a [String], WhatIf),
+    Cleanup(&'a [String], WhatIf, EndNeed),
 }
 
 impl<'a> Extent<'a> {
@@ -42,7 +42,13 @@ impl<'a> Extent<'a> {
             let logs = plan
                 .partitions()
                 .filter(|it| matches!(it.verdict, Verdict::Nothing | Verdict::Recover | Verdict::Ask(_)));
-            scanned.extend(logs.map(|it| (it.dir_name.as_str(), it.segments.as_slice())));
+            scanned.extend(logs.map(|it| match (&it.verdict, it.segments.split_last()) {
+                // A decision can keep the records after the damage.
+                (Verdict::Ask(_), Some((active, closed))) if active.valid_bytes < Some(active.bytes) => {
+                    (&*it.dir_name, closed)
+                }
+                _ => (&*it.dir_name, it.segments.as_slice()),
+            }));
         }
         let rules = BrokerRules { remote_storage: true, ..config.broker_rules() };
         let by_topic = Mutex::new(HashMap::new());
@@ -50,7 +56,7 @@ impl<'a> Extent<'a> {
             let topic = partition.topic.as_str();
             let what_if = match self {
                 Self::Everything | Self::Since(_) => return None,
-                Self::Cleanup(names, limits) if names.is_empty() || names.iter().any(|it| it.starts_with(topic)) => {
+                Self::Cleanup(names, limits, _) if names.is_empty() || names.iter().any(|it| it.starts_with(topic)) => {
                     limits
                 }
                 _ => WhatIf::default(),
@@ -74,7 +80,7 @@ impl<'a> Extent<'a> {
                 expired_before: max_age.map(|ms| Timestamp(now.0.saturating_sub(ms))),
                 max_bytes: max_bytes.map(i64::unsigned_abs),
                 log_start: log_start.copied().unwrap_or_default(),
-                needs_end: matches!(self, Self::Cleanup(..)),
+                end: if let Self::Cleanup(.., end) = self { end } else { EndNeed::Never },
                 reading: if skips_batches { Reading::Structure } else { Reading::AsBoot },
                 scanned: scanned.get(dir_name).copied().unwrap_or_default(),
             })

@@ -250,12 +250,14 @@ fn add_late_writes(
     checkpoints: &BTreeMap<PathBuf, CheckpointTimes>,
     settings: &SettingsTable,
 ) {
+    let mut uses_broker_time = BTreeMap::new();
     for (log, written) in logs.iter_mut().zip(write_times) {
         let alive = checkpoints.get(&log.facts.log_dir);
         let alive = alive.and_then(|times| times.high_watermarks);
         let late = alive.and_then(|at| LateWrite::find(log, written, at));
         let topic = &log.facts.topic_partition.topic;
-        log.limits.evidence.late_write = late.filter(|_| !settings.uses_broker_time(topic));
+        log.limits.evidence.late_write = late
+            .filter(|_| !*uses_broker_time.entry(topic.clone()).or_insert_with(|| settings.uses_broker_time(topic)));
     }
 }
 

@@ -1,6 +1,10 @@
 //! Reads from a segment's indexes when its records were written. No batch is read.
 
-use crate::disk::{EntryKind, RealStorage, Storage};
+use std::cell::OnceCell;
+use std::collections::HashMap;
+use std::path::Path;
+
+use crate::disk::{MAX_WAITING, RealStorage, Storage, map_while_waiting};
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::{offset_index, time_index};
 use crate::plan::volumes::{RecordTimes, ReplicaLoad, SegmentTimes, VolumeLoad};
@@ -14,20 +18,21 @@ const MAX_LAG_MS: u64 = 30_000;
 
 /// Opens an index with entries of `LEN` bytes. Returns their number, and the function that reads one.
 fn open<const LEN: usize>(
-    replica: &ReplicaLoad,
+    dir: &Path,
     base_offset: i64,
     kind: FileKind,
 ) -> Option<(u64, impl Fn(u64) -> Option<[u8; LEN]> + use<LEN>)> {
-    let path = replica.path.join(segment_file_name(Offset(base_offset), kind));
-    let stat = RealStorage.stat(&path).ok().filter(|it| it.kind == EntryKind::File)?;
+    let path = dir.join(segment_file_name(Offset(base_offset), kind));
+
     let file = RealStorage.open(&path).ok()?;
+    let count = file.opened_len().ok()? / LEN as u64;
     let read = move |number: u64| {
         let mut entry = [0; LEN];
         file.fill(&mut entry, number * LEN as u64).ok()?;
         // The rest of a preallocated index is empty.
         (entry != [0; LEN]).then_some(entry)
     };
-    Some((stat.len / LEN as u64, read))
+    Some((count, read))
 }
 
 /// Returns the last of `count` entries that `holds`, which all before it must too.
@@ -41,32 +46,57 @@ fn last_where(count: u64, holds: impl Fn(u64) -> bool) -> Option<u64> {
 }
 
 /// Reads the first and the last entry of a time index.
-pub(super) fn record_times(replica: &ReplicaLoad, base_offset: i64) -> Option<RecordTimes> {
-    let (count, read) = open::<{ time_index::ENTRY_LEN }>(replica, base_offset, FileKind::TimeIndex)?;
+fn record_times(dir: &Path, base_offset: i64) -> Option<RecordTimes> {
+    let (count, read) = open::<{ time_index::ENTRY_LEN }>(dir, base_offset, FileKind::TimeIndex)?;
     let time = |number| time_index::decode(&read(number)?).next().map(|it| it.timestamp).filter(|it| it.0 > 0);
     Some(RecordTimes { oldest: time(0)?, newest: time(count.checked_sub(1)?) })
 }
 
+/// Dates the busiest replicas. The first and the last closed segment of each are read ahead, for many replicas at once.
+pub(super) fn date_by_records(load: &mut VolumeLoad) {
+    let ends_of = |replica: &mut ReplicaLoad| {
+        let mut closed = replica.segments.iter().map(|it| it.base_offset);
+        (replica.path.clone(), [closed.next(), closed.nth_back(1)])
+    };
+    let replicas: Vec<_> = load.datable().map(ends_of).collect();
+    let places: HashMap<_, _> = replicas.iter().enumerate().map(|(at, (dir, _))| (dir.as_os_str(), at)).collect();
+    let groups: Vec<_> = replicas.chunks(MAX_WAITING).map(|group| (group, OnceCell::new())).collect();
+    let read_ahead = |dir: &Path, base_offset| {
+        let at = places.get(dir.as_os_str())?;
+        let (group, times) = groups.get(at / MAX_WAITING)?;
+        let read =
+            || map_while_waiting(group, |(dir, ends)| ends.map(|end| end.map(|base| (base, record_times(dir, base)))));
+        times.get_or_init(read).get(at % MAX_WAITING)?.iter().flatten().find(|it| it.0 == base_offset).map(|it| it.1)
+    };
+    load.date_by_records(|replica, base| {
+        read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base))
+    });
+}
+
 /// Adds how the large active segments grew before they were first sampled. Their files show only the average.
 pub(super) fn add_earlier_samples(load: &mut VolumeLoad) {
-    for replica in load.busiest().into_iter().take(MAX_REPLICAS) {
-        let Some(active) = replica.segments.last().copied().filter(|it| it.bytes >= MIN_ACTIVE_BYTES) else { continue };
-        let first = replica.samples.first().copied().unwrap_or(active);
-        if first.base_offset == active.base_offset {
-            let earlier = indexed_sizes(replica, active).unwrap_or_default().into_iter().rev();
-            let earlier = earlier.filter(|(at, bytes)| *at < first.written_at && *bytes < first.bytes);
-            replica
-                .samples
-                .splice(..0, earlier.map(|(written_at, bytes)| SegmentTimes { bytes, written_at, ..active }));
-        }
+    let mut replicas = load.busiest();
+    replicas.truncate(MAX_REPLICAS);
+    let found = map_while_waiting(&replicas, |replica| earlier_samples(replica));
+    for (replica, earlier) in replicas.into_iter().zip(found) {
+        replica.samples.splice(..0, earlier.unwrap_or_default());
     }
+}
+
+fn earlier_samples(replica: &ReplicaLoad) -> Option<Vec<SegmentTimes>> {
+    let active = replica.segments.last().copied().filter(|it| it.bytes >= MIN_ACTIVE_BYTES)?;
+    let first = replica.samples.first().copied().unwrap_or(active);
+    let earlier = (first.base_offset == active.base_offset).then(|| indexed_sizes(replica, active))??.into_iter().rev();
+    let earlier = earlier.filter(|(at, bytes)| *at < first.written_at && *bytes < first.bytes);
+    Some(earlier.map(|(written_at, bytes)| SegmentTimes { bytes, written_at, ..active }).collect())
 }
 
 /// Returns earlier sizes of a segment, newest first and ever further apart.
 fn indexed_sizes(replica: &ReplicaLoad, segment: SegmentTimes) -> Option<Vec<(Timestamp, u64)>> {
-    let (times, read_time) = open::<{ time_index::ENTRY_LEN }>(replica, segment.base_offset, FileKind::TimeIndex)?;
+    let (times, read_time) =
+        open::<{ time_index::ENTRY_LEN }>(&replica.path, segment.base_offset, FileKind::TimeIndex)?;
     let (mut offsets, read_offset) =
-        open::<{ offset_index::ENTRY_LEN }>(replica, segment.base_offset, FileKind::Index)?;
+        open::<{ offset_index::ENTRY_LEN }>(&replica.path, segment.base_offset, FileKind::Index)?;
     let time = |number| time_index::decode(&read_time(number)?).next();
     let offset = |number| offset_index::decode(&read_offset(number)?).next();
     let last = last_where(times, |number| time(number).is_some())?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::indexes::{add_earlier_samples, record_times};
+use super::indexes::{add_earlier_samples, date_by_records};
 use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::ListedVolume;
 pub(crate) use super::watch::Examine;
@@ -60,7 +60,7 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
                 } else if let Some(image) = topics.image.as_ref().filter(|_| may_wait) {
                     add_catch_ups(volume, context, host, image);
                 }
-                volume.load.date_by_records(record_times);
+                date_by_records(&mut volume.load);
                 if examine == Examine::UntilDecided || is_short(&volume.load) || Projection::of(&volume.load).may_fill()
                 {
                     add_earlier_samples(&mut volume.load);

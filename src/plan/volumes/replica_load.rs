@@ -136,10 +136,15 @@ impl VolumeLoad {
         all.into_iter().map(|it| it.1).collect()
     }
 
+    /// Returns the replicas that [`Self::date_by_records`] may ask for, in that order.
+    pub(crate) fn datable(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
+        self.busiest().into_iter().filter(|it| !it.is_copying()).take(MAX_DATED)
+    }
+
     /// Dates the busiest replicas by their records. `read` takes a replica and the base offset of one of its segments.
     pub(crate) fn date_by_records(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
         let (mut originals, has_filled_up) = (0, !self.is_served && self.space.used_percent() >= NEARLY_FULL);
-        for replica in self.busiest().into_iter().filter(|it| !it.is_copying()).take(MAX_DATED) {
+        for replica in self.datable() {
             // A producer can write old records too, as a mirror does. Only a replica that is in sync can show that.
             let is_produced = replica.replication == Replication::InSync && (has_filled_up || replica.keeps_its_rate());
             originals = if replica.date_by_records(&read, is_produced) == Some(true) { 0 } else { originals + 1 };

@@ -1,5 +1,7 @@
 //! The list of everything that frees space on a volume, least loss first, as both front ends show it.
 
+use std::collections::HashMap;
+
 use super::offer::FreeLine;
 use super::{contents, groups, loses, short_dir, startup_effect};
 use crate::format::file_name::DirName;
@@ -160,21 +162,22 @@ impl<'a> List<'a> {
         rows
     }
 
-    /// Returns the name that selects the marked part of a row, or all of it if it is not marked.
-    pub(crate) fn name(&self, row: Row<'_>) -> RowName {
-        let line = match row {
-            Row::Way(_, way) => return way.name(),
-            Row::Line(_, line) => line,
-        };
-        if line.log_start.is_none() {
-            return RowName::Stale(line.dir_name.clone());
+    /// Returns the lookup of the name that selects the marked part of a row, or all of it if it is not marked.
+    pub(crate) fn names(&self) -> impl Fn(Row<'_>) -> RowName + 'a {
+        let mut by_name: HashMap<&str, Vec<&FreeLine>> = HashMap::new();
+        for line in self.lines.iter().filter(|it| it.log_start.is_some()) {
+            by_name.entry(&line.dir_name).or_default().push(line);
         }
-        let own = Some(line.marked).filter(|it| *it > 0);
-        let before = self.lines.iter();
-        let before = before.filter(|it| it.is_same_partition(line) && it.log_start.is_some());
-        let before = before.filter(|it| it.cost < line.cost).map(|it| it.pieces.len());
-        let count = before.sum::<usize>() + own.unwrap_or(line.pieces.len());
-        RowName::Segments(line.dir_name.clone(), count)
+        move |row| match row {
+            Row::Way(_, way) => way.name(),
+            Row::Line(_, line) if line.log_start.is_none() => RowName::Stale(line.dir_name.clone()),
+            Row::Line(_, line) => {
+                let named = by_name.get(line.dir_name.as_str()).into_iter().flatten();
+                let before = named.filter(|it| it.cost < line.cost && it.is_same_partition(line));
+                let own = if line.marked > 0 { line.marked } else { line.pieces.len() };
+                RowName::Segments(line.dir_name.clone(), before.map(|it| it.pieces.len()).sum::<usize>() + own)
+            }
+        }
     }
 
     /// Returns the one fact about a row that matters most beside its name, in two or three words.

@@ -31,11 +31,15 @@ impl Host {
     }
 
     fn with_segments(segments: i32) -> Option<Self> {
+        Self::of(&Shape { segments, ..Shape::of("topics", 8) })
+    }
+
+    fn of(shape: &Shape) -> Option<Self> {
         if !can_trace() {
             return None;
         }
-        let (folder, shape) = (fast_tempdir(), Shape { segments, ..Shape::of("topics", 8) });
-        let node = Node::write(folder.path(), &shape);
+        let folder = fast_tempdir();
+        let node = Node::write(folder.path(), shape);
         // A cleanup would take these stale files first.
         let files = fs::read_dir(node.dir("compacted-0")).unwrap().map(|it| it.unwrap().path());
         for path in files.filter(|path| path.extension().is_some_and(|it| it == "deleted")) {
@@ -241,4 +245,38 @@ fn damage_among_large_batches_costs_two_more_passes() {
     let read = sum(&host.run("preflight").0.bytes, "/t0-0/", ".log");
     // The batches around the damage are also searched.
     assert!(read < (3 * 64 + 16) * MIB, "{read}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cleanup_reads_the_ends_of_only_the_partitions_that_it_chooses_or_lists() {
+    let Some(host) = Host::of(&Shape::of("partitions", 600)) else { return };
+    fs::remove_dir_all(host.node.dir("mm2-offset-syncs.secondary.internal-0")).unwrap();
+    let (reads, output) = host.run(&format!("{FREE} --json"));
+    let rows = objects(&output, "kind", "freeable");
+    let row_of = |name: &str| rows.iter().find(|it| it["dir_name"] == name);
+    assert!(rows.len() < 600 && !output.contains(&i64::MAX.to_string()));
+    for name in (0..600).map(|it| format!("t0-{it}")) {
+        assert_eq!(sum(&reads.opens, &format!("/{name}/"), "01.log") > 0, row_of(&name).is_some(), "{name}");
+        // Each segment has one record.
+        assert!(row_of(&name).is_none_or(|it| it["log_start_offset"] == it["segments"]), "{name}");
+    }
+    assert!(rows.iter().any(|it| it["segments"] == 2));
+}
+
+#[test]
+#[ignore = "slow"]
+fn status_finds_an_open_decision_in_the_outline_of_a_large_plan_or_in_the_plan() {
+    let Some(host) = Host::of(&Shape::of("partitions", 600)) else { return };
+    host.node.add_records("t0-0", &[2 * MIB]);
+    host.node.damage("t0-0");
+    host.run("recover");
+    let folder = fs::read_dir(host.folder.path().join("state/plans")).unwrap().next().unwrap().unwrap().path();
+    for name in ["plan.jsonl.lz4", "outline.json"] {
+        let (path, bytes) = (folder.join(name), fs::read(folder.join(name)).unwrap());
+        fs::write(&path, &bytes[..bytes.len() - 100]).unwrap();
+        let output = host.run("status --json").1;
+        assert_eq!(objects(&output, "cause", "startup_recovery")[0]["valid_records"], 1, "{name}");
+        fs::write(path, bytes).unwrap();
+    }
 }

@@ -7,6 +7,7 @@ mod mutated;
 mod node;
 mod saved;
 mod space;
+mod speed;
 mod trust;
 
 use std::fs::{self, File};

@@ -16,7 +16,7 @@ use crate::support::test_host::program_as;
 
 impl Host {
     /// Lets the service make one pass. Returns the length of the segment.
-    fn save_scan(&self) -> u64 {
+    pub(super) fn save_scan(&self) -> u64 {
         let mut command = program(&self.tree.path("."));
         command.args(["prescan", "--json"]).args(GLOBAL.split(' '));
         let mut child =
@@ -28,7 +28,7 @@ impl Host {
         len_of(&self.segment)
     }
 
-    fn grow(&self, base: i64) {
+    pub(super) fn grow(&self, base: i64) {
         edit(&self.segment).write_all_at(&BatchSpec::new(base).encode(), len_of(&self.segment)).unwrap();
     }
 
@@ -44,7 +44,7 @@ impl Host {
         ran.codes().iter().any(|it| it == "crc_mismatch")
     }
 
-    fn skipped_by(&self, words: &str) -> Option<u64> {
+    pub(super) fn skipped_by(&self, words: &str) -> Option<u64> {
         self.run(words).1.summary()["skipped_bytes"].as_u64()
     }
 }
