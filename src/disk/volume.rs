@@ -80,7 +80,7 @@ impl Volume {
 
     /// Returns the mount point that `/etc/fstab` lists for `dir` if nothing is mounted there.
     pub fn missing_mount(dir: &Path) -> Option<PathBuf> {
-        let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
+        let real = std::fs::canonicalize(dir).ok().or_else(|| through_link(dir)).unwrap_or_else(|| dir.to_owned());
         missing_mount(&read_mounts(), &real).filter(|_| SimulatedVolume::of(dir).is_none())
     }
 
@@ -241,6 +241,12 @@ pub(crate) fn is_on_parents_mount(dir: &Path) -> bool {
     mount(dir).is_some_and(|own| dir.parent().and_then(mount) == Some(own))
 }
 
+/// Resolves the last symbolic link in a path that does not exist, such as one into a volume that is not mounted.
+fn through_link(path: &Path) -> Option<PathBuf> {
+    let resolve = |link: &Path| Some(link.parent()?.join(link.read_link().ok()?).join(path.strip_prefix(link).ok()?));
+    path.ancestors().find_map(resolve)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -300,5 +306,12 @@ mod tests {
         assert_eq!(of("virtual/block/dm-0", &[&guest]), None);
         assert_eq!(of("virtual/block/dm-1", &[&flash, &disk]), Some(true));
         assert_eq!(of("virtual/block/dm-2", &[&flash]), Some(false));
+    }
+
+    #[test]
+    fn a_dangling_link_names_the_place_of_its_volume() {
+        let dir = tempfile::tempdir().unwrap();
+        std::os::unix::fs::symlink("/absent/kafka", dir.path().join("link")).unwrap();
+        assert_eq!(through_link(&dir.path().join("link/logs")), Some("/absent/kafka/logs".into()));
     }
 }

@@ -6,14 +6,17 @@ use std::sync::atomic::Ordering;
 
 use super::Host;
 use super::reads::lock;
+use crate::disk::FileVersion;
 use crate::engine::{
     AcknowledgedCut, EngineError, JobSummary, PlanHandle, PlanSources, PlanSpec, PlanUse, Reading, SavedFolders,
     ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
 };
+use crate::format::file_name::{FileKind, segment_file_name};
 use crate::ops::Context;
 use crate::ops::context::story;
 use crate::ops::startup::last_stop::stopped_with_disk_error;
 use crate::ops::volumes::usage::has_disk_errors;
+use crate::plan::preflight::StartupFacts;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 use crate::settings::check_state_dir;
 use crate::terms::{KafkaVersion, Timestamp};
@@ -120,8 +123,18 @@ impl Host {
     }
 
     /// Returns the use that the latest check has made of the saved scans.
-    pub(crate) fn saved_scan_use(&self) -> SavedScanUse {
-        lock(&self.reads.checked_with).as_ref().map(|it| it.ledger.measured()).unwrap_or_default()
+    pub(crate) fn saved_scan_use(&self, startup: &StartupFacts) -> SavedScanUse {
+        let Some(store) = lock(&self.reads.checked_with).clone() else { return SavedScanUse::default() };
+        // The search for lost leader epochs comes before the scan, and reads whole partitions.
+        for dir in &startup.dirs {
+            for log in dir.logs().filter(|it| it.epochs_in_log.is_some()) {
+                let path = |base| dir.path.join(&log.dir_name).join(segment_file_name(base, FileKind::Log));
+                for version in log.scanned().iter().filter_map(|it| FileVersion::of(&path(it.base_offset))) {
+                    store.ledger.note_read(version);
+                }
+            }
+        }
+        store.ledger.measured()
     }
 
     /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.

@@ -209,11 +209,11 @@ impl ProducerEvents {
         if self.overflowed {
             return;
         }
-        self.transactions.on_event(&event);
+        let goes_back = self.transactions.on_event(&event);
         self.events.push(event);
         if self.events.len() > self.limit
             || self.transactions.aborts.len() / ABORTS_PER_EVENT >= self.limit
-            || self.transactions.is_irregular && self.is_summary
+            || goes_back && self.is_summary
         {
             self.overflow();
         } else if self.summary_at.is_some_and(|count| self.events.len() >= count) {

@@ -63,9 +63,10 @@ pub(super) struct TransactionSummary {
 }
 
 impl TransactionSummary {
-    pub(super) fn on_event(&mut self, event: &ProducerEvent) {
+    /// Adds an event, and returns whether its offset goes back. The aborts then have no certain place among the events.
+    pub(super) fn on_event(&mut self, event: &ProducerEvent) -> bool {
         let (producer_id, Some(offset)) = (event.producer_id(), event.offset()) else {
-            return;
+            return false;
         };
         let goes_back = self.last_offset.replace(offset) >= Some(offset);
         self.is_irregular |= goes_back;
@@ -84,6 +85,7 @@ impl TransactionSummary {
             }
             _ => self.is_irregular |= self.first_offsets.contains_key(&producer_id),
         }
+        goes_back
     }
 
     pub(super) fn add_abort(&mut self, abort: ScannedAbort) {

@@ -18,7 +18,7 @@ pub(in crate::cli) struct MoreRecoverArgs {
     pub(in crate::cli) from: Option<PathBuf>,
 
     /// For a service manager: succeed if the broker is running, and wait for its volumes while the host boots
-    #[arg(long, hide_short_help = true)]
+    #[arg(long)]
     pub(in crate::cli) before_start: bool,
 }
 

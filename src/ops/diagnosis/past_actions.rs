@@ -43,7 +43,7 @@ pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
             return None;
         }
         let at = date_time(job.started_at, &jiff::tz::TimeZone::system());
-        let reason = format!("An unattended recovery at {at} accepted the loss of {}.", entries_text(&lost));
+        let reason = format!("An unattended recovery at {at} reported the loss of {}.", entries_text(&lost));
         let step = format!("See what it did: {}", CommandLine::audit().with(&planning_options(context)));
         Some(Diagnosis::new("loss_accepted", Harm::Note, reason, step))
     });

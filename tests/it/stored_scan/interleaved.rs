@@ -132,7 +132,7 @@ fn crash(node: &mut Node, random: &mut Random) {
     }
 }
 
-/// Recovers the node and a copy without a state dir. Returns the bytes that the first skipped.
+/// Recovers the node and a copy without a state dir. Returns the bytes that the scan of the first skipped.
 fn recover_both_ways(node: &Node, random: &mut Random) -> u64 {
     let twin = fast_tempdir();
     for name in ["d1", "topics"] {
@@ -148,7 +148,11 @@ fn recover_both_ways(node: &Node, random: &mut Random) -> u64 {
     let different: Vec<_> = names.filter(|it| found.get(*it) != expected.get(*it)).collect();
     assert!(different.is_empty(), "{command}: {different:#?}");
     assert_eq!((saved.exit, saved.codes()), (full.exit, full.codes()));
-    let skipped = saved.summary()["skipped_bytes"].as_u64().unwrap_or(0);
+    let summary = saved.summary();
+    let mut unused = summary["unused_scans"].as_array().into_iter().flatten();
+    // The comparison of repair options reads a damaged partition after the scan.
+    let read_later = unused.find(|it| it["reason"] == "batches_needed").and_then(|it| it["bytes"].as_u64());
+    let skipped = summary["skipped_bytes"].as_u64().unwrap_or(0) + read_later.unwrap_or(0);
     eprintln!("{command}: skipped {skipped} bytes");
     skipped
 }

@@ -165,3 +165,13 @@ fn each_unused_scan_has_its_reason_in_text_and_json() {
         assert_eq!(text.matches("without the saved scan").count(), 1, "{text}");
     }
 }
+
+#[test]
+fn a_read_before_the_scan_is_not_called_skipped() {
+    let Some(host) = Host::new() else { return };
+    let saved = host.save_scan();
+    host.tree.write("d1/t-0/leader-epoch-checkpoint", "x");
+    let (bytes, ran) = host.run("preflight");
+    assert!(bytes > saved / 2 && ran.summary()["skipped_bytes"].is_null(), "{bytes}: {ran:?}");
+    assert_eq!(reasons(&ran.summary()), ["batches_needed"]);
+}
