@@ -128,9 +128,11 @@ impl Host {
         // The search for lost leader epochs comes before the scan, and reads whole partitions.
         for dir in &startup.dirs {
             for log in dir.logs().filter(|it| it.epochs_in_log.is_some()) {
-                let path = |base| dir.path.join(&log.dir_name).join(segment_file_name(base, FileKind::Log));
-                for version in log.scanned().iter().filter_map(|it| FileVersion::of(&path(it.base_offset))) {
-                    store.ledger.note_read(version);
+                for segment in log.scanned() {
+                    let path = dir.path.join(&log.dir_name).join(segment_file_name(segment.base_offset, FileKind::Log));
+                    if let Some(version) = FileVersion::of(&path) {
+                        store.note_unused(&path, version, UnusedReason::BatchesNeeded);
+                    }
                 }
             }
         }

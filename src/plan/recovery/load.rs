@@ -9,7 +9,7 @@ use super::{Recovery, producers};
 use crate::format::checkpoint::CheckpointFailure;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadata;
-use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
+use crate::format::{leader_epoch_checkpoint, time_index, txn_index};
 use crate::log::{Finding, FindingCode, LeaderEpochs, Severity};
 use crate::plan::{Content, SegmentSummary};
 use crate::terms::{KafkaVersion, Offset};
@@ -115,7 +115,7 @@ impl Recovery {
             return Err(refused(format!("{taken} is not a regular file, so Kafka cannot open the segment")));
         }
         let broken = if state.dir.contains(&index) {
-            self.trim_unscanned_indexes(state, base, place)?;
+            self.trim_unscanned_time_index(state, base, place)?;
             self.load_side_indexes(state, base)?
         } else {
             Broken::Yes(FileKind::Index, self.missing_index(base, &index))
@@ -156,24 +156,18 @@ impl Recovery {
         })
     }
 
-    /// Trims the preallocated indexes of an unflushed segment if the damage is left in place, because no scan rebuilds
-    /// them then. Kafka would take the padding for the segment's newest timestamp, and retention would delete it.
-    fn trim_unscanned_indexes(&self, state: &mut State, base: Offset, place: usize) -> Result<(), Interrupt> {
+    /// Trims the preallocated time index of an unflushed segment if the damage is left in place, because no scan rebuilds
+    /// it then. Kafka would take the padding for the segment's newest timestamp, and retention would delete the segment.
+    ///
+    /// The offset index keeps its padding: its last entry may point past the damage, and Kafka would trust that entry.
+    fn trim_unscanned_time_index(&self, state: &mut State, base: Offset, place: usize) -> Result<(), Interrupt> {
         let Some(outcome) = &self.kafka_outcome else { return Ok(()) };
         if state.log_files.get(place + 1).is_some_and(|(next, _)| Some(*next) <= outcome.recovery_point) {
             return Ok(());
         }
-        for (kind, entry_len) in
-            [(FileKind::Index, offset_index::ENTRY_LEN), (FileKind::TimeIndex, time_index::ENTRY_LEN)]
-        {
-            let name = name_of(base, kind);
-            let bytes = self.bytes(state, &name)?;
-            let used =
-                bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| (last + 1).next_multiple_of(entry_len));
-            if used < bytes.len() {
-                state.dir.truncate(&name, used as u64);
-            }
-        }
+        let name = name_of(base, FileKind::TimeIndex);
+        let used = self.bytes(state, &name)?.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+        state.dir.truncate(&name, used.next_multiple_of(time_index::ENTRY_LEN) as u64);
         Ok(())
     }
 

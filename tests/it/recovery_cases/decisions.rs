@@ -139,18 +139,14 @@ fn leave_keeps_every_byte_and_so_does_the_next_startup() {
 
 /// Kafka takes the last entry of a time index for the newest timestamp, so zeros there make retention delete the segment.
 #[test]
-fn leave_trims_the_preallocated_indexes_that_no_scan_rebuilds() {
+fn leave_trims_the_preallocated_time_index_that_no_scan_rebuilds() {
     for (hand_over, base) in [(HandOver::Clean, 3000), (HandOver::Verify, 2000)] {
         let trimmed = damaged(&[1000]);
         let mut dir = damaged(&[1000]);
-        let names = ["index", "timeindex"].map(|suffix| format!("{base:020}.{suffix}"));
-        for name in &names {
-            bytes_of(&mut dir, name).extend([0; 2400]);
-        }
+        let name = format!("{base:020}.timeindex");
+        bytes_of(&mut dir, &name).extend([0; 2400]);
         let after = run(&dir, &dir.plan(&decided(OnLoss::Leave, hand_over)));
-        for name in &names {
-            assert_eq!(after.files[name], trimmed.files[name], "{name}");
-        }
+        assert_eq!(after.files[&name], trimmed.files[&name], "{name}");
     }
 }
 

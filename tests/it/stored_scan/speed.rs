@@ -148,7 +148,7 @@ fn each_unused_scan_has_its_reason_in_text_and_json() {
         ("corrupt", "recover", |host| host.tree.edit(&host.saved_record(), |it| it[1000] ^= 1)),
         ("segment_changed", "recover", |host| edit(&host.segment).set_len(MIB).unwrap()),
         ("settings_changed", "recover --topic-config topics", |host| {
-            host.shell("echo t index.interval.bytes=1 > topics")
+            host.shell("echo t index.interval.bytes=1 > topics");
         }),
     ];
     for (reason, words, change) in cases {

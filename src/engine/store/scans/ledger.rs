@@ -32,13 +32,6 @@ impl ScanLedger {
         lock(&self.0).insert((version.device, version.inode), Entry { bytes: version.len, outcome: Err(reason) });
     }
 
-    /// Notes that a segment was read before its saved scan was used.
-    pub(crate) fn note_read(&self, version: FileVersion) {
-        lock(&self.0).entry((version.device, version.inode)).and_modify(|entry| {
-            entry.outcome = entry.outcome.clone().and(Err(UnusedReason::BatchesNeeded));
-        });
-    }
-
     pub(super) fn has_used(&self, is_on_device: impl Fn(u64) -> bool) -> bool {
         lock(&self.0).iter().any(|((device, _), entry)| entry.outcome.is_ok() && is_on_device(*device))
     }

@@ -212,7 +212,7 @@ impl ScanStore {
     }
 
     /// A host without `prescan` needs no explanation, and neither does a full scan.
-    fn note_unused(&self, segment: &Path, version: FileVersion, reason: UnusedReason) {
+    pub(crate) fn note_unused(&self, segment: &Path, version: FileVersion, reason: UnusedReason) {
         if self.reading == Reading::AsBoot && !self.saved_of(segment).is_empty() {
             self.ledger.note_unused(version, self.ignores_saved.unwrap_or(reason));
         }
