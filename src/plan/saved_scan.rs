@@ -56,7 +56,6 @@ impl SavedScanUse {
     }
 
     /// Checks whether any segment was taken on the word of `prescan`.
-    #[cfg(feature = "tui")]
     pub(crate) fn was_trusted(&self) -> bool {
         self.skipped_bytes.is_some() || self.unused_scans.iter().any(|it| it.reason == UnusedReason::BatchesNeeded)
     }

@@ -1,4 +1,4 @@
-//! Acknowledged records are never cut without a decision.
+//! Acknowledged records are cut without a decision only if no repair keeps them, and never without a report.
 
 use std::fs;
 
@@ -73,16 +73,26 @@ fn a_plain_recovery_corrects_the_last_acknowledged_batch() {
 
 #[test]
 #[ignore = "slow"]
-fn an_acknowledged_batch_that_cannot_be_corrected_needs_a_decision() {
+fn an_acknowledged_batch_that_cannot_be_corrected_is_cut_and_forbids_the_start() {
     for damage in [scramble, tear] {
         let damaged = Damaged::new(true, damage);
-        let (broker, before) = (&damaged.broker, damaged.bytes());
-        let undecided = damaged.recover("", 3);
-        assert!(damaged.bytes() == before);
+        let applied = damaged.recover("", 0);
+        assert!(damaged.bytes() == damaged.original[..damaged.position]);
+        let [entry] = losses(&applied) else { panic!("{applied}") };
+        assert_eq!(entry["first_offset"], damaged.batch.first);
+        assert_eq!(entry["records"], damaged.batch.records, "{entry}");
+        assert_eq!(damaged.broker.verdict()["verdict"], "do_not_start");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_acknowledged_batch_that_cannot_be_corrected_still_takes_a_salvage() {
+    for damage in [scramble, tear] {
+        let damaged = Damaged::new(true, damage);
+        let broker = &damaged.broker;
         assert_eq!(broker.verdict()["verdict"], "do_not_start");
-        let step = broker.step(&undecided).unwrap();
-        assert_eq!(step, "recover --hand-over clean --decide plain-0=salvage");
-        let decided = broker.follow(&undecided);
+        let decided = damaged.recover("--hand-over clean --decide plain-0=salvage", 3);
         let [entry] = losses(&decided) else { panic!("{decided}") };
         assert_eq!(entry["first_offset"], damaged.batch.first);
         assert_eq!(entry["records"], damaged.batch.records, "{entry}");

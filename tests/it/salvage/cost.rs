@@ -79,7 +79,9 @@ fn all_repair_options_together_cost_two_more_passes_over_the_active_segment() {
         tree.edit(&tree.t0(3000, "log"), damage);
         for command in ["preflight", "recover"] {
             let (count, ran) = passes(&tree, &[command]);
-            assert!((2..=3).contains(&count), "{command}, damage {number}: {count}\n{}", ran.out);
+            // A torn tail has no options to compare.
+            let expected = if number == 3 { 1..=1 } else { 2..=3 };
+            assert!(expected.contains(&count), "{command}, damage {number}: {count}\n{}", ran.out);
         }
     }
 }
