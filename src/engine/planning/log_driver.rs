@@ -212,10 +212,13 @@ impl LogDriver<'_> {
             && !target.has_named_repair
             && Some(end) < target.inputs.high_watermark
             && other_ends.all(|(_, other)| *other <= end);
-        let has_no_batch = scan.tail.as_ref().is_some_and(|it| !it.all_zero && !it.may_hold_good_batches());
+        let has_no_batch = scan.tail.as_ref().is_some_and(|it| !it.may_hold_good_batches());
         let follows_legacy = scan.batches > 0 && scan.producer_end != Some(end);
         if !is_open || !has_no_batch || follows_legacy || request.log.start > 0 || self.reader.is_live {
             return Ok(false);
+        }
+        if scan.tail.as_ref().is_some_and(|it| it.all_zero) {
+            return Ok(true);
         }
         let path = source.dir.join(&request.log.file);
         let mut file = SegmentFile::open(self.reader.storage, &path, request.log.len)?.strict();

@@ -33,7 +33,9 @@ fn reasons(summary: &Value) -> Vec<&str> {
 
 #[test]
 fn a_tail_that_every_repair_loses_is_cut_and_reported_without_a_decision() {
-    let damages: [fn(&mut Vec<u8>); 3] = [|it| it.truncate(500), |it| it.truncate(30), |it| it[500..].fill(0)];
+    // The first six bytes of a batch are zeros.
+    let damages: [fn(&mut Vec<u8>); 5] =
+        [|it| it.truncate(500), |it| it.truncate(30), |it| it.truncate(8), |it| it.truncate(6), |it| it[500..].fill(0)];
     for damage in damages {
         let Some(host) = Host::new() else { return };
         let saved = host.cut_power(damage);
