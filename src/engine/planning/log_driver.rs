@@ -200,7 +200,7 @@ impl LogDriver<'_> {
     }
 
     /// Checks whether a segment ends in acknowledged records that neither a correction nor a running replica restores.
-    fn has_lost_tail(
+    fn is_tail_beyond_repair(
         &self,
         source: Source<'_>,
         request: &ScanRequest,
@@ -208,13 +208,13 @@ impl LogDriver<'_> {
     ) -> Result<bool, ReadFailure> {
         let (target, end) = (self.target, scan.next_offset);
         let mut other_ends = target.inputs.replicas.iter().flat_map(|it| &it.ends);
-        let is_open = target.protects_acknowledged
+        let would_ask = target.protects_acknowledged
             && !target.has_named_repair
             && Some(end) < target.inputs.high_watermark
             && other_ends.all(|(_, other)| *other <= end);
         let has_no_batch = scan.tail.as_ref().is_some_and(|it| !it.may_hold_good_batches());
         let follows_legacy = scan.batches > 0 && scan.producer_end != Some(end);
-        if !is_open || !has_no_batch || follows_legacy || request.log.start > 0 || self.reader.is_live {
+        if !would_ask || !has_no_batch || follows_legacy || request.log.start > 0 || self.reader.is_live {
             return Ok(false);
         }
         if scan.tail.as_ref().is_some_and(|it| it.all_zero) {
@@ -280,7 +280,7 @@ impl LogDriver<'_> {
                     self.emit_segment(&scan);
                     if let Some(request) = requests.first() {
                         damage.add(target, request, &scan, ReadFor::Recovery);
-                        if self.has_lost_tail(source, request, &scan)? {
+                        if self.is_tail_beyond_repair(source, request, &scan)? {
                             recovery.supply_lost_tail(&request.log.file);
                         }
                     }
