@@ -73,7 +73,7 @@
 //! # Layers
 //!
 //! `tests/it/architecture` checks the code against this table. Within `cli`, only the commands that open the dashboard
-//! may use `app`, `tui` and `dashboard`.
+//! may use `dashboard`.
 //!
 //! | Layer | Job | May use |
 //! |---|---|---|
@@ -93,11 +93,10 @@
 //! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check |
 //! | `host` | Finds and opens a broker, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, check, present, ops (the context and the connections) |
 //! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, host |
-//! | `app` | The dashboard's state and its updates. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, present |
-//! | `tui` | Draws the state and turns keys into actions. No I/O | all that `app` uses, app |
-//! | `dashboard` | The event loop: threads and channels over `ops` | all that `ops` uses, ops, app, tui |
+//! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, present |
+//! | `dashboard::run` | The event loop: threads and channels over `ops` | all that `ops` uses, ops |
 //! | `cli` | Arguments, prompts, and text and JSON output | all that `ops` uses, ops |
-//! | `compat` | The released paths and adapters, for other programs. The other layers only re-export them | all that `dashboard` uses, dashboard, cli |
+//! | `compat` | The released paths and adapters, for other programs. The other layers only re-export them | all that `cli` uses, dashboard, cli |
 
 #![cfg_attr(
     not(feature = "tui"),
@@ -108,8 +107,6 @@
 #[cfg(all(test, feature = "tui"))]
 extern crate self as krescue;
 
-#[doc(hidden)]
-pub mod app;
 mod check;
 pub mod cli;
 #[doc(hidden)]
@@ -117,7 +114,6 @@ pub mod client;
 #[doc(hidden)]
 pub mod cluster;
 mod compat;
-#[cfg(feature = "tui")]
 #[doc(hidden)]
 pub mod dashboard;
 pub mod demo;
@@ -140,6 +136,9 @@ pub mod present;
 #[doc(hidden)]
 pub mod settings;
 pub mod terms;
+
+#[doc(hidden)]
+pub use compat::app;
 #[cfg(feature = "tui")]
 #[doc(hidden)]
-pub mod tui;
+pub use compat::tui;

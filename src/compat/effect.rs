@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 
 use super::forms::{ClusterChange, FormRequest, Query};
-use crate::app::effect::Target;
-use crate::app::state::LogId;
-use crate::app::{AppEffect, Level, PlanRequest};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::effect::Target;
+use crate::dashboard::state::logs::row::LogId;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::plan_request::PlanRequest;
 use crate::plan::{AdminRequest, ChangeRequest, PlanFormat};
 use crate::present::mirror::failover::FailoverRequest;
 use crate::present::recording::Fact;

@@ -4,10 +4,12 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::app::AppEvent;
-use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
-use crate::app::state::forms::query::Question;
-use crate::app::state::forms::{CleanupSelection, FormResult, PartitionDir, Rescue, Submission};
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::submission::{CleanupSelection, FormResult, Submission};
+use crate::dashboard::query::Question;
+use crate::dashboard::query::Rescue;
+use crate::dashboard::state::advice::{PlanFacts, Refused, RepairChoices};
+use crate::dashboard::state::logs::partition_dir::PartitionDir;
 use crate::plan::loss::Holders;
 use crate::plan::{ChangeRequest, HandOver, OnLoss, RecoveryPlan, TruncationTarget, Verdict};
 use crate::present::offline::compare::{OPTIONS, compare, damaged};
@@ -79,7 +81,7 @@ pub enum FormReply {
     AppliedTitles(HashMap<String, String>),
     /// The facts of the plan that the next event brings.
     PlanFacts(Arc<PlanFacts>),
-    /// The plan of an [`Effect::Plan`](crate::app::Effect::Plan) is still being made.
+    /// The plan of an [`Effect::Plan`](crate::compat::app::Effect::Plan) is still being made.
     Planning {
         /// The bytes read so far.
         done: u64,
@@ -94,7 +96,7 @@ pub enum FormReply {
     Checklist(crate::present::mirror::failover::ChecklistRequest, Vec<String>),
     /// The plan of an election was made.
     Cluster(Arc<ClusterReview>),
-    /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.
+    /// The results of the brokers, for the [`Event::Freed`](crate::compat::app::Event::Freed) that follows.
     Freed(BrokerResults),
     /// A [`FormRequest::Query`] has an answer.
     Query(QueryAnswer),

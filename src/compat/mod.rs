@@ -1,7 +1,7 @@
 //! The released paths and adapters, for other programs. A layer only re-exports them. The dashboard also calls
 //! [`row_verdict`], because a recording holds no report.
 
-pub(crate) mod app;
+pub mod app;
 pub(crate) mod cli;
 pub(crate) mod cli_args;
 pub(crate) mod client;
@@ -18,8 +18,9 @@ pub(crate) mod mirror;
 pub(crate) mod observe;
 pub(crate) mod ops;
 pub(crate) mod plan;
+mod plan_text;
 pub(crate) mod present;
 pub(crate) mod row_verdict;
 pub(crate) mod situation;
 #[cfg(feature = "tui")]
-pub(crate) mod tui;
+pub mod tui;

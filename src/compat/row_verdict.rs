@@ -2,16 +2,20 @@
 //!
 //! The rows of the partitions stand in for a scan, and the listing or the released events for the preflight rules.
 
-use crate::app::state::{Logs, Subject, World};
-use crate::app::verdict::stopped::{of_disk, progress};
-use crate::app::verdict::{CheckStage, HostVerdict, dir_label, jobs, sentence, starting};
-use crate::app::{PaneId, State};
 use crate::check::denied::Denials;
 use crate::check::label::Label;
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::StepKind;
 use crate::check::verdict::StartVerdict;
 use crate::check::{CheckFacts, Evidence, judge};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::state::State;
+use crate::dashboard::state::Subject;
+use crate::dashboard::state::logs::Logs;
+use crate::dashboard::state::world::World;
+use crate::dashboard::verdict::stopped::{of_disk, progress};
+use crate::dashboard::verdict::wording::{dir_label, sentence};
+use crate::dashboard::verdict::{CheckStage, HostVerdict, jobs, starting};
 use crate::log::FindingCode;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::start_verdict::disk_damage_text;

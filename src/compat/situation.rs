@@ -1,7 +1,8 @@
 //! The verdict on the host as one line, for users of the library.
 
-use crate::app::State;
-use crate::app::verdict::{HostVerdict, Label};
+use crate::check::label::Label;
+use crate::dashboard::state::State;
+use crate::dashboard::verdict::HostVerdict;
 use crate::present::facts::Presence;
 use crate::present::urgency::Urgency;
 

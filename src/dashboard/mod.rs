@@ -1,35 +1,25 @@
-//! The dashboard's event loop, which connects the state, the screen, the use cases and the clock.
+//! The dashboard.
 //!
-//! The loop waits for keys, messages from worker threads and ticks. It handles all pending input, then draws at most
-//! one frame. It runs the effects that `app::handle` returns. Slow effects run in threads, which send
-//! their results back as messages.
+//! `screen` turns a key into an action. `update` changes the state and returns effects. `run` performs them, and reports
+//! their results as events. Only `run` has I/O and a clock. Only `run`, `screen` and the `view` modules use the terminal.
 
-mod advice;
-mod boot;
-mod bytes;
-mod check;
-mod cleanup;
-mod clock;
-mod cluster;
-mod demo_startup;
-mod effects;
-mod failover;
-mod host_watch;
-mod input;
-mod inspect;
-mod live;
-mod log_view;
-mod outside;
-mod planning;
-mod query;
-mod replay;
-mod request;
-mod retention;
-mod run;
-mod service;
-mod undo;
-mod volumes;
-mod work;
+pub(crate) mod action;
+pub(crate) mod effect;
+pub(crate) mod event;
+pub(crate) mod forms;
+pub(crate) mod kit;
+pub(crate) mod operation;
+pub(crate) mod panes;
+pub(crate) mod query;
+pub(crate) mod recording;
+#[cfg(feature = "tui")]
+pub(crate) mod run;
+#[cfg(feature = "tui")]
+pub(crate) mod screen;
+pub(crate) mod selection;
+pub(crate) mod state;
+pub(crate) mod update;
+pub(crate) mod verdict;
 
+#[cfg(feature = "tui")]
 pub use run::{Opening, Show, run};
-pub(crate) use run::{Start, run_from};

@@ -2,11 +2,12 @@
 
 use super::event_loop::{EventLoop, folder};
 use super::namespace::inside;
-use crate::app::operation::Operation;
-use crate::app::{AppEffect, AppEvent};
 use crate::check::report::Stage;
-use crate::dashboard::input::Input;
-use crate::dashboard::inspect::Message;
+use crate::dashboard::action::Operation;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::run::workers::input::Input;
+use crate::dashboard::run::workers::inspect::Message;
 use crate::engine::JobEvent;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PlanKind;
@@ -61,7 +62,7 @@ fn the_check_the_panes_and_a_plan_list_each_partition_once() {
     session.run_to(Stage::Complete);
     session
         .run_until(|world| world.retention.is_some() && world.volumes.as_ref().is_some_and(|it| it.report.is_whole()));
-    session.act(Operation::Recover(crate::app::operation::Target::All));
+    session.act(Operation::Recover(crate::dashboard::action::Target::All));
     session.run_until(|world| world.plan.is_some());
     let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
     let mut reader = inotify::Reader::new(&watch, &mut buffer);
@@ -151,5 +152,5 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     assert_eq!(world.logs.report().unwrap().stage, Stage::Rules);
     assert_eq!(world.plan.as_ref().unwrap().plan.act, PlanKind::CleanUp);
     let top = session.dashboard.state.view.top();
-    assert!(matches!(top, Some(crate::app::state::Overlay::Plan(_))), "{top:?}");
+    assert!(matches!(top, Some(crate::dashboard::forms::overlay::Overlay::Plan(_))), "{top:?}");
 }

@@ -6,19 +6,21 @@ use tempfile::TempDir;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::facts::NOW;
-use crate::app::operation::Operation;
-use crate::app::state::World;
-use crate::app::verdict::HostVerdict;
-use crate::app::{Action, AppEvent, State};
 use crate::check::report::Stage;
-use crate::dashboard::inspect::Message;
+use crate::dashboard::action::Action;
+use crate::dashboard::action::Operation;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::kit::view::Theme;
+use crate::dashboard::run::workers::inspect::Message;
 use crate::dashboard::run::{Dashboard, Opening, Show};
+use crate::dashboard::screen::root::{Appearance, Charset};
+use crate::dashboard::state::State;
+use crate::dashboard::state::world::World;
+use crate::dashboard::verdict::HostVerdict;
 use crate::demo::DemoTree;
 use crate::host::find_candidates;
 use crate::ops::{Context, DataOrigin};
 use crate::settings::{Flags, Settings};
-use crate::tui::theme::Theme;
-use crate::tui::{Appearance, Charset};
 
 /// Returns a new folder whose path is as long as `/var/lib/kafka`, so that lines always wrap alike.
 pub(super) fn folder() -> TempDir {
@@ -68,7 +70,7 @@ impl EventLoop {
             remote: false,
             show: Show::Host,
         });
-        dashboard.state.view.pane = crate::app::PaneId::Recovery;
+        dashboard.state.view.pane = crate::dashboard::action::PaneId::Recovery;
         dashboard.state.now = NOW;
         dashboard.state.setup.zone = jiff::tz::TimeZone::UTC;
         dashboard.start(Show::Host);

@@ -6,11 +6,15 @@ use std::sync::LazyLock;
 use super::event_loop::EventLoop;
 use super::facts::NOW;
 use super::session::{SIZES, Session};
-use crate::app::state::Pending;
-use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest, Scope, State};
 use crate::check::report::Stage;
-use crate::dashboard::check::CheckMessage;
-use crate::dashboard::inspect::Message;
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::run::workers::check::CheckMessage;
+use crate::dashboard::run::workers::inspect::Message;
+use crate::dashboard::state::State;
+use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::dashboard::state::view::Pending;
 use crate::plan::OnLoss;
 
 /// A session after the check, with the event loop that answers its requests.

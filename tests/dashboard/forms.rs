@@ -7,8 +7,10 @@ use crossterm::event::KeyCode;
 use super::fixtures::{Host, Plan, crashed, hash, keep, with_plan};
 use super::screen_text::shows_whole;
 use super::session::Session;
-use crate::app::state::{Overlay, PROMPT_GUARD_MS};
-use crate::app::{AppEffect, PaneId};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::kit::PROMPT_GUARD_MS;
 use crate::plan::TruncationTarget;
 use crate::terms::Offset;
 

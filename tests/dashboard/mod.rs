@@ -32,8 +32,11 @@ mod synthetic;
 
 // What the shared session is driven with.
 use self::synthetic::facts;
-use crate::app::state::{Setup, Subject};
-use crate::app::{AppEffect as Effect, AppEvent as Event, State, handle as update};
+use crate::dashboard::effect::AppEffect as Effect;
+use crate::dashboard::event::AppEvent as Event;
+use crate::dashboard::state::State;
+use crate::dashboard::state::{Setup, Subject};
+use crate::dashboard::update::handle as update;
 
 /// Returns the state as the event loop starts it: the verdict on a host waits for a report.
 fn new_state(setup: Setup) -> State {

@@ -4,8 +4,10 @@ use crossterm::event::KeyCode;
 
 use super::fixtures::crashed;
 use super::session::SIZES;
-use crate::app::state::sample::{HostSample, SampledDir};
-use crate::app::{AppEvent, Level, PaneId};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::sample::{HostSample, SampledDir};
 use crate::plan::retention::CheckpointTimes;
 use crate::plan::sample::LogDirSample;
 use crate::present::facts::Presence;

@@ -6,7 +6,7 @@ use ratatui::style::{Color, Style};
 use super::fixtures::{Host, Plan, crashed, keep, keep_at, with_plan};
 use super::session::{Session, look};
 use super::synthetic::sizes;
-use crate::tui::{Charset, Root};
+use crate::dashboard::screen::root::{Charset, Root};
 
 fn asked(plan: Plan) -> Session {
     let mut session = with_plan(plan);

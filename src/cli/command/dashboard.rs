@@ -4,7 +4,9 @@ use std::io::{IsTerminal as _, Write};
 use std::path::PathBuf;
 
 use crate::cli::args::GlobalArgs;
-use crate::dashboard::{Opening, Show, Start, run_from};
+use crate::dashboard::kit::view::Theme;
+use crate::dashboard::run::{Opening, Show, Start, run_from};
+use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::host::{SearchResult, find_candidates, only_candidate};
 use crate::ops::context::DataOrigin;
 use crate::ops::mirror::MirrorSources;
@@ -13,8 +15,6 @@ use crate::ops::{Context, Exit, OpError};
 use crate::settings::Flags;
 use crate::settings::text_file::read_short_text;
 use crate::terms::CommandLine;
-use crate::tui::theme::Theme;
-use crate::tui::{Appearance, Charset};
 
 /// Returns whether there is a terminal that can show the dashboard.
 pub(in crate::cli) fn has_terminal() -> bool {

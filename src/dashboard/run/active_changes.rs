@@ -5,9 +5,9 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use crate::app::AppEvent;
-use crate::app::state::forms::admin::ActiveChanges;
-use crate::dashboard::live::active_changes;
+use super::workers::live::active_changes;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::plan::admin_state::ActiveChanges;
 
 const INTERVAL: Duration = Duration::from_secs(3);
 

@@ -3,11 +3,12 @@
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use crate::app::AppEvent;
-use crate::dashboard::host_watch::{Modified, RuleDigest};
-use crate::dashboard::inspect::{Message, Purpose, with_current_time};
-use crate::host::HostAccess;
-use crate::host::{Host, Network};
+use super::active_changes::ActiveChangesPoll;
+use super::diagnosis::DiagnosisPoll;
+use super::workers::host_watch::{Modified, RuleDigest};
+use super::workers::inspect::{Message, Purpose, with_current_time};
+use crate::dashboard::event::AppEvent;
+use crate::host::{Host, HostAccess, Network};
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INTERVAL: Duration = Duration::from_secs(3);
@@ -24,8 +25,8 @@ const PAUSE_PER_FILE: Duration = Duration::from_millis(2);
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     pub(super) modified: Option<Modified>,
-    pub(super) diagnosis: super::diagnosis::DiagnosisPoll,
-    pub(super) active: super::active_changes::ActiveChangesPoll,
+    pub(super) diagnosis: DiagnosisPoll,
+    pub(super) active: ActiveChangesPoll,
     rules: Option<RuleDigest>,
     /// When the rules run next. It is `None` while they run, so that a hanging disk does not collect threads.
     rules_due: Option<Instant>,

@@ -7,20 +7,20 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use crate::app::state::Pending;
-use crate::app::verdict::CheckStage;
-use crate::app::volume_pane::pressure;
-use crate::app::{AppEvent, PlanRequest};
+use super::workers::advice::Offered;
+use super::workers::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
+use super::workers::inspect::{Purpose, with_current_time};
 use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
-use crate::dashboard::advice::Offered;
-use crate::dashboard::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
-use crate::dashboard::clock::now;
-use crate::dashboard::inspect::{Purpose, with_current_time};
-use crate::host::Host;
-use crate::host::HostAccess;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::volumes::text::pressure;
+use crate::dashboard::state::plan_request::PlanRequest;
+use crate::dashboard::state::view::Pending;
+use crate::dashboard::verdict::CheckStage;
+use crate::host::{Host, HostAccess};
 use crate::log::{FindingCode, Severity};
 use crate::ops::check::Bans;
+use crate::ops::clock::now;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::DirState;
@@ -34,7 +34,7 @@ const PAUSE_PER_CHECK: u32 = 8;
 /// The state of the automatic check outside of the screen's state.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(in crate::dashboard) struct AutoCheck {
+pub(super) struct AutoCheck {
     /// The inspection whose check has yet to start.
     due: Option<Arc<Host>>,
     worker: Option<RunningCheck>,
@@ -84,7 +84,7 @@ impl Dashboard {
     }
 
     /// Checks whether the snapshot of the inspection still describes the host, as far as the polls can tell.
-    pub(in crate::dashboard) fn is_snapshot_current(&self) -> bool {
+    pub(super) fn is_snapshot_current(&self) -> bool {
         self.check.scanned.is_some() || self.is_check_scanning()
     }
 
@@ -97,7 +97,7 @@ impl Dashboard {
     }
 
     /// Checks the host again for `:preflight`. While the check is scanning, its next report is the answer.
-    pub(in crate::dashboard) fn request_check(&mut self) {
+    pub(super) fn request_check(&mut self) {
         self.check.is_requested = true;
         self.start_inspection(Purpose::Again);
     }
@@ -247,21 +247,21 @@ impl Dashboard {
     }
 
     /// Stops the check and forgets its scan.
-    pub(in crate::dashboard) fn stop_check(&mut self) {
+    pub(super) fn stop_check(&mut self) {
         self.update(AppEvent::CheckStopped);
         self.discard_check_result();
         self.cancel_waiting_request();
     }
 
     /// Forgets the last scan and ends its trials, because the host may have changed.
-    pub(in crate::dashboard) fn discard_check_result(&mut self) {
+    pub(super) fn discard_check_result(&mut self) {
         if !self.is_check_scanning() {
             (self.check.due, self.check.worker, self.check.scanned) = (None, None, None);
             self.check.id += 1;
         }
     }
 
-    pub(in crate::dashboard) fn cancel_waiting_request(&mut self) {
+    pub(super) fn cancel_waiting_request(&mut self) {
         if self.check.waiting.take().is_some() {
             self.update(AppEvent::PlanCancelled);
         }

@@ -4,11 +4,10 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use crate::app::AppEvent;
+use super::workers::inspect::with_current_time;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::dashboard::inspect::with_current_time;
-use crate::host::Host;
-use crate::host::HostAccess;
+use crate::dashboard::event::AppEvent;
+use crate::host::{Host, HostAccess};
 use crate::ops::diagnosis::diagnose;
 
 /// The pause between two runs is this many times as long as the last run, within the two limits.

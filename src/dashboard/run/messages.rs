@@ -6,14 +6,15 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Dashboard;
-use crate::app::{AppEvent, Level};
+use super::workers::boot::BootObserver;
+use super::workers::inspect::{Message, Purpose, inspect, poll_presence};
+use super::workers::work::WatchedJob;
 use crate::check::verdict::StartVerdict;
-use crate::dashboard::boot::BootObserver;
-use crate::dashboard::clock::now;
-use crate::dashboard::inspect::{Message, Purpose, inspect, poll_presence};
-use crate::dashboard::work::WatchedJob;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::notice::Level;
 use crate::engine::JobId;
 use crate::host::{Host, Presence};
+use crate::ops::clock::now;
 
 /// The time between two checks of whether the broker is running.
 const PRESENCE_INTERVAL: Duration = Duration::from_secs(2);
@@ -31,7 +32,7 @@ pub(super) struct Inspections {
 
 impl Dashboard {
     /// Inspects the broker and lists its log dirs in a thread. For a stopped broker this begins the automatic check.
-    pub(in crate::dashboard) fn start_inspection(&mut self, purpose: Purpose) {
+    pub(super) fn start_inspection(&mut self, purpose: Purpose) {
         // The job that the gate starts would be mistaken for a broker. An inspection follows in any case.
         let candidate = self.candidates.get(self.chosen).filter(|_| self.gate.is_none());
         let Some(candidate) = candidate.cloned() else {
@@ -52,7 +53,7 @@ impl Dashboard {
     }
 
     /// Ignores the rest of the running inspection, because a job is about to change the files.
-    pub(in crate::dashboard) fn abandon_inspection(&mut self) {
+    pub(super) fn abandon_inspection(&mut self) {
         self.inspections.newest += 1;
         self.inspections.is_running = false;
     }
@@ -108,7 +109,7 @@ impl Dashboard {
         self.update(event);
     }
 
-    pub(in crate::dashboard) fn on_inspected(&mut self, host: Arc<Host>) {
+    pub(super) fn on_inspected(&mut self, host: Arc<Host>) {
         if host.presence != Presence::Down {
             self.stop_reading();
         }
@@ -174,7 +175,7 @@ impl Dashboard {
     }
 
     /// Inspects the broker again if it started or stopped.
-    pub(in crate::dashboard) fn on_presence(&mut self, presence: &Presence) {
+    pub(super) fn on_presence(&mut self, presence: &Presence) {
         if self.host.as_ref().is_some_and(|host| host.presence == *presence) {
             self.update(AppEvent::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {

@@ -3,14 +3,15 @@
 mod active_changes;
 mod changes;
 mod check;
+mod demo_startup;
 mod diagnosis;
+mod effects;
 mod messages;
 mod requests;
 mod sampling;
 mod signals;
-#[cfg(test)]
-#[path = "../../../tests/dashboard/mod.rs"]
-mod tests;
+pub(crate) mod terminal;
+mod workers;
 
 use std::io;
 use std::path::PathBuf;
@@ -22,35 +23,43 @@ use ratatui::layout::Rect;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
-use crate::app::effect::Target;
-use crate::app::state::{Overlay, Setup, Subject};
-use crate::app::verdict_log::VerdictLog;
-use crate::app::{Action, AppEvent, Level, PaneId, PlanRequest, State, handle};
-use crate::host::{Candidate, Host};
-use crate::ops::Context;
-use crate::ops::recording::{Recorder, Recording};
-use crate::ops::volumes::usage::FailureLog;
-use crate::plan::HandOver;
-use crate::present::facts::BrokerChoice;
-use crate::terms::Timestamp;
-use crate::tui::terminal::Screen;
-use crate::tui::{Appearance, Root};
-
 use self::changes::Changes;
 use self::check::AutoCheck;
 use self::messages::Inspections;
 use self::sampling::Sampling;
 use self::signals::Signals;
-use super::advice::Offered;
-use super::boot::BootObserver;
-use super::clock::now;
-use super::cluster::ClusterWatch;
-use super::input::{Input, has_hung_up, spawn_input};
-use super::inspect::Message;
-use super::log_view;
-use super::planning::Task;
-use super::replay::{ReplayClock, spawn_replay};
-use super::work::{RunningGate, RunningScan, WatchedJob};
+use self::terminal::Screen;
+use self::workers::advice::Offered;
+use self::workers::boot::BootObserver;
+use self::workers::cluster::ClusterWatch;
+use self::workers::input::{Input, has_hung_up, spawn_input};
+use self::workers::inspect::Message;
+use self::workers::planning::Task;
+use self::workers::replay::{ReplayClock, spawn_replay};
+use self::workers::work::{RunningGate, RunningScan, WatchedJob};
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::effect::Target;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::panes::replicas;
+use crate::dashboard::screen::root::{Appearance, Root};
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::plan_request::PlanRequest;
+use crate::dashboard::state::{Setup, State, Subject};
+use crate::dashboard::update::handle;
+use crate::dashboard::verdict::changes::VerdictLog;
+use crate::host::{Candidate, Host};
+use crate::ops::Context;
+use crate::ops::clock::now;
+use crate::ops::recording::{Recorder, Recording};
+use crate::ops::volumes::usage::FailureLog;
+use crate::plan::HandOver;
+use crate::present::facts::BrokerChoice;
+use crate::terms::Timestamp;
+
+#[cfg(test)]
+#[path = "../../../tests/dashboard/mod.rs"]
+mod tests;
 
 /// How often scans and jobs are polled.
 const TICK: Duration = Duration::from_millis(100);
@@ -118,12 +127,12 @@ pub(crate) struct Start {
 
 /// Does the same as [`run`], beginning at `start`.
 pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<String>> {
-    log_view::capture();
+    workers::log_view::capture();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let mut screen = Screen::open()?;
         for note in &opening.notes {
-            log_view::log(Target::Krescue, Level::Warn, note);
+            workers::log_view::log(Target::Krescue, Level::Warn, note);
         }
         let mut opening = opening;
         let (mut dashboard, messages) = Dashboard::new(&mut opening);
@@ -330,7 +339,7 @@ impl Dashboard {
             self.run_effect(effect);
         }
         if let Some(cluster) = &self.cluster {
-            cluster.widen(crate::app::state::replicas::shows_other_brokers(&self.state));
+            cluster.widen(replicas::scope::shows_other_brokers(&self.state));
         }
     }
 
@@ -424,7 +433,7 @@ impl Dashboard {
         self.poll_diagnosis();
         self.poll_active_changes();
         self.poll_sampling();
-        log_view::flush();
+        workers::log_view::flush();
         self.poll_scan();
         for event in self.job.as_mut().map(WatchedJob::poll).unwrap_or_default() {
             self.update(event);
@@ -450,7 +459,7 @@ impl Dashboard {
         if let Some(line) = self.verdicts.observe(&mut self.state) {
             self.run_effect(line);
         }
-        log_view::flush();
+        workers::log_view::flush();
         let (root, state, drawn) = (&mut self.root, &self.state, &mut self.drawn);
         screen.use_mouse(!state.view.dialogs.is_mouse_off)?;
         screen.terminal().draw(|frame| {

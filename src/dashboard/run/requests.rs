@@ -3,21 +3,20 @@
 use std::sync::Arc;
 
 use super::Dashboard;
-use crate::app::Level;
-use crate::app::effect::Scope;
-use crate::app::state::forms::Submission;
-use crate::app::{AppEvent, PlanRequest};
-use crate::dashboard::clock::now;
-use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
-use crate::dashboard::planning::{Asked, Task, Worker};
-use crate::ops::state_dir::with_spare_dir;
-
-use crate::dashboard::work::RunningScan;
+use super::workers::inspect::{Purpose, inspect_for_scan, with_current_time};
+use super::workers::planning::{Asked, Task, Worker};
+use super::workers::work::RunningScan;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::submission::Submission;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::plan_request::{PlanRequest, Scope};
 use crate::host::Host;
 use crate::ops::Context;
+use crate::ops::clock::now;
 use crate::ops::listing::broker_facts;
 use crate::ops::next_step::Step;
 use crate::ops::offline::request::Request;
+use crate::ops::state_dir::with_spare_dir;
 use crate::settings::{Source, Sourced};
 use crate::terms::KafkaVersion;
 
@@ -25,7 +24,7 @@ const NO_BROKER: &str = "No broker is open.";
 
 impl Dashboard {
     /// Makes the plan that `request` asks for. It replaces an earlier request that has no answer yet.
-    pub(in crate::dashboard) fn plan(&mut self, request: PlanRequest) {
+    pub(super) fn plan(&mut self, request: PlanRequest) {
         (self.planning, self.check.waiting) = (None, None);
         let is_of_host = request.scope == Scope::All && request.undoes.is_none();
         if request.verifies || is_of_host && !self.is_broker_down() {
@@ -39,12 +38,12 @@ impl Dashboard {
         self.planning = self.start_worker(Asked::Plan(request), None);
     }
 
-    pub(in crate::dashboard) fn cancel_submission(&mut self) {
+    pub(super) fn cancel_submission(&mut self) {
         self.form = None;
     }
 
     /// Cancels the previous submission of a form, and answers `request` with an [`AppEvent::FormAnswered`].
-    pub(in crate::dashboard) fn submit(&mut self, request: Submission) {
+    pub(super) fn submit(&mut self, request: Submission) {
         self.cancel_submission();
         let advised = self.check.advised.as_deref();
         let step = match &request {
@@ -92,7 +91,7 @@ impl Dashboard {
     }
 
     /// Continues with another state dir if this one is full or read-only. Until a change needs that, its jobs stay visible.
-    pub(in crate::dashboard) fn leave_unusable_state_dir(&mut self) {
+    pub(super) fn leave_unusable_state_dir(&mut self) {
         if let Some((context, kept)) = with_spare_dir(&self.context) {
             self.context = Arc::new(context);
             self.tell(Level::Warn, format!("The state dir is full or read-only. This session keeps {kept}."));
@@ -100,7 +99,7 @@ impl Dashboard {
     }
 
     /// Continues as if krescue had been started with `--kafka-version`.
-    pub(in crate::dashboard) fn use_version(&mut self, version: KafkaVersion) {
+    pub(super) fn use_version(&mut self, version: KafkaVersion) {
         let mut context = Context::clone(&self.context);
         let source = Source::Flag { name: "--kafka-version" };
         context.settings.kafka_version = Some(Sourced::new(version, source));
@@ -155,7 +154,7 @@ impl Dashboard {
     }
 
     /// Cancels what the operator asked for. The automatic check stops only if the operator stopped it by name.
-    pub(in crate::dashboard) fn cancel_plan(&mut self) {
+    pub(super) fn cancel_plan(&mut self) {
         if let Some(scan) = &self.scan {
             scan.cancel();
         }

@@ -6,14 +6,14 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use crate::app::AppEvent;
-use crate::app::state::FilesOfLog;
-use crate::app::state::sample::{HostSample, SampleDetail, SampledDir};
-use crate::dashboard::clock::now;
-use crate::dashboard::inspect::with_current_time;
+use super::workers::inspect::with_current_time;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::volumes::state::items::FilesOfLog;
+use crate::dashboard::state::sample::{HostSample, SampleDetail, SampledDir};
 use crate::disk::Snapshot;
 use crate::engine::{LogDirSampler, SampleRequest, log_files};
 use crate::host::Host;
+use crate::ops::clock::now;
 use crate::ops::status::crash_cost::sampled_crash_cost;
 use crate::ops::volumes::load::space_of;
 

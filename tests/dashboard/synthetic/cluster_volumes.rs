@@ -1,7 +1,8 @@
 //! The log dirs of the whole cluster in the volumes pane.
 
-use crate::app::{AppEffect, AppEvent};
 use crate::client::{DirReplica, KafkaError, LogDirReport};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::AdminRequest;
 use crate::present::replicas::facts::ClusterFacts;

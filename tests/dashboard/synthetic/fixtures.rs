@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 pub(super) use super::facts::*;
 use super::session::Session;
-use crate::app::state::advice::Advice;
-use crate::app::{AppEvent, PlanRequest};
 use crate::check::report::{BrokerState, Stage};
 use crate::check::step::{NextStep, StepKind};
 use crate::check::{CheckFacts, judge};
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::advice::Advice;
+use crate::dashboard::state::plan_request::PlanRequest;
 use crate::plan::loss::{Holders, LossAccount, Outlook};
 use crate::plan::preflight::Problem;
 use crate::plan::{PlanKind, RecoveryPlan, StopState};

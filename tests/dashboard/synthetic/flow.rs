@@ -1,7 +1,10 @@
 //! The way from a key to an applied plan, and the guards on it.
 
-use crate::app::state::{Overlay, WorkKind};
-use crate::app::{AppEffect, AppEvent, PlanRequest};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::state::plan_request::PlanRequest;
+use crate::dashboard::state::work::WorkKind;
 use crate::engine::{DirProgress, JobEvent, JobOutcome, Progress};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{OnLoss, RecoveryPlan, Verdict};
@@ -133,7 +136,7 @@ fn a_read_only_session_never_asks() {
     let mut setup = setup();
     setup.forbidden = Some("--read-only".to_owned());
     setup.armed = true;
-    let mut session = Session::with(setup, look(crate::tui::Charset::Unicode, true));
+    let mut session = Session::with(setup, look(crate::dashboard::screen::root::Charset::Unicode, true));
     session.event(AppEvent::Opened(Box::new(broker())));
     session.event(planned(plan_of_indexes()));
     session.type_keys(":arm\n");

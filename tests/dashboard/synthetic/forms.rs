@@ -3,10 +3,15 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::app::state::advice::PlanFacts;
-use crate::app::state::forms::{FormResult, Submission};
-use crate::app::state::{Overlay, PROMPT_GUARD_MS, WorkKind};
-use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::submission::{FormResult, Submission};
+use crate::dashboard::kit::PROMPT_GUARD_MS;
+use crate::dashboard::state::advice::PlanFacts;
+use crate::dashboard::state::plan_request::PlanRequest;
+use crate::dashboard::state::work::WorkKind;
 use crate::disk::RealStorage;
 use crate::engine::{Phase, PlanSpec, TruncationSpec, plan_here};
 use crate::format::file_name::DirName;

@@ -1,11 +1,15 @@
 //! One key has one meaning, and paging skips no text.
 
-use crate::app::command::{COMMANDS, complete, parse};
-use crate::app::state::{Overlay, PROMPT_GUARD_MS};
-use crate::app::{Action, AppEffect, AppEvent, PaneId};
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::command::help::COMMANDS;
+use crate::dashboard::forms::command::parse::{complete, parse};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::kit::PROMPT_GUARD_MS;
+use crate::dashboard::kit::view::Theme;
 use crate::plan::StopState;
 use crate::present::facts::Presence;
-use crate::tui::theme::Theme;
 use crossterm::event::KeyCode;
 use ratatui::style::Color;
 

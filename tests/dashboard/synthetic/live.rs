@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::app::state::forms::admin::{ActiveChanges, CheckedPlan};
-use crate::app::state::{Overlay, PROMPT_GUARD_MS, TemporaryChange};
-use crate::app::{AppEffect, AppEvent};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::plan::admin_state::TemporaryChange;
+use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
+use crate::dashboard::kit::PROMPT_GUARD_MS;
 use crate::plan::{
     AdminPlan, AdminRequest, BrokerFreed, BrokerResult, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss,
     LiveMirrors, LivePlan, MirrorBelow, PlanFormat,

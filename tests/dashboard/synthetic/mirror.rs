@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use crate::app::state::{MirrorPage, MirrorRow};
-use crate::app::{AppEffect, AppEvent};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::mirror::columns::MirrorPage;
+use crate::dashboard::panes::mirror::state::MirrorRow;
 use crate::disk::RealStorage;
 use crate::engine::{FactsRequest, read_cluster_facts};
 use crate::mirror::{Facts, FailoverPosition, FlowName, MirrorProperties, Thinning, known_flows};
@@ -103,7 +105,7 @@ fn enter_leads_from_a_flow_to_its_partitions_and_groups() {
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.mirror.page, MirrorPage::Flows);
     session.press(KeyCode::Esc);
-    assert_eq!(session.state.view.pane, crate::app::PaneId::Overview);
+    assert_eq!(session.state.view.pane, crate::dashboard::action::PaneId::Overview);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The Recovery pane over a stopped broker: results, the fold, findings, pages and the open partition.
 
-use crate::app::AppEvent;
-use crate::app::state::WorkKind;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::work::WorkKind;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::StopState;

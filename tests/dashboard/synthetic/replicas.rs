@@ -3,9 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::app::state::{ReplicaScope, Setup, StoredReplicas, Subject};
-use crate::app::{AppEffect, AppEvent};
 use crate::cli::Recording;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
+use crate::dashboard::panes::replicas::state::table::ReplicaScope;
+use crate::dashboard::screen::root::Charset;
+use crate::dashboard::state::{Setup, Subject};
 use crate::disk::RealStorage;
 use crate::observe::cluster::{Cause, InSyncIn, Quorum, QuorumReplica, ReplicaRow};
 use crate::plan::{TruncationCause, TruncationForecast};
@@ -13,7 +17,6 @@ use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::recording::{Fact, Recorded};
 use crate::present::replicas::facts::{ClusterFacts, ReplicaForecast};
 use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
-use crate::tui::Charset;
 use crossterm::event::KeyCode;
 
 use super::fixtures::{NOW, broker, listed};
@@ -266,7 +269,7 @@ fn enter_lists_the_partitions_of_a_broker_and_esc_goes_back() {
     session.press(KeyCode::Esc);
     assert_shows(&mut session, (80, 24), &["› 2 "]);
     session.press(KeyCode::Esc);
-    assert_eq!(session.state.view.pane, crate::app::PaneId::Overview);
+    assert_eq!(session.state.view.pane, crate::dashboard::action::PaneId::Overview);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Whole screens, kept under `tests/snapshots`; read them as the operator does.
 
-use crate::app::AppEvent;
-use crate::app::state::WorkKind;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::work::WorkKind;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::plan::{StopState, Verdict};
 use crate::present::facts::BrokerFacts;

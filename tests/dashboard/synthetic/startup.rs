@@ -1,7 +1,8 @@
 //! A starting broker on the dashboard: its log dirs, its recovery threads, its losses and how the startup ends.
 
 use crate::app::situation::Situation;
-use crate::app::{AppEffect, AppEvent};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
 use crate::log::FindingCode;
 use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
 use crate::observe::{

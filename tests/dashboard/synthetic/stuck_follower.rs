@@ -1,7 +1,7 @@
 //! The verdict on a follower whose lag does not shrink.
 
-use crate::app::AppEvent;
 use crate::app::situation::Situation;
+use crate::dashboard::event::AppEvent;
 use crate::observe::cluster::{Cause, InSyncIn};
 use crate::terms::Timestamp;
 

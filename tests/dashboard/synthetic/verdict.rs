@@ -4,10 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::app::situation::Situation;
-use crate::app::state::{KilledJob, WorkKind};
-use crate::app::verdict::HostVerdict;
-use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest};
 use crate::client::PartitionMetadata;
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::plan_request::PlanRequest;
+use crate::dashboard::state::work::WorkKind;
+use crate::dashboard::state::world::KilledJob;
+use crate::dashboard::verdict::HostVerdict;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::cluster::{ClusterSample, ReplicaMeter};
@@ -247,7 +251,7 @@ fn a_plan_beside_the_check_does_not_end_it() {
         plan: Arc::new(plan_of_indexes()),
         hash: HASH.to_owned(),
         request: PlanRequest {
-            scope: crate::app::effect::Scope::Logs(vec![(log_dir, "audit-0".to_owned())]),
+            scope: crate::dashboard::state::plan_request::Scope::Logs(vec![(log_dir, "audit-0".to_owned())]),
             ..PlanRequest::default()
         },
         unstored: None,

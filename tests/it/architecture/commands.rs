@@ -14,12 +14,12 @@ const EXCEPTIONS: &[&str] = &[
     "log/offset_gap.rs",
     "present/replicas/mod.rs",
     // The dashboard's state takes the sentence as a `&'static str`.
-    "app/update/work/mod.rs",
-    "app/verdict/jobs.rs",
+    "dashboard/update/work/mod.rs",
+    "dashboard/verdict/jobs.rs",
     "present/startup/remedy.rs",
     "present/startup/status.rs",
     // The operator typed the arguments.
-    "dashboard/query.rs",
+    "dashboard/run/workers/query.rs",
     // These name the command that wrote a file. They are not instructions.
     "engine/planning/evacuation/targets.rs",
     "present/status/prometheus.rs",

@@ -1,6 +1,7 @@
 //! Checks the code against the layer table in `src/lib.rs`.
 
 mod commands;
+mod dashboard;
 mod names;
 pub(crate) mod source;
 mod words;
@@ -13,9 +14,9 @@ use source::{SourceFile, all_files, expand, read};
 const MAX_LINES: usize = 500;
 
 /// The layers above the engine. Using one of their items through a re-export counts as using the layer.
-const UPPER_LAYERS: [&str; 7] = ["present", "host", "ops", "app", "tui", "dashboard", "cli"];
+const UPPER_LAYERS: [&str; 5] = ["present", "host", "ops", "dashboard", "cli"];
 
-/// The only parts of `cli` that may use `app`, `tui` and `dashboard`.
+/// The only parts of `cli` that may use `dashboard`.
 const OPEN_THE_DASHBOARD: [&str; 3] = ["cli/command/dashboard.rs", "cli/command/demo", "cli/command/replay.rs"];
 
 /// Returns the "may use" cell of each layer's row, split at its commas.
@@ -42,10 +43,10 @@ fn layer_table() -> BTreeMap<String, Vec<String>> {
 fn may_use(file: &SourceFile, layer: &str, table: &BTreeMap<String, Vec<String>>) -> bool {
     let own = file.layer().unwrap();
     let opens_dashboard = OPEN_THE_DASHBOARD.iter().any(|it| file.path.starts_with(it));
-    let row = table.get(&own).unwrap_or_else(|| panic!("{own} is not in the layer table"));
+    let row = table.get(&file.row().unwrap()).unwrap_or_else(|| panic!("{own} is not in the layer table"));
     layer == own
         || row.iter().any(|entry| entry.split(' ').next() == Some(layer))
-        || (opens_dashboard && ["app", "tui", "dashboard"].contains(&layer))
+        || (opens_dashboard && layer == "dashboard")
 }
 
 /// Returns each use of a layer that the table forbids, directly or through a chain of re-exports.
@@ -93,19 +94,21 @@ fn each_layer_uses_only_the_layers_in_its_row() {
 #[test]
 fn a_forbidden_use_is_found_in_groups_and_through_reexports() {
     let files = [
-        SourceFile::new("dashboard/mod.rs", "pub use crate::app::State as Shown;"),
-        SourceFile::new("dashboard/a.rs", "use crate::{ops::{Context, Exit}, cli};"),
-        SourceFile::new("ops/mod.rs", "use super::app::State;"),
+        SourceFile::new("dashboard/run/a.rs", "use crate::{ops::{Context, Exit}, cli};"),
+        SourceFile::new("dashboard/panes/a.rs", "use crate::ops::Context;"),
+        SourceFile::new("ops/mod.rs", "use super::dashboard::State;"),
         SourceFile::new("cli/command/demo/mod.rs", "pub use crate::dashboard::Shown;"),
         SourceFile::new("cli/b.rs", "fn f(_: crate::cli::command::demo::Shown) {}"),
+        SourceFile::new("cli/c.rs", "use crate::app::State;"),
     ];
     assert_eq!(
         Vec::from_iter(forbidden_uses(&files)),
         [
-            "cli/b.rs may not use app",
             "cli/b.rs may not use dashboard",
-            "dashboard/a.rs may not use cli",
-            "ops/mod.rs may not use app",
+            "cli/c.rs may not use app",
+            "dashboard/panes/a.rs may not use ops",
+            "dashboard/run/a.rs may not use cli",
+            "ops/mod.rs may not use dashboard",
         ]
     );
 }
@@ -157,7 +160,7 @@ fn pure_layers_use_only_the_events_of_the_engine() {
     let table = layer_table();
     let mut wrong = Vec::new();
     for file in all_files() {
-        let row = file.layer().map_or(&[][..], |layer| &table[&layer]);
+        let row = file.row().map_or(&[][..], |layer| &table[&layer]);
         if row.contains(&"engine (events)".to_owned()) && !row.contains(&"engine".to_owned()) {
             for path in file.paths() {
                 if matches!(&path[..], [layer, name, ..] if layer == "engine" && !is_event(name)) {
@@ -175,10 +178,10 @@ fn layers_keep_out_of_the_terminal_and_the_file_system() {
     let io = ["std::fs", "std::net::Tcp", "std::process", "tokio::"];
     let mut wrong = Vec::new();
     for file in all_files() {
-        let banned = match file.layer().as_deref() {
+        let banned = match file.row().as_deref() {
             Some("host" | "ops") => terminal.to_vec(),
-            Some("check" | "present" | "app") => [&terminal[..], &io].concat(),
-            Some("tui") => io.to_vec(),
+            Some("dashboard") if file.draws() => io.to_vec(),
+            Some("check" | "present" | "dashboard") => [&terminal[..], &io].concat(),
             _ => continue,
         };
         let found = banned.into_iter().filter(|name| file.code.contains(name));

@@ -33,6 +33,17 @@ impl SourceFile {
         self.module().into_iter().next()
     }
 
+    /// Returns the name of the file's row in the layer table.
+    pub(super) fn row(&self) -> Option<String> {
+        if self.path.starts_with("dashboard/run") { Some("dashboard::run".to_owned()) } else { self.layer() }
+    }
+
+    /// Checks whether the file belongs to the part of the dashboard that knows the terminal.
+    pub(super) fn draws(&self) -> bool {
+        let module = self.module();
+        self.path.starts_with("dashboard/screen") || module.contains(&"view".to_owned()) && module[1] != "state"
+    }
+
     pub(super) fn is_compat(&self) -> bool {
         self.path.starts_with("compat")
     }

@@ -9,7 +9,7 @@ use super::source::{SourceFile, all_files};
 
 /// The modules that parse what Kafka, Java, the system or another tool wrote.
 const FOREIGN_TEXT: &[&str] = &[
-    "app/kit/filter.rs",
+    "dashboard/kit/filter.rs",
     "format/text/hosts.rs",
     "mirror/connect_file",
     "observe/boot/threads.rs",
@@ -22,11 +22,11 @@ const FOREIGN_TEXT: &[&str] = &[
 ];
 
 /// The modules that parse what the operator typed.
-const TYPED_TEXT: &[&str] = &["app/state/replicas/table.rs", "app/state/segments/form.rs"];
+const TYPED_TEXT: &[&str] = &["dashboard/panes/replicas/state/table.rs", "dashboard/forms/retention/state.rs"];
 
 /// The one reader of each sentence or keyword that a stored file or public type holds in place of a value.
 const STORED_SENTENCES: &[&str] = &[
-    "app/state/logs/mod.rs",
+    "dashboard/state/logs/row.rs",
     "compat/live_apply.rs",
     "log/finding.rs",
     "plan/salvage/refusal.rs",
@@ -36,7 +36,7 @@ const STORED_SENTENCES: &[&str] = &[
     "present/mirror/mod.rs",
     "present/replicas/facts.rs",
     "terms/io_failure.rs",
-    "tui/theme.rs",
+    "dashboard/kit/view/theme.rs",
 ];
 
 /// A method of `str` that looks for a pattern.

@@ -1,8 +1,8 @@
 //! Where each scenario starts, and what it suggests.
 
-use crate::app::PaneId;
 use crate::cli::args::demo::Scenario;
-use crate::dashboard::Start;
+use crate::dashboard::action::PaneId;
+use crate::dashboard::run::Start;
 use crate::demo::{boot_recording, cluster_recording};
 use crate::ops::OpError;
 use crate::ops::recording::Recording;

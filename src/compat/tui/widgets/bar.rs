@@ -1,6 +1,6 @@
 //! A progress bar.
 
-use crate::tui::canvas::Pen;
+use crate::dashboard::kit::view::canvas::Pen;
 
 const EIGHTHS: [&str; 8] = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"];
 

@@ -3,9 +3,9 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::app::state::World;
-use crate::tui::panes::RecoveryPane;
-use crate::tui::theme::Theme;
+use crate::dashboard::kit::view::Theme;
+use crate::dashboard::panes::recovery::view::RecoveryPane;
+use crate::dashboard::state::world::World;
 
 /// The lines that a table above the threads keeps.
 const TABLE_LINES: u16 = 8;

@@ -3,9 +3,9 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::app::state::World;
-use crate::tui::panes::RecoveryPane;
-use crate::tui::theme::Theme;
+use crate::dashboard::kit::view::Theme;
+use crate::dashboard::panes::recovery::view::RecoveryPane;
+use crate::dashboard::state::world::World;
 
 /// Returns how many of `available` lines the log dirs take.
 pub fn dir_rows_height(world: &World, available: u16) -> u16 {

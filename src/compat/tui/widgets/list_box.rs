@@ -6,8 +6,8 @@ use ratatui::style::Style;
 use ratatui::symbols::border;
 use ratatui::widgets::{Block, Clear, Widget as _};
 
-use crate::tui::canvas::{cut, fill, put, width, wrap};
-use crate::tui::theme::Theme;
+use crate::dashboard::kit::view::Theme;
+use crate::dashboard::kit::view::canvas::{cut, fill, put, width, wrap};
 
 /// The position of a box on the screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

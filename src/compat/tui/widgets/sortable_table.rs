@@ -2,7 +2,7 @@
 
 use ratatui::style::Style;
 
-use crate::tui::canvas::{Pen, cut, cut_middle, width};
+use crate::dashboard::kit::view::canvas::{Pen, cut, cut_middle, width};
 
 /// The alignment of the text in a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

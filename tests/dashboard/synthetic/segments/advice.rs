@@ -1,7 +1,7 @@
 //! The Segments pane explains an unexpected verdict, and offers its steps.
 
-use crate::app::AppEffect;
 use crate::cluster::{CleanupPolicy, LogConfig};
+use crate::dashboard::effect::AppEffect;
 use crate::plan::{AdminRequest, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 

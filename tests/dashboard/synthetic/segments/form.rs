@@ -2,8 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::app::{AppEffect, AppEvent, PaneId, PlanRequest, Scope};
 use crate::cluster::LogConfig;
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::plan_request::{PlanRequest, Scope};
 use crate::plan::cleanup::BackupPlace;
 use crate::plan::retention::WhatIf;
 use crate::plan::{AdminRequest, ChangeRequest};
@@ -368,7 +371,7 @@ fn the_right_arrow_completes_a_part_of_a_name_and_does_not_widen_it() {
 fn a_recording_previews_a_limit_and_waits_for_no_broker() {
     let mut session = on_pane();
     set_presence(&mut session, Presence::Running { pid: Some(7) });
-    session.state.setup.subject = crate::app::state::Subject::Recording;
+    session.state.setup.subject = crate::dashboard::state::Subject::Recording;
     session.type_keys("W1d");
     session.take();
     session.type_keys("\n");

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::app::AppEvent;
-use crate::app::state::RetentionFacts;
 use crate::cluster::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::plan::retention::{
     BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, Placement, RetainedLog,
     RetentionLimits, SegmentFacts, TimeSource,

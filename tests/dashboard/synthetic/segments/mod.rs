@@ -8,9 +8,14 @@ mod rows;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::app::state::{FinishedJob, RetentionFacts, Setup, Subject};
-use crate::app::{AppEffect, AppEvent, PaneId};
 use crate::cluster::LogConfig;
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::segments::state::facts::RetentionFacts;
+use crate::dashboard::screen::root::Charset;
+use crate::dashboard::state::world::FinishedJob;
+use crate::dashboard::state::{Setup, Subject};
 use crate::engine::JobOutcome;
 use crate::plan::StopState;
 use crate::plan::retention::{
@@ -18,7 +23,6 @@ use crate::plan::retention::{
 };
 use crate::present::facts::Presence;
 use crate::terms::{Offset, Timestamp};
-use crate::tui::Charset;
 use crossterm::event::KeyCode;
 
 use super::fixtures::{NOW, broker, listed, listing};
@@ -401,7 +405,7 @@ fn every_setting_of_a_topic_is_shown_with_the_level_that_set_it() {
 
 #[test]
 fn the_map_fills_any_width_and_ends_with_the_active_segment() {
-    use crate::app::state::{MapCell, MapScale};
+    use crate::dashboard::panes::segments::state::facts::{MapCell, MapScale};
     use crate::plan::retention::RetentionVerdict::{Delete, Keep};
     for count in [2, 3, 40, 1_000] {
         let mut segments = vec![(5, 200); count];

@@ -1,7 +1,7 @@
 //! The levels of the Segments pane, the actions on their rows, and long names.
 
-use crate::app::AppEvent;
 use crate::cluster::LogConfig;
+use crate::dashboard::event::AppEvent;
 use crate::plan::StopState;
 use crate::present::facts::PartitionFacts;
 

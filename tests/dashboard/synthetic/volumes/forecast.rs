@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::app::{AppEffect, AppEvent};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
 use crate::plan::volumes::VolumeReport;
 use crate::present::volumes::VolumesFacts;
 

@@ -3,8 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::app::state::{Overlay, WorkKind};
-use crate::app::{AppEffect, AppEvent, PaneId, Scope};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::state::plan_request::Scope;
+use crate::dashboard::state::work::WorkKind;
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageKind};
 use crate::plan::cleanup::{
     Alternative, AlternativeAction, CleanupGoal, Deletion, DeletionCost, FreeableLog, FreeableSegment, GroupCommits,
@@ -265,7 +269,7 @@ fn esc_leaves_no_trace() {
     session.take();
     session.press(KeyCode::Esc);
     assert!(session.state.view.overlays.is_empty());
-    assert_eq!(session.state.view.pending, crate::app::state::Pending::Nothing);
+    assert_eq!(session.state.view.pending, crate::dashboard::state::view::Pending::Nothing);
     session.type_keys("1F");
     answer(&mut session, offer(180 * GIB));
     session.type_keys("90g");

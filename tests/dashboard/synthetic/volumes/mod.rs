@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::app::state::Overlay;
-use crate::app::{AppEffect, AppEvent, volume_pane};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::panes::volumes::text as volume_pane;
 use crate::log::{FindingCode, Usage, UsageByKind, UsageKind};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::volumes::{

@@ -1,0 +1,302 @@
+//! The actions that keys and commands ask for.
+
+use std::path::PathBuf;
+
+use tui_input::InputRequest;
+
+use crate::dashboard::kit::Direction;
+use crate::dashboard::kit::cursor::neighbor;
+use crate::dashboard::panes::mirror::state::MirrorSort;
+use crate::dashboard::panes::recovery::state::column::LogColumn;
+use crate::dashboard::panes::replicas::state::column::ReplicaColumn;
+use crate::dashboard::panes::segments::state::facts::MapScale;
+use crate::dashboard::panes::volumes::state::sort::VolumeColumn;
+use crate::dashboard::state::logs::row::LogId;
+use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget};
+use crate::present::cleanup::request::CleanupAsk;
+use crate::present::mirror::failover::FailoverRequest;
+
+/// A pane of the dashboard. Its number is its key and never changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub enum PaneId {
+    /// The host at a glance.
+    #[default]
+    Overview,
+    /// Log dirs, partitions and findings.
+    Recovery,
+    /// Segments and what retention does with them.
+    Segments,
+    /// The volumes of the log dirs and what fills them.
+    Volumes,
+    /// Replica lag in the running cluster.
+    Replicas,
+    /// MirrorMaker 2.
+    Mirror,
+    /// krescue's own events.
+    Log,
+}
+
+impl PaneId {
+    /// The panes that exist, in their order.
+    pub const ALL: [Self; 7] =
+        [Self::Overview, Self::Recovery, Self::Segments, Self::Volumes, Self::Replicas, Self::Mirror, Self::Log];
+
+    /// Returns the digit that shows the pane.
+    pub fn digit(self) -> char {
+        match self {
+            Self::Overview => '1',
+            Self::Recovery => '2',
+            Self::Segments => '3',
+            Self::Volumes => '4',
+            Self::Replicas => '5',
+            Self::Mirror => '6',
+            Self::Log => '7',
+        }
+    }
+
+    /// Returns the pane's name, which is its command too.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Overview => "overview",
+            Self::Recovery => "recovery",
+            Self::Segments => "segments",
+            Self::Volumes => "volumes",
+            Self::Replicas => "replicas",
+            Self::Mirror => "mirror",
+            Self::Log => "log",
+        }
+    }
+
+    /// Returns the pane's name as titles and tabs show it.
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Overview => "Overview",
+            Self::Recovery => "Recovery",
+            Self::Segments => "Segments",
+            Self::Volumes => "Volumes",
+            Self::Replicas => "Replicas",
+            Self::Mirror => "Mirror",
+            Self::Log => "Log",
+        }
+    }
+
+    /// Returns the pane `step` places on, around the end.
+    #[must_use]
+    pub fn beside(self, step: isize) -> Self {
+        neighbor(&Self::ALL, self, step)
+    }
+}
+
+/// What a key or a command asks for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Action {
+    /// Does nothing, but keeps write mode from timing out.
+    Nothing,
+    /// Shows a pane.
+    ShowPane(PaneId),
+    /// Moves by this many panes. On the overview it moves the focus.
+    BesidePane(isize),
+    /// Moves the cursor by rows.
+    MoveBy(isize),
+    /// Moves the cursor to the first row.
+    First,
+    /// Moves the cursor to the last row.
+    Last,
+    /// Opens the selected row, or accepts the open dialog.
+    Enter,
+    /// Cancels or goes back. It never quits.
+    Back,
+    /// Shows the partition with this dir name.
+    JumpTo(String),
+    /// Marks or unmarks the selected row.
+    ToggleMark,
+    /// Sorts by the column so many places to the right.
+    SortBeside(isize),
+    /// Sorts by a column.
+    SortBy {
+        /// The column to sort by.
+        column: LogColumn,
+        /// The direction of the order.
+        direction: Direction,
+    },
+    /// Sorts the replicas by a column.
+    SortReplicas {
+        /// The column to sort by.
+        column: ReplicaColumn,
+        /// The direction of the order.
+        direction: Direction,
+    },
+    /// Sorts the volumes, or what fills one, by a column.
+    SortVolumes {
+        /// The column to sort by.
+        column: VolumeColumn,
+        /// The direction of the order.
+        direction: Direction,
+    },
+    /// Opens the form that frees space, with the given values filled in.
+    FreeSpace {
+        /// The bytes to free.
+        target: Option<u64>,
+        /// A log dir on the volume; the selected one by default.
+        dir: Option<PathBuf>,
+    },
+    /// Sorts the page of the mirror pane.
+    SortMirror(MirrorSort),
+    /// Shows other replicas: the cluster's, this host's as a follower, as a leader.
+    NextScope,
+    /// Shows the whole cluster's log dirs, or this host's again.
+    ClusterVolumes,
+    /// Reverses the order.
+    TurnOrder,
+    /// Sets the filter.
+    SetFilter(String),
+    /// Sets the scale of the segment map.
+    SetScale(MapScale),
+    /// Opens the retention form.
+    OpenWhatIf,
+    /// Opens every setting of the topic, with its source.
+    OpenSettings,
+    /// Shows what the newest live change has freed so far.
+    ShowFreed,
+    /// Opens the filter's line.
+    OpenFilter,
+    /// Opens the command line.
+    OpenCommand,
+    /// Opens the list of keys.
+    OpenHelp,
+    /// Opens the list of all actions.
+    OpenActs,
+    /// Shows the equivalent shell commands.
+    OpenLines,
+    /// Reads the pane's facts again.
+    Refresh,
+    /// Shows where the consumer groups of a flow resume after a failover.
+    Failover,
+    /// Freezes or unfreezes the screen.
+    Freeze,
+    /// Saves the screen as text.
+    SaveScreen,
+    /// Starts a recording in this file or in the state dir, or ends the running one.
+    Record(Option<PathBuf>),
+    /// Asks to end the program.
+    Quit,
+    /// Edits the focused text field.
+    Edit(InputRequest),
+    /// Takes the next or the previous completion.
+    Complete(isize),
+    /// Chooses the item with this letter in the open dialog or pane.
+    Choose(char),
+    /// Runs an operation, or opens its plan.
+    Do(Operation),
+    /// Chooses how the plan leaves the log dirs after recovery.
+    SetHandOver(HandOver),
+    /// Opens the dialog of an action for the selected row.
+    OpenForm(FormKind),
+}
+
+/// An action that has a dialog and a key of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FormKind {
+    /// Opens the verdict's next step. Without one, recovers the broker after a choice for each damaged partition.
+    Recover,
+    /// Truncates a partition.
+    Truncate,
+    /// Tries and changes retention limits.
+    Retention,
+    /// Frees disk space.
+    FreeSpace,
+    /// Undoes an applied plan.
+    Undo,
+    /// Accepts the losses that have already happened.
+    AcceptLoss,
+    /// Copies the selected log dir to the other disks.
+    Evacuate,
+    /// Elects the best replica of the partition that is selected in the Replicas pane.
+    Elect,
+    /// Elects the best replica of every partition that has no leader.
+    ElectAll,
+}
+
+/// The partitions that an action works on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Target {
+    /// All log dirs.
+    All,
+    /// One log dir, by its index.
+    Dir(usize),
+    /// The marked partitions.
+    Marked,
+    /// One partition.
+    Log(LogId),
+}
+
+/// An action. One that changes anything only opens a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Operation {
+    /// Reads the batches that Kafka checks at startup.
+    Scan,
+    /// Checks every segment, including those below the recovery point.
+    Verify(Target),
+    /// Checks for problems that would stop startup.
+    Preflight,
+    /// Opens the plan that fixes startup problems.
+    Mend,
+    /// Opens the plan that repairs the metadata log.
+    RepairMetadata,
+    /// Opens the plan of a recovery.
+    Recover(Target),
+    /// Opens the plan that repairs one partition that needs a decision.
+    Decide(LogId, OnLoss),
+    /// Postpones the decision on a partition.
+    Leave(LogId),
+    /// Opens the truncation form.
+    AskTruncate(LogId),
+    /// Opens the plan that truncates a partition.
+    Truncate(LogId, TruncationTarget),
+    /// Opens the form that frees disk space.
+    AskFree,
+    /// Opens the plan of a cleanup.
+    CleanUp(CleanupAsk),
+    /// Opens the plan that evens out the log dirs, offline or through the running broker.
+    Balance,
+    /// Lists the applied plans, to undo one.
+    ListKept,
+    /// Opens the undo of the plan whose hash starts with these digits.
+    Undo(String),
+    /// Opens a plan that changes the running cluster.
+    Live(AdminRequest),
+    /// Opens the plan that sets group offsets on a flow's target cluster.
+    Failover(FailoverRequest),
+    /// Runs this `:` command, or asks for its missing values.
+    AskLive(String),
+    /// Shows the newest plan.
+    ShowPlan,
+    /// Stops a job after its current step, or a scan at once.
+    Stop,
+    /// Enables write mode.
+    Arm,
+    /// Ends write mode.
+    Disarm,
+    /// Makes the session read-only until the program ends.
+    ReadOnly,
+}
+
+/// A row of the menu.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MenuItem {
+    /// The key that selects this row.
+    pub letter: char,
+    /// The operation that this row starts.
+    pub act: Operation,
+    /// The description that the row shows.
+    pub text: String,
+    /// The risk, as far as it is known before planning.
+    pub class: &'static str,
+    /// Why the action is not available.
+    pub refused: Option<String>,
+}
+
+pub(super) const CHANGES_NOTHING: &str = "Changes nothing";
+/// The risk of an action that is known only once it is planned.
+pub(super) const RISK_IN_PLAN: &str = "Shown in the plan";

@@ -1,0 +1,122 @@
+//! The effects that the state asks for. The dashboard's event loop runs them.
+
+use std::path::PathBuf;
+
+use crate::dashboard::forms::submission::Submission;
+use crate::dashboard::query::Question;
+use crate::dashboard::state::logs::row::LogId;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::plan_request::PlanRequest;
+use crate::plan::{ChangeRequest, PlanFormat};
+use crate::present::mirror::failover::{ChecklistRequest, FailoverRequest};
+use crate::present::recording::Fact;
+use crate::terms::{KafkaVersion, Position};
+
+/// The source of a log line. Each source has its own level.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Target {
+    /// The notices of krescue itself.
+    Krescue,
+    /// The findings of scans and checks.
+    Finding,
+    /// The steps of jobs.
+    Job,
+    /// The audit entries of this session and of others.
+    Audit,
+}
+
+/// One effect outside of the state.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum AppEffect {
+    /// Opens the broker of this index among those found.
+    OpenBroker(usize),
+    /// Lists names, sizes and checkpoints. For a stopped broker, the automatic check follows.
+    List,
+    /// Reads what retention depends on: names, sizes, checkpoints, the ends of indexes.
+    ReadRetention,
+    /// Measures the volumes and what fills them, with one `stat` for each file.
+    ReadVolumes,
+    /// Measures the free space of the log dirs.
+    SampleVolumes,
+    /// Lists the files of a dir.
+    ListFiles {
+        dir: PathBuf,
+        name: String,
+    },
+    /// Finds what can be deleted to free space.
+    OfferFree {
+        dir: PathBuf,
+        target: u64,
+    },
+    /// Reads batches and makes a plan.
+    Plan(PlanRequest),
+    /// Lists the plans that can be undone.
+    ListKept,
+    /// Runs the preflight rules, and lists their problems with the log dirs.
+    Preflight,
+    /// Cancels the requested scan or plan.
+    CancelPlan,
+    /// Starts the job that applies a stored plan. The plan must have been shown and confirmed.
+    Apply {
+        plan: String,
+    },
+    /// Asks a job to stop after its current step.
+    StopJob {
+        job: String,
+    },
+    /// Reads bytes of a file for the detail view.
+    ReadBytes {
+        log: LogId,
+        file: PathBuf,
+        position: Position,
+    },
+    /// Starts or pauses the polling of the running cluster.
+    WatchCluster(bool),
+    /// Polls the running cluster now.
+    AskCluster,
+    /// Plans the failover of consumer groups to a flow's target cluster.
+    PlanFailover(FailoverRequest),
+    /// Reads the state of MirrorMaker 2.
+    ReadMirror,
+    /// Writes the screen to a file.
+    SaveScreen,
+    /// Starts a recording, or ends the running one.
+    Record {
+        file: Option<PathBuf>,
+        known: Vec<Fact>,
+    },
+    /// Throws away input that was typed ahead.
+    DrainInput,
+    /// Writes a line to krescue's log.
+    Log {
+        target: Target,
+        level: Level,
+        text: String,
+    },
+    /// Ends the program.
+    Quit,
+    /// Plans a change to the running cluster.
+    PlanChange(ChangeRequest),
+    /// Plans the balance of a running broker. The throttle is in bytes per second.
+    PlanBalance {
+        broker: i32,
+        throttle: Option<u64>,
+    },
+    /// Applies the stored and confirmed plan with this hash to the running cluster.
+    ApplyChange {
+        hash: String,
+        format: PlanFormat,
+        /// Whether the change is meant to stay.
+        is_lasting: bool,
+    },
+    MakeChecklist(ChecklistRequest),
+    /// Makes all later checks and plans for this Kafka version.
+    UseVersion(KafkaVersion),
+    Ask(Question),
+    /// Works out what a form has submitted. It cancels the previous submission.
+    Submit(Submission),
+    CancelSubmission,
+}
+
+/// The effects of one event, in the order in which they run.
+pub(super) type Effects = Vec<AppEffect>;

@@ -1,0 +1,11 @@
+//! The `:` command line.
+
+pub(crate) mod arguments;
+pub(crate) mod help;
+mod options;
+pub(crate) mod parse;
+pub(crate) mod state;
+pub(crate) mod tasks;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,16 @@
+//! The typed command and its completions.
+
+use tui_input::Input;
+
+/// The `:` command line.
+#[derive(Debug, Clone, Default)]
+pub struct CommandLine {
+    /// The typed text.
+    pub input: Input,
+    /// The completions, as whole lines.
+    pub candidates: Vec<String>,
+    /// The completion that Tab inserted last.
+    pub picked: Option<usize>,
+    /// The error in the typed command.
+    pub error: Option<String>,
+}

@@ -1,0 +1,5 @@
+//! The future of a volume, as the forms for retention and for free space show it.
+
+pub(crate) mod state;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,6 @@
+//! `F`: frees space.
+
+pub(crate) mod state;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,390 @@
+//! The keys of the free-space form, and the offer that arrives for it.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::state::{ADD_RECORDS, AfterRead, CANCEL, FreeDialog, FreeFacts, FreeFocus, FreeStage};
+use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::retention;
+use crate::dashboard::forms::submission::{CleanupSelection, Submission};
+use crate::dashboard::kit::{Field, cursor};
+use crate::dashboard::panes::volumes;
+use crate::dashboard::panes::volumes::state::row_of;
+use crate::dashboard::selection;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::view::Pending;
+use crate::dashboard::state::work::Work;
+use crate::dashboard::state::{State, Subject};
+use crate::dashboard::update::common::notify;
+use crate::dashboard::verdict::HostVerdict;
+use crate::plan::ChangeRequest;
+use crate::plan::cleanup::{LiveWay, Way};
+use crate::present::cleanup;
+use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
+use crate::present::cleanup::request::Copies;
+
+/// Without an amount, the other ways to free space are worked out for one part in this many of the volume.
+const DEFAULT_SHARE: u64 = 10;
+
+fn form(state: &mut State) -> Option<&mut FreeDialog> {
+    match state.view.top_mut()? {
+        Overlay::FreeSpace(dialog) => Some(dialog),
+        _ => None,
+    }
+}
+
+/// Opens the form. Without `dir` it uses the selected volume, the one with marks, that of the selected partition, or else the fullest one.
+pub(crate) fn open(state: &mut State, target: Option<u64>, dir: Option<PathBuf>, effects: &mut Effects) {
+    if let Some(refusal) = refusal(state) {
+        return notify(state, effects, Level::Warn, refusal);
+    }
+
+    let mut dialog = FreeDialog::new(PathBuf::new(), "");
+    dialog.propose(target);
+    dialog.fields.is_given = dialog.fields.target.is_some();
+    if target.is_some() {
+        dialog.fields.focus = FreeFocus::Lines;
+    }
+    state.view.overlays = vec![Overlay::FreeSpace(dialog)];
+    if let Some(dir) = dir {
+        return read(state, dir, effects);
+    }
+    volumes::update::read_if_missing(state, effects);
+    start_if_waiting(state, effects);
+}
+
+fn refusal(state: &State) -> Option<&'static str> {
+    if state.setup.subject == Subject::Recording {
+        return Some("This is a recording, so there are no files to delete.");
+    }
+    let is_applying = state.world.running().is_some_and(Work::is_apply);
+    is_applying.then_some("A plan is being applied. Press F again when it has finished.")
+}
+
+/// Reads the offer for a form that was opened before the volumes were known.
+pub(crate) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
+    if !form(state).is_some_and(|dialog| dialog.dir.as_os_str().is_empty()) {
+        return;
+    }
+    let world = &state.world;
+    let is_in_front = state.view.pane == PaneId::Volumes && state.view.cluster_volumes.is_none();
+    let report = world.volumes.as_ref().map(|facts| &facts.report);
+    let selected = report.and_then(|report| state.view.volumes.dir(report));
+    let selected = selected.filter(|_| is_in_front).map(|row| &*row.facts.dir);
+    let error = state.view.volumes.error.as_ref().or(world.list_error.as_ref());
+    let marks = state.view.volumes.marks_in(|_| true);
+    let marked = marks.first().map(|it| it.log_dir.as_path());
+    // A next step that asks for this form means the fullest volume, whatever row is selected.
+    let partition = selection::selected_partition(state).filter(|_| HostVerdict::of(state).key != Some('F'));
+    let of_partition = partition.and_then(|row| row_of(report?, &world.logs.dir_of(row)?.path));
+    match selected.or(marked).or(of_partition.map(|row| &*row.facts.dir)).or_else(|| volumes::text::fullest_dir(world))
+    {
+        Some(dir) => read(state, dir.to_owned(), effects),
+        None if report.is_some() || error.is_some() => {
+            let error = error.map_or("This broker has no log dir.", String::as_str).to_owned();
+            if let Some(dialog) = form(state) {
+                dialog.error = Some(error);
+            }
+        }
+        None => {}
+    }
+}
+
+/// Asks for the offer for the volume of `dir`.
+fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
+    let view = &state.view.volumes;
+    let report = state.world.volumes.as_ref().map(|facts| &facts.report);
+    let space = report.and_then(|report| row_of(report, &dir)?.facts.space);
+    let reclaimable = report.and_then(|report| {
+        let index = report.rows.iter().position(|row| row.facts.dir == dir)?;
+        view.reclaimable(view.volume_of(index)?.dirs(report))
+    });
+    let volume = |dir: &Path| row_of(report?, dir)?.facts.volume.as_ref();
+    let marks = view.marks_in(|it| it == dir || volume(it).is_some() && volume(it) == volume(&dir));
+    let Some(dialog) = form(state) else { return };
+    (dialog.fields.marks, dialog.fields.left_out) = (marks, None);
+    if !dialog.fields.is_given {
+        dialog.propose(reclaimable.filter(|bytes| *bytes > 0));
+    }
+    dialog.fields.volume_size = space.map(|space| space.total);
+    if dialog.fields.amount.value().contains('%') {
+        dialog.fields.target = dialog.amount().ok();
+    }
+    let share = space.map_or(0, |space| space.total / DEFAULT_SHARE);
+    let target = dialog.fields.target.unwrap_or(share.max(1));
+    dialog.dir.clone_from(&dir);
+    dialog.stage = FreeStage::Looking;
+    (dialog.fields.candidates, dialog.fields.live) = (None, None);
+    dialog.lines.clear();
+    dialog.fields.ways.clear();
+    dialog.error = None;
+    effects.push(AppEffect::OfferFree { dir, target });
+}
+
+/// Takes the facts of the volume. With the ways of a running broker, no offer follows.
+pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
+    let step = state.world.logs.advice().and_then(|it| it.step.change()).cloned();
+    let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir) else {
+        return;
+    };
+    dialog.fields.real_dirs = facts.real_dirs;
+    dialog.fields.backup_space = Some(facts.backup_space);
+    if let Some(ways) = facts.live {
+        dialog.show_live(ways, facts.amount, step.as_ref());
+        if std::mem::replace(&mut dialog.next, AfterRead::Show) == AfterRead::Plan {
+            submit(state, effects);
+        }
+    }
+}
+
+/// Takes the candidates, which arrive just before their offer.
+pub(crate) fn on_candidates(state: &mut State, candidates: Arc<CleanupCandidates>) {
+    if let Some(dialog) = form(state)
+        && dialog.stage == FreeStage::Looking
+        && dialog.dir == candidates.dir
+    {
+        dialog.fields.candidates = Some(candidates);
+    }
+}
+
+/// Adds the other ways to free space to the offer on screen. The selection stays as it is.
+pub(crate) fn on_alternatives(state: &mut State, complete: FreeOffer) {
+    if let Some(FreeStage::Ranked(offer)) = form(state).map(|dialog| &mut dialog.stage)
+        && offer.dir == complete.dir
+    {
+        let offer = Arc::make_mut(offer);
+        offer.costless = complete.costless;
+        offer.ways = complete.ways;
+        offer.notes = complete.notes;
+    }
+}
+
+/// Takes the offer, if the form still waits for it.
+pub(crate) fn on_offer(state: &mut State, offer: Result<Arc<FreeOffer>, String>, effects: &mut Effects) {
+    let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking) else {
+        return;
+    };
+    match offer {
+        Ok(offer) if offer.dir != dialog.dir => {}
+        Ok(offer) => {
+            dialog.show(offer);
+            let next = std::mem::replace(&mut dialog.next, AfterRead::Show);
+            select(dialog);
+            if next == AfterRead::Plan {
+                submit(state, effects);
+            }
+        }
+        Err(cause) => {
+            dialog.stage = FreeStage::Asking;
+            dialog.next = AfterRead::Show;
+            dialog.error = Some(cause);
+        }
+    }
+}
+
+fn select(dialog: &mut FreeDialog) {
+    dialog.reselect();
+    dialog.propose_backup();
+    if dialog.fields.focus == FreeFocus::Lines {
+        dialog.focus_row(0);
+    }
+}
+
+/// Handles a key of the form.
+pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
+    let Some(dialog) = form(state) else { return };
+    dialog.next = AfterRead::Show;
+    match (action, dialog.fields.focus) {
+        (Action::Enter, _) => submit(state, effects),
+        (Action::Choose('d'), _) => dialog.fields.is_unfolded = !dialog.fields.is_unfolded,
+        (Action::Choose(CANCEL), _) => close(state),
+        (Action::OpenForm(FormKind::Retention), _) => {
+            let topic = dialog.focused_topic();
+            close(state);
+            retention::update::open_form(state, None, topic, effects);
+        }
+        (Action::Choose(ADD_RECORDS), _) if dialog.can_add_records() => {
+            dialog.allow_records(true);
+            dialog.error = None;
+            select(dialog);
+        }
+        (Action::Edit(request), _) => {
+            let before = dialog.fields.target;
+            dialog.edit(*request);
+            if dialog.fields.target != before {
+                select(dialog);
+            }
+        }
+        (Action::Complete(step), _) => next_section(dialog, *step),
+        (Action::MoveBy(rows), _) => move_focus(dialog, *rows),
+        (Action::Choose('r'), _) if !dialog.dir.as_os_str().is_empty() => {
+            let dir = dialog.dir.clone();
+            read(state, dir, effects);
+        }
+        (Action::Choose(' ' | '+' | 'l'), FreeFocus::Volume) => next_volume(state, 1, effects),
+        (Action::Choose('-' | 'h'), FreeFocus::Volume) => next_volume(state, -1, effects),
+        (Action::Choose(' ' | '+' | '-' | 'h' | 'l'), FreeFocus::Backup) | (Action::Choose('n'), _) => {
+            dialog.fields.backup = Some(match dialog.copies {
+                Copies::Kept => Copies::None,
+                Copies::None => Copies::Kept,
+            });
+            dialog.error = None;
+        }
+        (Action::Choose('t'), _) => set_focus(dialog, FreeFocus::Amount),
+        (Action::Choose(' '), FreeFocus::Lines) => {
+            // The cursor stays, so that a second Space does not select the records of the next row.
+            let cursor = dialog.cursor;
+            dialog.toggle();
+            dialog.cursor = cursor;
+        }
+        (Action::Choose(' '), FreeFocus::Way(at)) => dialog.toggle_way(at),
+        (Action::Choose('+' | 'l'), FreeFocus::Lines) => dialog.mark_by(1),
+        (Action::Choose('-' | 'h'), FreeFocus::Lines) => dialog.mark_by(-1),
+        (Action::First, _) => move_cursor(dialog, isize::MIN),
+        (Action::Last, _) => move_cursor(dialog, isize::MAX),
+        _ => {}
+    }
+    if let Some(dialog) = form(state) {
+        dialog.propose_backup();
+    }
+}
+
+/// Closes the form. A plan that it asked for is no longer shown when it arrives.
+fn close(state: &mut State) {
+    state.view.overlays.pop();
+    if state.view.pending == Pending::ShowPlan {
+        state.view.pending = Pending::Nothing;
+    }
+}
+
+/// Moves the focus. Typing replaces the amount each time that the field gets it.
+fn set_focus(dialog: &mut FreeDialog, focus: FreeFocus) {
+    if focus == FreeFocus::Amount && dialog.fields.focus != focus {
+        dialog.fields.amount = Field::proposed(dialog.fields.amount.value());
+    }
+    dialog.fields.focus = focus;
+}
+
+const FIELDS: [FreeFocus; 3] = [FreeFocus::Volume, FreeFocus::Amount, FreeFocus::Backup];
+
+fn note_count(dialog: &FreeDialog) -> usize {
+    dialog.offer().map_or(0, |it| cleanup::notes(it).len())
+}
+
+/// Moves the focus through the fields, the lines as a whole and the notes, and wraps around.
+fn next_section(dialog: &mut FreeDialog, step: isize) {
+    let mut sections = FIELDS.to_vec();
+    sections.extend((dialog.row_count() > 0).then_some(FreeFocus::Lines));
+    sections.extend((note_count(dialog) > 0).then_some(FreeFocus::Note(0)));
+    let focus = match dialog.fields.focus {
+        FreeFocus::Way(_) => FreeFocus::Lines,
+        focus => focus,
+    };
+    let current = sections.iter().position(|it| *it == focus);
+    let next = cursor::wrapped(current.unwrap_or(sections.len() - 1), step, sections.len());
+    match sections.get(next).copied().unwrap_or_default() {
+        FreeFocus::Lines => dialog.focus_row(0),
+        focus => set_focus(dialog, focus),
+    }
+}
+
+/// Moves the focus by `rows` through the fields, each row of the list and each note.
+fn move_focus(dialog: &mut FreeDialog, rows: isize) {
+    let first_note = FIELDS.len() + dialog.row_count();
+    let current = match dialog.fields.focus {
+        FreeFocus::Lines | FreeFocus::Way(_) => FIELDS.len() + dialog.focused_row().unwrap_or(0),
+        FreeFocus::Note(index) => first_note + index,
+        field => FIELDS.iter().position(|it| *it == field).unwrap_or(0),
+    };
+    let next = cursor::moved(current, rows, first_note + note_count(dialog));
+    match (FIELDS.get(next), next.checked_sub(first_note)) {
+        (Some(field), _) => set_focus(dialog, *field),
+        (None, Some(index)) => set_focus(dialog, FreeFocus::Note(index)),
+        (None, None) => dialog.focus_row(next - FIELDS.len()),
+    }
+}
+
+/// Moves the focus within the list.
+fn move_cursor(dialog: &mut FreeDialog, rows: isize) {
+    let position = dialog.focused_row().unwrap_or(0);
+    dialog.focus_row(position.saturating_add_signed(rows));
+}
+
+/// Switches to the next or previous file system.
+fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
+    let current = form(state).map(|dialog| dialog.dir.clone());
+    let next = state.world.volumes.as_ref().zip(current).and_then(|(facts, dir)| {
+        let row = row_of(&facts.report, &dir)?;
+        let first = row.shares_with.as_ref().unwrap_or(&dir);
+        let firsts = facts.report.rows.iter().filter(|it| it.shares_with.is_none());
+        let dirs: Vec<&PathBuf> = firsts.map(|row| &row.facts.dir).collect();
+        let at = dirs.iter().position(|dir| *dir == first)?;
+        let next = *dirs.get(cursor::wrapped(at, step, dirs.len()))?;
+        (next != first).then(|| next.clone())
+    });
+    if let Some(dir) = next {
+        read(state, dir, effects);
+    }
+}
+
+/// Asks for the plan of the marked lines, or says why there is none.
+fn submit(state: &mut State, effects: &mut Effects) {
+    let Some(dialog) = form(state) else { return };
+    let (amount, target) = (dialog.fields.amount.value(), dialog.fields.target);
+    if target.is_none() && !amount.trim().is_empty() {
+        dialog.error = dialog.amount().err();
+        return set_focus(dialog, FreeFocus::Amount);
+    }
+    let mut offered = dialog.offer().map(|offer| offer.target);
+    if let Some(live) = &dialog.fields.live {
+        if live.amount != target {
+            let dir = dialog.dir.clone();
+            return read(state, dir, effects);
+        }
+        let request = live.selected().find_map(LiveWay::request);
+        if let Some(request) = request {
+            state.view.dialogs.origin = state.view.overlays.pop();
+            return match request {
+                ChangeRequest::Live(request) => state.follow_with(Action::Do(Operation::Live(request))),
+                several => request::plan_change(state, several, effects),
+            };
+        }
+        if live.selected().any(|it| it.fit().is_some()) {
+            dialog.error = Some("The selected topics cannot make the volume fit. Select more of them.".to_owned());
+            return;
+        }
+        offered = Some(target.unwrap_or(0));
+    }
+    let Some(offered) = offered.filter(|it| target.is_none_or(|target| target == *it)) else {
+        dialog.next = AfterRead::Plan;
+        if dialog.stage != FreeStage::Looking && !dialog.dir.as_os_str().is_empty() {
+            let dir = dialog.dir.clone();
+            read(state, dir, effects);
+        }
+        return;
+    };
+    if dialog.class().is_none() {
+        let text = if dialog.row_count() == 0 {
+            "There is nothing on this volume that krescue can delete."
+        } else {
+            "Nothing is selected. Move to a row and press Space."
+        };
+        dialog.error = Some(text.to_owned());
+    } else if dialog.backup_obstacle().is_some() {
+        dialog.fields.focus = FreeFocus::Backup;
+    } else {
+        // If the target cannot be reached, the plan is for what is marked.
+        dialog.is_changed |= dialog.gain() < offered;
+        let request = dialog.request();
+        let rows: Vec<_> = dialog.marked_ways().map(Way::name).collect();
+        if rows.is_empty() {
+            request::clean_up(state, request, effects);
+        } else {
+            state.view.dialogs.origin = state.view.overlays.pop();
+            request::submit(state, Submission::Cleanup(CleanupSelection { request, rows }), effects);
+        }
+    }
+}

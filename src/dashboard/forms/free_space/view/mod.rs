@@ -1,0 +1,362 @@
+//! The form that frees space.
+//!
+//! ```text
+//! ┌ Free space on data1 ─────────────────────────────────────────── No data loss ┐
+//! │   Volume   ‹ data1 ›  100% used, 0 B free of 1.75 TiB                        │
+//! │ › Amount   50 GiB▏                                                           │
+//! │   Backup   ‹ keep a copy ›  Copying takes about 12 min.                      │
+//! │                                                                              │
+//! │           FREES  RISK          WHAT               WHERE                      │
+//! │   [x]  71.0 GiB  No data loss  deleted partition  old-3.3f0c…-delete         │
+//! │   [ ]  46.0 GiB  DATA LOSS     46 oldest segments clicks-3                   │
+//! │                                                                              │
+//! │ Frees 71.0 GiB. No record is lost.                                           │
+//! │ Enter Review the plan  ↑↓ Move  Esc Cancel                                   │
+//! └──────────────────────────────────────────────────────────────────────────────┘
+//! ```
+
+mod fields;
+mod live;
+
+use crossterm::event::KeyCode;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+use super::state::{ADD_RECORDS, AfterRead, FreeDialog, FreeFocus, FreeStage};
+use crate::dashboard::forms::forecast;
+use crate::dashboard::forms::forecast::state::VolumePreview;
+use crate::dashboard::kit::view::canvas::{cut_middle, width};
+use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::view::{Dialog, KeyHint, Prose, Theme};
+use crate::dashboard::state::State;
+use crate::plan::Class;
+use crate::plan::cleanup::Way;
+use crate::present::cleanup as words;
+use crate::present::cleanup::Note;
+use crate::present::cleanup::backup::obstacle_text;
+use crate::present::cleanup::lasting::shared_cost_text;
+use crate::present::cleanup::list::{List, Row, counts_text, digest};
+use crate::present::cleanup::offer::FreeOffer;
+use crate::present::confirm::class_word;
+use crate::present::facts::Presence;
+use crate::present::text::{self, finding_sentence};
+
+const MAX_WIDTH: u16 = 116;
+/// The fields above the rows.
+const FIELD_COUNT: usize = 3;
+/// The lines of the form that are not used for the rows of the list.
+const OTHER_LINES: u16 = 13;
+/// The lines for the details of the row that has the focus.
+const DETAIL_LINES: u16 = 4;
+/// A name is not shortened below this width. A row that is then too long wraps.
+const MIN_NAME_WIDTH: u16 = 12;
+const ADD_WAY: &str = "Press Space if this is no longer needed here.";
+
+/// Draws the form over `screen`, or over `tall` if its list needs the room.
+pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, tall): (Rect, Rect), buf: &mut Buffer) {
+    let lines = form.row_count() * if form.fields.live.is_some() { 2 } else { 1 };
+    let preview = VolumePreview::of_selection(state, form);
+    let preview_lines = preview.as_ref().map_or(0, |_| forecast::view::height(tall));
+    let fits = lines + usize::from(OTHER_LINES + DETAIL_LINES + preview_lines) <= usize::from(screen.height);
+    let screen = if fits { screen } else { tall };
+    let mut page = Page { dialog: Dialog::new("Free space", MAX_WIDTH), form, state, theme };
+    page.fields();
+    let rest = Rect { height: screen.height.saturating_sub(preview_lines), ..screen };
+    if let Some(preview) = &preview {
+        forecast::view::add(&mut page.dialog.pinned, preview, tall, theme);
+    }
+    page.dialog.badge = form.class().map(|it| Span::styled(class_word(Some(it)), risk_style(it, theme)));
+    page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
+    if let Some(list) = &form.fields.live {
+        page.live_rows(list, rest);
+        page.live_effect(list);
+    } else if let Some(offer) = form.offer() {
+        page.rows(rest);
+        page.notes(offer);
+        page.effect(offer);
+    } else if form.stage == FreeStage::Looking || form.error.is_none() {
+        let text = match form.next {
+            AfterRead::Show => "Looking for ways to free space. You can already type the amount.",
+            AfterRead::Plan => "Looking for ways to free space. The plan opens next.",
+        };
+        page.dialog.body.blank().text(text, theme.busy);
+    }
+    page.problems();
+    let mut dialog = page.dialog;
+    dialog.keys = key_hints(form);
+    dialog.render(theme, screen, buf);
+}
+
+fn key_hints(form: &FreeDialog) -> Vec<KeyHint> {
+    let focus = form.fields.focus;
+    let is_stale = form.lines.get(form.cursor).is_some_and(|it| it.log_start.is_none());
+    let mut keys = vec![("Enter", "Review the plan"), ("↑↓", "Move")];
+    match focus {
+        FreeFocus::Volume | FreeFocus::Backup => keys.push(("←→", "Change")),
+        FreeFocus::Amount => {}
+        FreeFocus::Lines if !is_stale => keys.extend([("Space", "Select"), ("←→", "Segments")]),
+        FreeFocus::Lines | FreeFocus::Way(_) => keys.push(("Space", "Select")),
+        FreeFocus::Note(_) => keys.push(("r", "Update for this amount")),
+    }
+    if matches!(focus, FreeFocus::Lines | FreeFocus::Way(_)) {
+        keys.push(("d", "Details"));
+    }
+    keys.push(("Esc", "Cancel"));
+    keys.into_iter().map(|(key, label)| KeyHint::new(key, label)).collect()
+}
+
+fn risk_style(class: Class, theme: &Theme) -> Style {
+    match class {
+        Class::A => theme.good,
+        Class::B => theme.warn,
+        Class::C => theme.danger,
+    }
+}
+
+/// The dialog while it is filled.
+struct Page<'a> {
+    dialog: Dialog,
+    form: &'a FreeDialog,
+    state: &'a State,
+    theme: &'a Theme,
+}
+
+impl Page<'_> {
+    fn cursor(&self, has_focus: bool) -> Span<'static> {
+        let style = self.theme.key.patch(self.theme.title);
+        Span::styled(if has_focus { "› " } else { "  " }, style)
+    }
+
+    /// Adds a labelled paragraph, and scrolls to it if it has the focus.
+    fn entry(&mut self, label: &str, has_focus: bool, body: Vec<Span<'static>>) {
+        let style = if has_focus { self.theme.title } else { self.theme.dim };
+        let prefix = vec![self.cursor(has_focus), Span::styled(format!("{label:<10}"), style)];
+        if has_focus {
+            self.dialog.keep_visible = Some(self.dialog.body.len());
+        }
+        self.dialog.body.hanging(prefix, body);
+    }
+
+    /// Returns the place of the focus among the fields, the rows and the notes.
+    fn place(&self) -> usize {
+        match self.form.fields.focus {
+            FreeFocus::Volume => 0,
+            FreeFocus::Amount => 1,
+            FreeFocus::Backup => 2,
+            FreeFocus::Lines | FreeFocus::Way(_) => FIELD_COUNT + self.form.focused_row().unwrap_or(0),
+            FreeFocus::Note(index) => FIELD_COUNT + self.form.row_count() + index,
+        }
+    }
+
+    /// Adds the rows around the focus as a table, and what the focused row costs.
+    fn rows(&mut self, screen: Rect) {
+        let (form, theme) = (self.form, self.theme);
+        let (list, focused) = (form.list(), form.focused_row());
+        let all = list.rows();
+        self.dialog.body.blank();
+        if all.is_empty() {
+            let text = "  There is nothing on this volume that krescue can delete.";
+            self.dialog.body.text(text, theme.warn);
+            return;
+        }
+        let other = OTHER_LINES + focused.map_or(0, |_| DETAIL_LINES);
+        let height = usize::from(screen.height.saturating_sub(other).clamp(5, 24));
+        let first = focused.map_or(0, |it| (it + 2).min(all.len()).saturating_sub(height));
+        let shown: Vec<usize> = match focused {
+            Some(_) => (first..all.len()).take(height).collect(),
+            None => digest(&all, height),
+        };
+        let mut header = format!("{:>14}  {:<13}  {:<18}  WHERE", "FREES", "RISK", "WHAT");
+        if first > 0 {
+            header = format!("{header}  (↑ {first} more)");
+        }
+        self.dialog.body.text(header, theme.heading());
+        let available = self.dialog.inner_width(screen);
+        let mut hidden = Vec::new();
+        for (index, row) in all.iter().enumerate().skip(first) {
+            if shown.contains(&index) {
+                let spans = self.row(&list, *row, focused == Some(index), available);
+                let target = match focused {
+                    Some(at) if at == index => Target::Key(KeyCode::Char(' ')),
+                    _ => Target::row(FIELD_COUNT + index, self.place()),
+                };
+                self.dialog.body.line(spans).clickable(target);
+            } else {
+                hidden.push(*row);
+            }
+        }
+        if !hidden.is_empty() {
+            let selected = hidden.iter().filter(|row| row.is_marked()).count();
+            let (count, kinds) = (hidden.len(), counts_text(&hidden));
+            let text = format!("{count} more ({selected} selected): {kinds}");
+            self.dialog.body.hanging(vec![Span::raw("  ↓ ")], vec![Span::raw(text)]);
+        }
+        let Some(row) = focused.and_then(|it| all.get(it)) else {
+            return;
+        };
+        let loses_records = row.risk().1 == Class::C && row.is_marked();
+        let mut details = list.details(*row);
+        // The last line is about the next startup. It warns only for valid records, replicas and other programs' files.
+        if !form.fields.is_unfolded && matches!(row, Row::Line(..)) && row.risk().1 != Class::C {
+            details.pop();
+        }
+        for (index, (label, text)) in details.into_iter().enumerate() {
+            let style = if loses_records && index == 0 { theme.danger } else { theme.text };
+            self.dialog.keep_visible = Some(self.dialog.body.len());
+            self.entry(label, false, vec![Span::styled(text, style)]);
+        }
+    }
+
+    /// Returns the cursor, the check box and the size of a row.
+    #[expect(clippy::fn_params_excessive_bools, reason = "independent facts")]
+    fn row_start(&self, is_marked: bool, has_focus: bool, freed: u64) -> Vec<Span<'static>> {
+        let theme = self.theme;
+        let (check, style) = if is_marked { ("[x]", theme.title) } else { ("[ ]", theme.text) };
+        vec![
+            self.cursor(has_focus),
+            Span::styled(check, if has_focus { theme.selected } else { theme.key }),
+            Span::styled(format!("{:>9}  ", text::bytes(freed)), style),
+        ]
+    }
+
+    fn row(&self, list: &List<'_>, row: Row<'_>, has_focus: bool, available: u16) -> Vec<Span<'static>> {
+        let theme = self.theme;
+        let style = if row.is_marked() { theme.title } else { theme.text };
+        let (risk, class) = row.risk();
+        let mut spans = self.row_start(row.is_marked(), has_focus, row.freed());
+        spans.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
+        spans.push(Span::raw(format!("{:<18}  ", row.what())));
+        let left = available.saturating_sub(spans.iter().map(|it| width(&it.content)).sum());
+        let (place, remark) = (row.place(), list.remark(row).map(|it| format!(", {it}")));
+        // The details have the remark too, so it gives way to the name.
+        let least = width(&place).min(MIN_NAME_WIDTH);
+        let remark = remark.filter(|it| width(it) + least <= left).unwrap_or_default();
+        let name_width = left.saturating_sub(width(&remark)).max(MIN_NAME_WIDTH);
+        spans.push(Span::styled(cut_middle(&place, name_width), style));
+        spans.push(Span::raw(remark));
+        spans
+    }
+
+    /// Checks whether a note bears on the selection. The others are folded until `d` or the focus opens them.
+    fn is_relevant(&self, note: &Note, offer: &FreeOffer) -> bool {
+        let form = self.form;
+        let unknown_groups = form.fields.candidates.as_ref().and_then(|it| it.groups.gaps());
+        match note.label {
+            _ if unknown_groups.is_some_and(|it| finding_sentence(&it) == note.text) => form.class() > Some(Class::A),
+            Note::WARNING => true,
+            Note::STARTUP => false,
+            // Other ways matter unless the selection is enough and loses nothing.
+            _ => {
+                form.class() != Some(Class::A)
+                    || form.gain() < offer.target
+                    || words::still_missing(offer, None, form.gain()).is_some()
+            }
+        }
+    }
+
+    fn notes(&mut self, offer: &FreeOffer) {
+        let fields = &self.form.fields;
+        let is_open = fields.is_unfolded || matches!(fields.focus, FreeFocus::Note(_));
+        let (shown, folded): (Vec<_>, Vec<_>) =
+            words::notes(offer).into_iter().partition(|it| is_open || self.is_relevant(it, offer));
+        self.dialog.body.blank();
+        for (index, note) in shown.into_iter().enumerate() {
+            let has_focus = self.form.fields.focus == FreeFocus::Note(index);
+            self.entry(note.label, has_focus, vec![Span::raw(note.text)]);
+            if let Some(command) = note.command {
+                if has_focus {
+                    self.dialog.keep_visible = Some(self.dialog.body.len());
+                }
+                self.entry("", false, vec![Span::styled(command, self.theme.key)]);
+            }
+        }
+        if !folded.is_empty() {
+            let count = text::plural(folded.len() as u64, "note", "notes");
+            let target = Target::row(FIELD_COUNT + self.form.row_count(), self.place());
+            // A typed amount takes `d` as text.
+            let is_typing = fields.focus == FreeFocus::Amount && fields.amount.is_typed();
+            let text = format!("  ▸ {count} ({})", if is_typing { "Tab" } else { "d" });
+            self.dialog.body.text(text, self.theme.dim).clickable(target);
+        }
+    }
+
+    /// Pins what the selection frees and loses.
+    fn effect(&mut self, offer: &FreeOffer) {
+        let (form, theme) = (self.form, self.theme);
+        let pinned: &mut Prose = &mut self.dialog.pinned;
+        let Some(class) = form.class() else {
+            let text = match form.fields.focus {
+                FreeFocus::Way(_) => format!("Nothing is selected. {ADD_WAY}"),
+                _ if offer.target > 0 || !form.fields.marks.is_empty() => "Nothing is selected.".to_owned(),
+                _ => "Type an amount to see what would be deleted.".to_owned(),
+            };
+            if form.error.is_none() && form.row_count() > 0 {
+                pinned.text(text, theme.title);
+            }
+            return;
+        };
+        let (freed, gain) = (form.freed(), form.gain());
+        let loss = match class {
+            Class::A => "No record is deleted.".to_owned(),
+            Class::B => "Only records past retention are deleted.".to_owned(),
+            Class::C => format!("{} of valid records are lost.", text::bytes(form.lost())),
+        };
+        let mut spans = vec![
+            Span::styled(format!("Frees {}. ", text::bytes(freed)), theme.title),
+            Span::styled(loss, risk_style(class, theme)),
+        ];
+        let all = form.fields.candidates.as_ref();
+        let blocking = all.filter(|it| it.missing > 0).map(|it| it.blocking);
+        let missing = words::still_missing(offer, blocking, gain);
+        if gain < offer.target && missing.is_none() {
+            let short = text::bytes(offer.target - gain);
+            let text = if blocking.is_some() && !form.fields.is_given {
+                format!(" That is enough space to start. The other {short} is headroom.")
+            } else {
+                format!(" That is {short} less than the amount.")
+            };
+            spans.push(Span::styled(text, theme.warn));
+        }
+        pinned.line(spans);
+        if let Some(text) = all.and_then(|it| shared_cost_text(&it.list(), &form.lines)) {
+            pinned.text(text, theme.text);
+        }
+        if let Some(missing) = missing {
+            pinned.text(format!("{missing}."), theme.warn);
+        }
+        if let FreeFocus::Way(at) = form.fields.focus
+            && gain < offer.target
+            && form.fields.ways.get(at).is_some_and(|it| !it.is_marked)
+        {
+            pinned.text(ADD_WAY, theme.title);
+        }
+    }
+
+    /// Pins why the selection cannot be planned or applied.
+    fn problems(&mut self) {
+        let pinned = &mut self.dialog.pinned;
+        for text in self.form.error.iter().chain(&self.form.fields.left_out) {
+            pinned.text(text.clone(), self.theme.warn);
+        }
+        if self.form.can_add_records() && !matches!(self.form.fields.focus, FreeFocus::Way(_)) {
+            pinned.text(format!("Press {ADD_RECORDS} to add the oldest valid records."), self.theme.text);
+        }
+        let world = &self.state.world;
+        let reported = world.logs.report().is_some_and(|it| it.is_offline(&self.form.dir));
+        // krescue can clean up an offline log dir of a running broker, and retention cannot.
+        let is_offline = world.is_offline(&self.form.dir) || reported;
+        let is_running = matches!(world.presence(), Some(Presence::Running { .. }));
+        if is_running && !is_offline && self.form.offer().is_some() {
+            let text = "The broker is running now. Close this form and open it again for its ways.";
+            pinned.text(text, self.theme.warn);
+        } else if is_running && self.form.marked_ways().any(Way::is_move) {
+            let text = "A move needs a stopped broker. The offline log dir needs a restart anyway: stop the \
+                        broker, then press F again.";
+            pinned.text(text, self.theme.warn);
+        } else if let Some(obstacle) = self.form.backup_obstacle() {
+            pinned.text(obstacle_text(obstacle), self.theme.warn);
+        }
+    }
+}

@@ -1,0 +1,4 @@
+//! `?`: the help.
+
+#[cfg(feature = "tui")]
+pub(crate) mod view;

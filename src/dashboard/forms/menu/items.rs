@@ -1,0 +1,204 @@
+//! The menu of `x`: the actions for the selected row, and for nothing else.
+//!
+//! No letter is a key that means something else everywhere: c, d, g, h, j, k, l, o, q, x and y.
+
+use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, PaneId, RISK_IN_PLAN, Target};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::operation;
+use crate::dashboard::operation::rules::{item, repair_choices, tried};
+use crate::dashboard::panes::{cluster_volumes, volumes};
+use crate::dashboard::selection::{selected_partition, selected_topic, selected_volume};
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::LogRow;
+use crate::plan::{AdminRequest, Class, OnLoss};
+use crate::present::cleanup::request::{CleanupAsk, Copies};
+use crate::present::confirm::class_word;
+use crate::present::facts::Presence;
+use crate::terms::shell;
+
+/// Returns the dialog with the actions that can apply now. If there is none, it says why.
+pub(crate) fn dialog(state: &State) -> Overlay {
+    let mut items = menu(state);
+    let why = items.iter().find_map(|it| it.refused.clone());
+    items.retain(|it| it.refused.is_none() && can_apply(state, &it.act));
+    for item in &mut items {
+        item.letter = shown_key(state, &item.act).unwrap_or(item.letter);
+    }
+    Overlay::Acts { refused: why.filter(|_| items.is_empty()), items, cursor: 0 }
+}
+
+/// Returns the key that agrees with those of the panes. The action's letter in [`menu`] works too.
+fn shown_key(state: &State, act: &Operation) -> Option<char> {
+    let advice = state.world.logs.advice();
+    let has_other_step = advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery);
+    Some(match act {
+        Operation::Recover(Target::All) if !has_other_step => 'R',
+        Operation::Scan => 'S',
+        Operation::AskTruncate(_) => 'T',
+        Operation::AskFree => 'F',
+        Operation::ListKept => 'U',
+        // On a pane, `v` switches the view.
+        Operation::Verify(_) => 'I',
+        _ => return None,
+    })
+}
+
+/// Checks whether this host has what an action works on.
+fn can_apply(state: &State, act: &Operation) -> bool {
+    let is_stopped = state.world.presence() == Some(&Presence::Down);
+    let has_other_dir = state.world.logs.dirs.len() > 1;
+    // Only that pane has the replicas of other brokers, and knows which ones are being moved.
+    let is_replica = state.view.pane == PaneId::Replicas;
+    match act {
+        Operation::Balance => has_other_dir,
+        Operation::Live(AdminRequest::Move { .. }) => is_replica,
+        Operation::AskLive(line) => match line.split_whitespace().next() {
+            Some("move") => is_replica || has_other_dir && !is_stopped,
+            Some("preflight") => !is_stopped,
+            _ => true,
+        },
+        _ => true,
+    }
+}
+
+/// Returns the actions for the selected row. Where no row is selected, they are those for the whole broker.
+pub fn menu(state: &State) -> Vec<MenuItem> {
+    let (view, partition) = (&state.view, selected_partition(state));
+    let of_partition = || partition.map_or_else(Vec::new, |row| partition_menu(state, row));
+    match view.pane {
+        _ if view.dialogs.viewer.is_some() => of_partition(),
+        PaneId::Mirror => {
+            let requests = operation::failover::menu_requests(state).into_iter();
+            requests.map(|(letter, it)| item(state, letter, Operation::Failover(it))).collect()
+        }
+        PaneId::Replicas => operation::admin::items(state),
+        PaneId::Segments => {
+            let shorten = tried(state, Copies::Kept).map(CleanupAsk::Shorten);
+            let shorten = shorten.map(|it| item(state, 'X', Operation::CleanUp(it)));
+            let (offline, live) = (of_partition(), operation::admin::items(state));
+            let is_stopped = state.world.presence() == Some(&Presence::Down);
+            let rest = if is_stopped { [offline, live] } else { [live, offline] };
+            shorten.into_iter().chain(rest.concat()).collect()
+        }
+        _ if partition.is_some() => of_partition(),
+        PaneId::Volumes if view.cluster_volumes.is_some() => cluster_volumes_menu(state),
+        PaneId::Volumes if selected_topic(state).is_some() => operation::admin::items(state),
+        PaneId::Volumes => log_dir_menu(state),
+        PaneId::Overview | PaneId::Recovery | PaneId::Log => broker_menu(state),
+    }
+}
+
+/// Returns the name of what the menu acts on.
+pub(crate) fn subject(state: &State) -> String {
+    let partition = selected_partition(state).map(|row| row.dir_name.clone());
+    let name = partition.or_else(|| selected_topic(state)).or_else(|| match state.view.pane {
+        PaneId::Overview | PaneId::Recovery | PaneId::Log => Some("this broker".to_owned()),
+        PaneId::Volumes if state.view.cluster_volumes.is_none() => {
+            Some(volumes::text::label(state.shown(), &selected_volume(state)?))
+        }
+        _ => None,
+    });
+    name.unwrap_or_else(|| "the selected row".to_owned())
+}
+
+/// Returns the row of a `:` command.
+fn command_item(state: &State, letter: char, line: String, text: &str, class: &'static str) -> MenuItem {
+    MenuItem { text: text.to_owned(), class, ..item(state, letter, Operation::AskLive(line)) }
+}
+
+/// Returns the start of the command that salvages a partition from another copy.
+pub(crate) fn donor_command(dir_name: &str) -> String {
+    format!("salvage {} --from ", shell::quote(dir_name))
+}
+
+fn partition_menu(state: &State, row: &LogRow) -> Vec<MenuItem> {
+    let name = &row.dir_name;
+    let reading = |letter, command: &str, verb: &str| {
+        let line = format!("{command} {}", shell::quote(name));
+        command_item(state, letter, line, &format!("{verb} the records of {name}"), CHANGES_NOTHING)
+    };
+    let mut items = vec![reading('V', "records", "Show"), reading('E', "export", "Export")];
+    if row.is_metadata_log() {
+        items.push(item(state, 'r', Operation::RepairMetadata));
+        return items;
+    }
+    let mut options: Vec<_> = repair_choices(state, row).into_iter().map(|it| it.0).collect();
+    // Damage below the recovery point needs no decision, but can be salvaged too.
+    if !options.contains(&OnLoss::Salvage) {
+        options.push(OnLoss::Salvage);
+    }
+    for option in options {
+        let letter = match option {
+            OnLoss::Salvage => 's',
+            OnLoss::SetAside => 'b',
+            OnLoss::CutHere => 'u',
+            OnLoss::Leave => 'e',
+            OnLoss::LikeKafka | OnLoss::Ask => 'K',
+        };
+        items.push(item(state, letter, Operation::Decide(row.id, option)));
+    }
+    let donor = format!("{name}: Salvage from another copy (a donor)");
+    items.extend([
+        command_item(state, 'f', donor_command(name), &donor, RISK_IN_PLAN),
+        item(state, 'r', Operation::Recover(Target::Log(row.id))),
+        item(state, 'v', Operation::Verify(Target::Log(row.id))),
+        item(state, 't', Operation::AskTruncate(row.id)),
+    ]);
+    if state.view.pane == PaneId::Recovery && !state.view.table.marks.is_empty() {
+        items.push(item(state, 'a', Operation::Recover(Target::Marked)));
+    }
+    items
+}
+
+fn log_dir_menu(state: &State) -> Vec<MenuItem> {
+    let mut items = vec![
+        item(state, 'f', Operation::AskFree),
+        item(state, 's', Operation::CleanUp(CleanupAsk::Leftovers)),
+        item(state, 'r', Operation::CleanUp(CleanupAsk::PastRetention(Vec::new()))),
+        item(state, 't', Operation::CleanUp(CleanupAsk::Strays)),
+        item(state, 'b', Operation::Balance),
+    ];
+    let logs = &state.world.logs;
+    if let Some(path) = selected_volume(state)
+        && let Some(dir) = logs.dir_at(&path)
+    {
+        let (line, text) = (format!("evacuate {}", shell::quote(&path)), format!("Evacuate {}", subject(state)));
+        items.push(command_item(state, 'e', line, &text, RISK_IN_PLAN));
+        items.push(item(state, 'v', Operation::Verify(Target::Dir(dir))));
+        items.push(item(state, 'a', Operation::Recover(Target::Dir(dir))));
+    }
+    items
+}
+
+/// Returns the actions on a log dir of any broker.
+fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
+    let cordon = |(letter, on)| {
+        let volume = cluster_volumes::rows::selected(state)?;
+        let (broker, dir) = (volume.broker, volume.dir.clone());
+        let act = Operation::Live(AdminRequest::Cordon { broker, dir, on });
+        Some(MenuItem { class: class_word(Some(Class::A)), ..item(state, letter, act) })
+    };
+    [('C', true), ('u', false)].into_iter().filter_map(cordon).collect()
+}
+
+fn broker_menu(state: &State) -> Vec<MenuItem> {
+    let report = |letter, line: &str, text| command_item(state, letter, line.to_owned(), text, CHANGES_NOTHING);
+    let mode = if state.session.is_armed() { Operation::Disarm } else { Operation::Arm };
+    vec![
+        item(state, 's', Operation::Scan),
+        item(state, 'v', Operation::Verify(Target::All)),
+        item(state, 'i', Operation::Preflight),
+        report('b', "preflight --stop", "Check whether it is safe to stop"),
+        item(state, 'a', Operation::Recover(Target::All)),
+        item(state, 'f', Operation::Mend),
+        item(state, 'u', Operation::ListKept),
+        item(state, 'p', Operation::ShowPlan),
+        item(state, 't', Operation::Stop),
+        item(state, 'w', mode),
+        report('C', "groups", "Show the consumer groups"),
+        report('H', "transactions", "Find hanging transactions"),
+        report('A', "audit", "Show the audit log"),
+        report('J', "jobs", "List the jobs"),
+        report('B', "quarantine", "List the backups in the quarantine"),
+    ]
+}

@@ -1,0 +1,19 @@
+//! The forms and dialogs. Each has one folder with its state, its keys and its view.
+
+pub(crate) mod command;
+mod forecast;
+pub(crate) mod free_space;
+pub(crate) mod help;
+pub(crate) mod menu;
+pub(crate) mod next_step;
+pub(crate) mod overlay;
+pub(crate) mod plan;
+pub(crate) mod recover;
+pub(crate) mod retention;
+pub(crate) mod service;
+pub(crate) mod shell_commands;
+pub(crate) mod stack;
+pub(crate) mod state;
+pub(crate) mod submission;
+pub(crate) mod truncate;
+pub(crate) mod undo;

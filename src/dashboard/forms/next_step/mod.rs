@@ -1,0 +1,6 @@
+//! `R`: opens the next step.
+
+pub(crate) mod state;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,126 @@
+//! Opens a next step: that of the verdict, or the one that leads on from a refusal.
+
+use super::state::{Resume, VersionForm};
+use crate::check::step::{NextStep, StepKind};
+use crate::dashboard::action::{Action, Operation, PaneId, Target};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::recover;
+use crate::dashboard::forms::recover::state::{RecoverForm, Step};
+use crate::dashboard::forms::stack::{current, explain, push, replace};
+use crate::dashboard::forms::submission::Submission;
+use crate::dashboard::kit::Field;
+use crate::dashboard::operation;
+use crate::dashboard::state::State;
+use crate::dashboard::state::view::Pending;
+
+/// Opens the verdict's next step, or else the recovery form. `first` is the dir name of the selected partition.
+pub(crate) fn open_recover(state: &mut State, first: Option<String>, effects: &mut Effects) {
+    let form = RecoverForm { first, follows_advice: true, ..RecoverForm::default() };
+    if operation::rules::cleanup_refusal(state).is_some() || !follow_advice(state, &form, effects) {
+        recover::update::start(state, form, effects);
+    }
+}
+
+/// Opens the step that the check has just chosen, if a form waits for it.
+pub(crate) fn on_advised(state: &mut State, effects: &mut Effects) {
+    if let Some(OpenForm::Recover(form)) = current(state).cloned()
+        && form.follows_advice
+        && form.step == Step::Scanning
+        && follow_advice(state, &form, effects)
+    {
+        state.view.pending = Pending::Nothing;
+    }
+}
+
+/// Returns `false` if the verdict has no step that the dashboard can open.
+fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -> bool {
+    let Some(advice) = state.world.logs.advice().cloned() else {
+        return false;
+    };
+    match advice.opens() {
+        None => return false,
+        Some(_) if advice.is_recovery && !advice.repairs.is_empty() => {
+            recover::update::choose_advised(state, form.clone(), &advice, effects);
+        }
+        Some(step) => open_step(state, step, Resume::NextStep, effects),
+    }
+    true
+}
+
+/// Opens the step that leads on from the refusal of the plan on screen. Returns `false` if `is_wanted` rejects it.
+pub(crate) fn after_refusal(state: &mut State, is_wanted: impl Fn(&NextStep) -> bool, effects: &mut Effects) -> bool {
+    let (Some(Overlay::Plan(dialog)), Some(shown)) = (state.view.top(), &state.world.plan) else {
+        return false;
+    };
+    let dialogs = &state.view.dialogs;
+    let Some(step) = dialogs.step_after(&dialog.hash).filter(|it| is_wanted(it)).cloned() else {
+        return false;
+    };
+    let then = match dialogs.request_of(&shown.hash) {
+        Some(request) => Resume::Form(request.clone()),
+        None => Resume::Plan(shown.request.clone()),
+    };
+    open_step(state, &step, then, effects);
+    true
+}
+
+pub(crate) fn open_step(state: &mut State, step: &NextStep, then: Resume, effects: &mut Effects) {
+    match &step.kind {
+        StepKind::Plan { change: Some(request), .. } => request::plan_change(state, (**request).clone(), effects),
+        StepKind::Plan { arguments, .. } => request::submit(state, Submission::Step(arguments.clone()), effects),
+        StepKind::NameVersion => {
+            let form = VersionForm { version: Field::default(), error: None, then };
+            push(state, OpenForm::Version(form), effects);
+        }
+        _ => {}
+    }
+}
+
+pub(crate) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
+    match operation::rules::refusal(state, &Operation::Recover(Target::All)) {
+        Some(why) => explain(state, "Cannot accept a loss now", vec![why]),
+        None => request::submit(state, Submission::AcceptLoss, effects),
+    }
+}
+
+/// Opens the plan that copies the log dir that is selected in the Volumes pane to the other disks.
+pub(crate) fn open_evacuation(state: &mut State, effects: &mut Effects) {
+    let volumes = state.shown().volumes.as_ref();
+    let selected = volumes.and_then(|it| state.view.volumes.dir(&it.report));
+    let selected = selected.filter(|_| state.view.pane == PaneId::Volumes);
+    let why = match (operation::rules::refusal(state, &Operation::Recover(Target::All)), selected) {
+        (Some(why), _) => why,
+        (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),
+        (None, Some(row)) => {
+            let request = Submission::Evacuate(row.facts.dir.clone());
+            return request::submit(state, request, effects);
+        }
+    };
+    explain(state, "Cannot evacuate now", vec![why]);
+}
+
+/// Handles a key of the form that asks for the Kafka version.
+pub(crate) fn on_version_action(state: &mut State, mut form: VersionForm, action: &Action, effects: &mut Effects) {
+    match (action, form.parsed()) {
+        (Action::Edit(edit), _) => {
+            form.version.edit(*edit);
+            form.error = None;
+        }
+        (Action::Enter, Err(why)) => form.error = Some(why),
+        (Action::Enter, Ok(version)) => {
+            effects.push(AppEffect::UseVersion(version));
+            // The verdict and its step were made for a guessed version.
+            state.world.logs.on_check_started();
+            state.world.plan.take_if(|shown| !shown.applied);
+            return match form.then {
+                Resume::NextStep => open_recover(state, None, effects),
+                Resume::Plan(request) => request::plan(state, request, effects),
+                Resume::Form(request) => request::submit(state, request, effects),
+            };
+        }
+        _ => {}
+    }
+    replace(state, OpenForm::Version(form));
+}

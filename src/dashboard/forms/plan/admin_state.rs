@@ -1,0 +1,76 @@
+//! Changes to the running cluster: the plan dialog, the request in progress, and temporary changes.
+
+use std::sync::Arc;
+
+use crate::dashboard::kit::Prompt;
+use crate::plan::{AdminPlan, LiveAction, LivePlan};
+use crate::terms::Timestamp;
+
+/// A plan for the running cluster, with the gate's answer.
+#[derive(Debug)]
+pub(crate) struct CheckedPlan {
+    pub(crate) plan: AdminPlan,
+    /// The shell command that does the same.
+    pub(crate) command: String,
+    /// Why the gate refuses the plan.
+    pub(crate) refusal: Option<String>,
+}
+
+/// The changes to the running cluster whose old values are saved.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct ActiveChanges {
+    pub(crate) all: Vec<TemporaryChange>,
+    /// Those that are meant to stay.
+    pub(crate) lasting: Vec<TemporaryChange>,
+    /// The changes in effect of each plan for several topics.
+    pub(crate) combined: Vec<Vec<LivePlan>>,
+}
+
+/// The dialog of a plan for the running cluster.
+#[derive(Debug, Clone)]
+pub struct LiveDialog {
+    /// The hash that identifies the plan.
+    pub hash: String,
+    /// The plan.
+    pub plan: Arc<LivePlan>,
+    /// The plan as the command line prints it.
+    pub lines: Arc<[String]>,
+    /// The first line shown.
+    pub scroll: usize,
+    /// The confirmation, while it is open.
+    pub prompt: Option<Prompt>,
+    /// Why the plan cannot be applied now.
+    pub refused: Option<String>,
+    /// Whether the plan was sent to the brokers.
+    pub applied: bool,
+    /// The result, once the brokers have answered.
+    pub outcome: Option<Result<Vec<String>, String>>,
+}
+
+/// The request to the cluster that is in progress.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LiveWork {
+    /// The description of the request.
+    pub what: String,
+    /// The time when it started.
+    pub since: Timestamp,
+}
+
+/// A temporary change to the running cluster whose old values are not restored yet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TemporaryChange {
+    /// The plan that made it.
+    pub plan: LivePlan,
+    /// The time when it was applied.
+    pub since: Timestamp,
+}
+
+impl TemporaryChange {
+    /// Returns the topic whose settings it changed.
+    pub fn topic(&self) -> Option<&String> {
+        match &self.plan.act {
+            LiveAction::TopicConfigs { topic, .. } => Some(topic),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! What the session knows about a plan and about the changes in effect.
+
+use std::sync::Arc;
+
+use super::admin_state::{CheckedPlan, LiveDialog, TemporaryChange};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::retention::text::tries_limits;
+use crate::dashboard::forms::state::DialogsView;
+use crate::dashboard::state::State;
+use crate::dashboard::state::world::ShownPlan;
+use crate::plan::loss::LossAccount;
+use crate::plan::{AdminPlan, BrokerResult, LivePlan, NothingFreed};
+use crate::present::account::brief;
+use crate::present::admin::freeing::Freeing;
+use crate::present::admin::report::change_text;
+use crate::present::admin::{OutcomeKind, freed, result_lines};
+use crate::present::review::ReviewContext;
+
+impl State {
+    /// Returns the plan of the dialog on top, if it changes the running cluster.
+    pub(crate) fn shown_change(&self) -> Option<Arc<CheckedPlan>> {
+        let hash = match self.view.top()? {
+            Overlay::Live(dialog) => &dialog.hash,
+            Overlay::Plan(dialog) => &dialog.hash,
+            _ => return None,
+        };
+        self.view.dialogs.checked_plans.get(hash).cloned()
+    }
+
+    /// Returns the changes in effect that the operator should restore from this dashboard.
+    pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &TemporaryChange> {
+        self.world.in_force.iter().filter(|it| {
+            !it.plan.only_keeps_more()
+                && self.view.dialogs.lasting.iter().all(|lasting| lasting.plan != it.plan)
+                && !self.world.is_of_another_cluster(it)
+        })
+    }
+
+    /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
+    pub(crate) fn may_last(&self, plan: &AdminPlan) -> bool {
+        let is_free = |part: &LivePlan| {
+            part.topic().is_some() && self.emergency_settings().all(|it| it.plan.keep_request() != part.keep_request())
+        };
+        plan.parts().iter().any(LivePlan::is_temporary) && plan.parts().iter().all(is_free)
+    }
+
+    /// Returns the changes in effect that were made together with `change`, including itself.
+    pub(crate) fn made_with<'a>(&'a self, change: &'a LivePlan) -> &'a [LivePlan] {
+        let parts = self.view.dialogs.combined.iter().find(|it| it.contains(change));
+        parts.map_or(std::slice::from_ref(change), Vec::as_slice)
+    }
+
+    /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.
+    pub(crate) fn may_keep(&self, dialog: &LiveDialog) -> bool {
+        matches!(dialog.outcome, Some(Ok(_)))
+            && dialog.plan.is_temporary()
+            && self.view.dialogs.lasting.iter().all(|lasting| lasting.plan != *dialog.plan)
+    }
+
+    /// Summarizes what a change has freed so far.
+    pub(crate) fn freed_summary(&self, freeing: &Freeing) -> String {
+        freed::summary(freeing, &self.view.dialogs.results_of(freeing), self.now)
+    }
+
+    /// Returns the result of the plan in `dialog`, whose apply reported `done`.
+    pub(crate) fn result_lines(
+        &self,
+        dialog: &LiveDialog,
+        done: &[String],
+    ) -> Vec<(OutcomeKind, &'static str, String)> {
+        let (dialogs, freeing) = (&self.view.dialogs, self.freeing(&dialog.hash));
+        let checked = dialogs.checked_plans.get(&dialog.hash);
+        let loss = checked.map_or_else(|| LossAccount::of_admin_plan(&dialog.plan), |it| it.plan.loss.clone());
+        let mut brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
+        if freeing.is_some_and(|it| it.stays.is_none()) {
+            // The countdown stands for these brokers.
+            brokers.retain(|it| it.pending.is_some() || it.reason != Some(NothingFreed::CheckPending));
+        }
+        let freeing = freeing.map(|it| (it, brokers.as_slice()));
+        let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(&dialog.plan))];
+        if !loss.entries.is_empty() {
+            lines.push((OutcomeKind::Act, "Records", brief::result_text(&loss)));
+        }
+        let all = result_lines((&dialog.plan, &loss), done, freeing, self.now);
+        lines.extend(all.into_iter().filter(|it| it.0 != OutcomeKind::Act));
+        lines
+    }
+}
+
+impl DialogsView {
+    /// Returns the result of each broker. Without a report, that is what the last sample alone shows.
+    pub(crate) fn results_of(&self, freeing: &Freeing) -> Vec<BrokerResult> {
+        let reported = self.broker_results.get(&freeing.hash).cloned();
+        reported.unwrap_or_else(|| BrokerResult::all(&freeing.so_far))
+    }
+}
+
+impl State {
+    /// Returns what this session adds to the review of any plan.
+    pub(crate) fn review_context(&self) -> ReviewContext<'_> {
+        let broker = self.world.broker.as_ref();
+        ReviewContext {
+            host: &self.setup.host,
+            node_id: broker.and_then(|broker| broker.node_id),
+            supervisor: broker.and_then(|broker| broker.supervisor.as_ref()),
+            is_lasting: self.view.dialogs.is_lasting,
+            ..ReviewContext::default()
+        }
+    }
+
+    pub(crate) fn offline_review_context(&self, shown: &ShownPlan) -> ReviewContext<'_> {
+        let undone = shown.plan.undoes.as_ref().and_then(|hash| self.view.dialogs.applied_titles.get(hash));
+        ReviewContext {
+            undone_title: undone.map(String::as_str),
+            tries_limits: tries_limits(shown),
+            ..self.review_context()
+        }
+    }
+}

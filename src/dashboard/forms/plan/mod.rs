@@ -1,0 +1,11 @@
+//! The dialog that reviews, confirms and applies a plan.
+
+pub(crate) mod admin_state;
+pub(crate) mod admin_update;
+mod context;
+pub(crate) mod open;
+pub(crate) mod request;
+pub(crate) mod state;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

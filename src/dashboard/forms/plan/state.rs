@@ -1,0 +1,114 @@
+//! The content of the plan dialog, for an offline plan and for a plan for the running cluster alike.
+
+use std::sync::Arc;
+
+use crate::dashboard::kit::Prompt;
+use crate::present::confirm::Confirmation;
+use crate::present::plan_line::PlanLine;
+use crate::present::review::{BriefReview, PlanReview, ReviewContext};
+
+#[derive(Debug, Clone)]
+pub(crate) struct Review {
+    pub(crate) text: BriefReview,
+    pub(crate) details: Arc<[PlanLine]>,
+    /// The shell command that does the same.
+    pub(crate) command: String,
+    pub(crate) confirmation: Confirmation,
+    /// Whether the plan is a recovery, whose effect on the next startup can be chosen.
+    pub(crate) is_recovery: bool,
+    pub(crate) unfolded: Unfolded,
+    /// How write mode was enabled while this dialog was open.
+    pub(crate) write_mode: Option<EnabledBy>,
+    /// Why the last attempt to go on was refused.
+    pub(crate) blocked_by: Option<Blocker>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Blocker {
+    /// Write mode is all that is missing.
+    ReadOnly,
+    /// The plan cannot be applied even in write mode.
+    Obstacle,
+}
+
+/// The part that is shown below the effect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Unfolded {
+    Nothing,
+    Details,
+    /// The details take the place of the effect, because they begin with it in full.
+    DetailsOnly,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EnabledBy {
+    /// `w` enables write mode for one confirmation.
+    Key,
+    /// `:write` enables it until the dialog closes.
+    Command,
+}
+
+impl Review {
+    /// Returns the content of a dialog that has just opened.
+    pub(crate) fn new(review: &PlanReview<'_>, context: &ReviewContext<'_>, command: String) -> Self {
+        Self {
+            text: review.brief(context),
+            details: review.details(context).into(),
+            command,
+            confirmation: review.confirmation(context.host),
+            is_recovery: false,
+            unfolded: Unfolded::Nothing,
+            write_mode: None,
+            blocked_by: None,
+        }
+    }
+
+    pub(crate) fn needs_write_mode(&self) -> bool {
+        self.blocked_by == Some(Blocker::ReadOnly)
+    }
+
+    /// Returns the lines of the effect that are shown above the details.
+    pub(crate) fn effect(&self) -> &[PlanLine] {
+        match self.unfolded {
+            Unfolded::Nothing | Unfolded::Details => &self.text.effect,
+            Unfolded::DetailsOnly => &[],
+        }
+    }
+
+    /// Returns the number of paragraphs of the effect and the notes.
+    pub(crate) fn summary_len(&self) -> usize {
+        self.effect().len() + self.text.notes.len()
+    }
+
+    /// Returns the number of scroll positions.
+    pub(crate) fn len(&self) -> usize {
+        let unfolded = match self.unfolded {
+            Unfolded::Nothing => 0,
+            Unfolded::Details | Unfolded::DetailsOnly => self.details.len(),
+        };
+        // A blank line and the heading of the details come between them.
+        self.summary_len() + 2 + unfolded
+    }
+}
+
+/// The dialog of an offline plan.
+#[derive(Debug, Clone)]
+pub struct PlanDialog {
+    /// The hash of the plan that is shown. No other plan can be confirmed here.
+    pub hash: String,
+    /// The details of the plan.
+    pub lines: Arc<[PlanLine]>,
+    /// The first line shown.
+    pub scroll: usize,
+    /// The confirmation, while it is open.
+    pub prompt: Option<Prompt>,
+    /// Why the plan cannot be applied now.
+    pub refused: Option<String>,
+}
+
+/// The fields that both kinds of plan dialog have.
+pub(crate) struct PlanControls<'a> {
+    pub(crate) scroll: &'a mut usize,
+    pub(crate) prompt: &'a mut Option<Prompt>,
+    pub(crate) refused: &'a mut Option<String>,
+}

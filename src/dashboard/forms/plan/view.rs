@@ -1,0 +1,247 @@
+//! The plan dialog.
+//!
+//! ```text
+//! ┌ Truncate orders-1 at offset 100 ───────────────────────────────── DATA LOSS ┐
+//! │ Deletes    165 records of orders-1 (offsets 100 to 264, 64.3 KiB).          │
+//! │ Replicas   No other copy has these records.                                 │
+//! │                                                                             │
+//! │ ▸ 12 file operations                                                        │
+//! │                                                                             │
+//! │ To confirm, type:  165                                                      │
+//! │ > ▏  (the number of records that orders-1 loses)                            │
+//! │                                                                             │
+//! │ Enter Apply  Esc Cancel                                                     │
+//! └─────────────────────────────────────────────────────────────────────────────┘
+//! ```
+
+use crossterm::event::KeyCode;
+use ratatui::text::Span;
+
+use super::admin_state::LiveDialog;
+use super::state::{PlanDialog, Review, Unfolded};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::kit::Prompt;
+use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::view::{
+    BACK, CANCEL, CLOSE, Dialog, KeyHint, NEXT_STEP, Theme, add_aligned, add_labelled, input_spans,
+};
+use crate::dashboard::state::State;
+use crate::plan::LiveAction;
+use crate::present::admin::OutcomeKind;
+use crate::present::confirm::Phrase;
+use crate::present::plan_line::{Tone, line};
+
+const WIDTH: u16 = 100;
+/// Only this many details before and after the scroll position are formatted. A plan can have 100,000.
+const DETAILS_MARGIN: usize = 200;
+
+/// The state of either kind of plan dialog.
+struct PlanView<'a> {
+    state: &'a State,
+    theme: &'a Theme,
+    scroll: usize,
+    prompt: Option<&'a Prompt>,
+    refused: Option<&'a str>,
+    /// Whether another step leads on from the refusal.
+    has_next_step: bool,
+}
+
+pub(crate) fn offline(dialog: &PlanDialog, state: &State, theme: &Theme) -> Dialog {
+    let view = PlanView {
+        state,
+        theme,
+        scroll: dialog.scroll,
+        prompt: dialog.prompt.as_ref(),
+        refused: dialog.refused.as_deref(),
+        has_next_step: state.view.dialogs.step_after(&dialog.hash).is_some(),
+    };
+    view.dialog()
+}
+
+pub(crate) fn live(live: &LiveDialog, state: &State, theme: &Theme) -> Dialog {
+    let view = PlanView {
+        state,
+        theme,
+        scroll: live.scroll,
+        prompt: live.prompt.as_ref(),
+        refused: live.refused.as_deref(),
+        has_next_step: false,
+    };
+    let mut dialog = view.dialog();
+    if live.applied {
+        dialog = Dialog::new(dialog.title, WIDTH);
+        dialog.scroll = live.scroll;
+        add_outcome(&mut dialog, live, state, theme);
+    }
+    dialog
+}
+
+fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Theme) {
+    let (badge, style) = match &live.outcome {
+        None => {
+            let text = "Waiting for the brokers. If you close this dialog, the result appears in the Log pane.";
+            dialog.body.text(text, theme.text);
+            ("Applying", theme.busy)
+        }
+        Some(Err(cause)) => {
+            dialog.body.text(cause, theme.danger);
+            ("FAILED", theme.danger)
+        }
+        Some(Ok(done)) => {
+            for (kind, label, mut text) in state.result_lines(live, done) {
+                if kind == OutcomeKind::Next && live.plan.restore_request().is_some() {
+                    "Close this dialog and press U.".clone_into(&mut text);
+                }
+                let tone = match kind {
+                    OutcomeKind::Act | OutcomeKind::Freed | OutcomeKind::Next => Tone::Plain,
+                    OutcomeKind::Done => Tone::Good,
+                    OutcomeKind::Stays => Tone::Warn,
+                };
+                add_labelled(&mut dialog.body, &line(label, tone, text), theme);
+            }
+            ("Applied", theme.good)
+        }
+    };
+    dialog.badge = Some(Span::styled(format!(" {badge} "), Theme::badge(style)));
+    if let Some(why) = &live.refused {
+        dialog.pinned.text(why, theme.warn);
+    }
+    if state.may_keep(live) {
+        dialog.keys.push(KeyHint::new("K", "Keep the change"));
+    }
+    dialog.keys.extend([KeyHint::new("s", "Save the screen"), CLOSE]);
+}
+
+impl PlanView<'_> {
+    fn dialog(&self) -> Dialog {
+        let Some(review) = &self.state.view.dialogs.review else {
+            return Dialog::new("Plan", WIDTH);
+        };
+        let (text, theme) = (&review.text, self.theme);
+        let mut dialog = Dialog::new(&text.title, WIDTH);
+        let style = theme.tone(text.risk.tone);
+        let badge = format!(" {} ", text.risk.label);
+        dialog.badge = Some(Span::styled(badge, Theme::badge(style)));
+        dialog.border = (text.risk.tone == Tone::Danger).then_some(style);
+        self.add_body(&mut dialog, review);
+        match self.prompt {
+            Some(prompt) => {
+                let meaning = review.confirmation.meaning.as_deref();
+                add_prompt(&mut dialog, prompt, ["Apply", "this plan"], meaning, self.state, theme);
+            }
+            None => self.add_keys(&mut dialog, review),
+        }
+        dialog
+    }
+
+    fn add_body(&self, dialog: &mut Dialog, review: &Review) {
+        let (text, theme, body) = (&review.text, self.theme, &mut dialog.body);
+        let is_unfolded = review.unfolded != Unfolded::Nothing;
+        let details = review.details.iter().filter(|_| is_unfolded);
+        let labels = review.effect().iter().chain(details).map(|it| it.label.len());
+        let label_width = labels.max().unwrap_or(0);
+        for line in review.effect() {
+            add_aligned(body, line, label_width, theme);
+        }
+        let mut lines = review.effect().iter();
+        let last_warning = lines.rposition(|it| matches!(it.tone, Tone::Warn | Tone::Danger));
+        dialog.essential = last_warning.map_or(0, |index| index + 1);
+        dialog.scroll = self.scroll;
+        for note in &text.notes {
+            let mark = Span::styled("• ", theme.dim);
+            let note = Span::styled(note.text.clone(), theme.tone(note.tone));
+            body.hanging(vec![mark], vec![note]);
+        }
+        if self.prompt.is_some() && !is_unfolded {
+            return;
+        }
+        body.blank();
+        let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
+        body.hanging(vec![mark], vec![Span::styled(text.fold.clone(), theme.text)]);
+        body.clickable(Target::Key(KeyCode::Char('d')));
+        match review.unfolded {
+            Unfolded::Nothing => {}
+            Unfolded::Details | Unfolded::DetailsOnly => {
+                let skipped = self.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
+                for line in review.details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
+                    add_aligned(body, line, label_width, theme);
+                }
+                dialog.scroll -= skipped;
+            }
+        }
+    }
+
+    fn add_keys(&self, dialog: &mut Dialog, review: &Review) {
+        if let Some(why) = self.refused {
+            dialog.pinned.text(why, self.theme.warn);
+        }
+        let details = match review.unfolded {
+            Unfolded::Nothing => "Details",
+            Unfolded::Details | Unfolded::DetailsOnly => "Hide",
+        };
+        let has_records =
+            self.state.plan_loss().is_some_and(|it| it.entries.iter().any(|it| it.first_offset.is_some()));
+        let proceed = if self.state.session.is_armed() {
+            KeyHint::new("Enter", "Continue")
+        } else {
+            KeyHint::new("w", "Enable changes")
+        };
+        let switch = match self.state.view.top() {
+            Some(Overlay::Live(live)) if matches!(live.plan.act, LiveAction::Balance(_)) => Some("Throttle"),
+            _ if self.state.shown_change().is_none_or(|it| !self.state.may_last(&it.plan)) => None,
+            _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
+            _ => Some("Lasting"),
+        };
+        let can_proceed = self.refused.is_none() || review.needs_write_mode();
+        let keys = [
+            can_proceed.then_some(proceed),
+            self.has_next_step.then_some(NEXT_STEP),
+            has_records.then_some(KeyHint::new("V", "Records")),
+            Some(KeyHint::new("d", details)),
+            Some(KeyHint::new("c", "Show command")),
+            review.is_recovery.then_some(KeyHint::new("A", "Recheck")),
+            switch.map(|label| KeyHint::new("t", label)),
+            Some(match (&self.state.view.dialogs.origin, can_proceed) {
+                (Some(_), _) => BACK,
+                (None, true) => CANCEL,
+                (None, false) => CLOSE,
+            }),
+        ];
+        dialog.keys = keys.into_iter().flatten().collect();
+    }
+}
+
+/// Adds the question whether to do `verb` to `object`. `meaning` explains a phrase that must be typed.
+pub(crate) fn add_prompt(
+    dialog: &mut Dialog,
+    prompt: &Prompt,
+    [verb, object]: [&'static str; 2],
+    meaning: Option<&str>,
+    state: &State,
+    theme: &Theme,
+) {
+    let is_deaf = prompt.is_deaf(state.now);
+    let wait = Span::styled(if is_deaf { " (wait)" } else { "" }, theme.dim);
+    // A slow terminal draws the title first, so the prompt never seems ready before it is.
+    dialog.title.push_str(&wait.content);
+    let Phrase::Exactly(phrase) = &prompt.phrase else {
+        let question = Span::styled(format!("{verb} {object}? y/N"), theme.title);
+        dialog.pinned.line(vec![question, wait, Span::raw(format!(" {}", prompt.input.value()))]);
+        dialog.keys = vec![KeyHint::new("y", verb), CANCEL];
+        return;
+    };
+    let label = Span::styled("To confirm, type:  ", theme.text);
+    let phrase = Span::styled(phrase.clone(), theme.title.patch(theme.warn));
+    dialog.pinned.hanging(vec![label], vec![phrase]);
+    let mut typed = input_spans(&prompt.input, theme);
+    typed.push(wait);
+    if let Some(meaning) = meaning.filter(|_| !prompt.wrong) {
+        typed.push(Span::styled(format!("  ({meaning})"), theme.text));
+    }
+    if prompt.wrong {
+        let text = " That does not match. Nothing was changed.";
+        typed.push(Span::styled(text, theme.danger));
+    }
+    dialog.pinned.hanging(vec![Span::styled("> ", theme.key)], typed);
+    dialog.keys = vec![KeyHint::new("Enter", verb), CANCEL];
+}

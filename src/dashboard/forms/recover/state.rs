@@ -1,0 +1,49 @@
+//! The recovery form: a choice of repair for each damaged partition.
+
+use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::plan::OnLoss;
+use crate::present::offline::options::{PartitionRepairs, Repair};
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RecoverForm {
+    pub(crate) step: Step,
+    /// The partition whose options are shown first.
+    pub(crate) first: Option<String>,
+    /// Whether the form gives way to the verdict's next step, once the check has chosen one.
+    pub(crate) follows_advice: bool,
+    pub(crate) choices: Vec<RepairChoice>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) enum Step {
+    /// The scan of the host is not complete.
+    #[default]
+    Scanning,
+    /// The repair options are being planned.
+    Comparing,
+    /// The options of this entry of [`RecoverForm::choices`] are shown.
+    Choosing(usize),
+    /// The plan is being made.
+    Planning,
+}
+
+/// A damaged partition, and the index of its selected option.
+#[derive(Debug, Clone)]
+pub(crate) struct RepairChoice {
+    pub(crate) repairs: PartitionRepairs,
+    pub(crate) selected: usize,
+}
+
+impl RepairChoice {
+    /// Returns the selected option if it is available.
+    pub(crate) fn available(&self) -> Option<&Repair> {
+        let selected = self.repairs.options.get(self.selected);
+        selected.filter(|it| it.outcome.is_ok())
+    }
+
+    /// Returns the decision to plan; `None` if it is postponed.
+    pub(crate) fn decision(&self) -> Option<(PartitionDir, OnLoss)> {
+        let option = self.available().or(self.repairs.best())?.decision;
+        (option != OnLoss::Ask).then(|| (PartitionDir::of(&self.repairs), option))
+    }
+}

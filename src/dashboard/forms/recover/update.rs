@@ -1,0 +1,171 @@
+//! The steps of the recovery form: scan, a choice for each damaged partition, one plan.
+
+use super::state::{RecoverForm, RepairChoice, Step};
+use crate::dashboard::action::{Action, Operation, Target};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::plan::request::submit;
+use crate::dashboard::forms::stack::{current, explain, leave, open, replace, request, shift};
+use crate::dashboard::forms::submission::{FormResult, Submission};
+use crate::dashboard::forms::{menu, plan};
+use crate::dashboard::operation;
+use crate::dashboard::panes::records;
+use crate::dashboard::state::State;
+use crate::dashboard::state::advice::Advice;
+use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::dashboard::state::plan_request::Scope;
+use crate::dashboard::state::world::{BrokerActivity, ShownPlan};
+use crate::plan::OnLoss;
+use crate::present::confirm::PlanSummary;
+use crate::present::offline::compare::damaged;
+use crate::present::offline::options::PartitionRepairs;
+use crate::terms::Order;
+
+/// After this many milliseconds, what the check learned about the other replicas is too old to offer a refetch.
+const MAX_EVIDENCE_AGE_MS: i64 = 60_000;
+
+/// Begins a recovery of the whole broker.
+pub(crate) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects) {
+    if let Some(why) = operation::rules::refusal(state, &Operation::Recover(Target::All)) {
+        return explain(state, "Cannot recover now", vec![why]);
+    }
+    let scan = request::recovery_request(state, Scope::All);
+    match state.world.logs.advice().cloned() {
+        Some(advice) if !advice.repairs.is_empty() => choose_advised(state, form, &advice, effects),
+        _ if request::is_planned(state, &scan) => after_scan(state, form, effects),
+        _ => request::plan_for_form(state, OpenForm::Recover(form), scan, effects),
+    }
+}
+
+/// Continues with the newest plan. Returns `false` if the recovery form does not wait for it.
+pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
+    match current(state).cloned() {
+        Some(OpenForm::Recover(form)) if form.step == Step::Scanning => {
+            // The plan may answer an earlier request that was cancelled too late.
+            let scan = request::recovery_request(state, Scope::All);
+            let newest = state.world.plan.as_ref();
+            let has_options = state.world.logs.advice().is_some_and(|it| !it.repairs.is_empty());
+            if newest.is_some_and(|shown| shown.request == scan) && !has_options {
+                after_scan(state, form, effects);
+            } else {
+                start(state, form, effects);
+            }
+            true
+        }
+        _ => false,
+    }
+}
+
+fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
+    let damaged = state.world.plan.iter().flat_map(|it| damaged(&it.plan));
+    let partitions: Vec<_> =
+        damaged.map(|(dir, log, _)| PartitionDir { log_dir: dir.to_owned(), name: log.dir_name.clone() }).collect();
+    if partitions.is_empty() {
+        return plan::open::open_offline(state, effects);
+    }
+    request_options(state, form, partitions, effects);
+}
+
+fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<PartitionDir>, effects: &mut Effects) {
+    form.step = Step::Comparing;
+    open(state, OpenForm::Recover(form));
+    let hand_over = state.view.hand_over.unless_clean();
+    let repairs = Submission::Repairs { partitions, hand_over };
+    request(state, repairs, effects);
+}
+
+/// Shows the options that the check has compared.
+pub(crate) fn choose_advised(state: &mut State, form: RecoverForm, advice: &Advice, effects: &mut Effects) {
+    let mut options = advice.repairs.iter().flat_map(|it| &it.options);
+    let can_refetch = options.any(|it| it.decision == OnLoss::SetAside && it.outcome.is_ok());
+    if can_refetch && state.now.0.saturating_sub(advice.at.0) > MAX_EVIDENCE_AGE_MS {
+        let partitions = advice.repairs.iter().map(PartitionDir::of).collect();
+        return request_options(state, form, partitions, effects);
+    }
+    choose(state, form, advice.repairs.clone(), effects);
+}
+
+fn choose(state: &mut State, mut form: RecoverForm, mut repairs: Vec<PartitionRepairs>, effects: &mut Effects) {
+    if repairs.is_empty() {
+        return plan_recovery(state, Vec::new(), effects);
+    }
+    state.frozen = None;
+    repairs.order_by_key(|it| Some(&it.dir_name) != form.first.as_ref());
+    let choice = |repairs| RepairChoice { repairs, selected: 0 };
+    form.choices = repairs.into_iter().map(choice).collect();
+    form.step = Step::Choosing(0);
+    open(state, OpenForm::Recover(form));
+    effects.push(AppEffect::DrainInput);
+}
+
+pub(crate) fn on_action(state: &mut State, mut form: RecoverForm, action: &Action, effects: &mut Effects) {
+    let (Step::Choosing(index), count) = (&mut form.step, form.choices.len()) else {
+        return;
+    };
+    let Some(choice) = form.choices.get_mut(*index) else {
+        return;
+    };
+    let is_available = choice.available().is_some();
+    match action {
+        Action::Choose('V' | 'v') => {
+            let partition = PartitionDir::of(&choice.repairs);
+            return records::update::open_at(state, partition, "", effects);
+        }
+        Action::Choose('f') => {
+            let line = menu::items::donor_command(&choice.repairs.dir_name);
+            return state.follow_with(Action::Do(Operation::AskLive(line)));
+        }
+        Action::Back | Action::Complete(-1) => *index = index.saturating_sub(1),
+        Action::Enter if is_available && *index + 1 < count => *index += 1,
+        // The partitions that follow keep their preselected option.
+        Action::Enter | Action::Choose('a') if is_available => {
+            let decisions = form.choices.iter().filter_map(RepairChoice::decision);
+            let decisions = decisions.collect();
+            leave(state, OpenForm::Recover(form));
+            return plan_recovery(state, decisions, effects);
+        }
+        _ => shift(&mut choice.selected, action, choice.repairs.options.len()),
+    }
+    replace(state, OpenForm::Recover(form));
+}
+
+/// Plans a form's request again, with the hand-over that is selected now.
+pub(crate) fn plan_choices_again(state: &mut State, earlier: Submission, effects: &mut Effects) {
+    match earlier {
+        Submission::Recovery { decisions, .. } => plan_recovery(state, decisions, effects),
+        step => submit(state, step, effects),
+    }
+}
+
+fn plan_recovery(state: &mut State, decisions: Vec<(PartitionDir, OnLoss)>, effects: &mut Effects) {
+    let recovery = Submission::Recovery { decisions, hand_over: state.view.hand_over.0 };
+    submit(state, recovery, effects);
+}
+
+pub(crate) fn on_answer(
+    state: &mut State,
+    form: RecoverForm,
+    (request, answer): (Submission, FormResult),
+    effects: &mut Effects,
+) {
+    match answer {
+        FormResult::Choices(choices) => choose(state, form, choices.0, effects),
+        // The rows and the verdict do not change until the plan is applied.
+        FormResult::Planned { plan, hash, unstored } => {
+            state.view.dialogs.chosen_plan = Some((hash.clone(), request));
+            state.world.plan = Some(ShownPlan {
+                sum: PlanSummary::of(&plan),
+                request: request::recovery_request(state, Scope::All),
+                plan,
+                hash,
+                made: state.now,
+                unstored,
+                beside: BrokerActivity::Nobody,
+                applied: false,
+            });
+            plan::open::open_offline(state, effects);
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,10 @@
+//! `W`: tries and changes retention limits.
+
+mod route;
+pub(crate) mod state;
+pub(crate) mod text;
+pub(crate) mod update;
+mod values;
+#[cfg(feature = "tui")]
+pub(crate) mod view;
+pub(crate) mod what_if;

@@ -1,0 +1,367 @@
+//! The fields of the retention form.
+
+use tui_input::{Input, InputRequest};
+
+use super::what_if::{WhatIfEdit, WhatIfExtent, WhatIfField};
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::kit::{Field, cursor};
+use crate::dashboard::panes::segments::state::impact::Impact;
+use crate::plan::cleanup::{BackupPlace, BackupRoom};
+use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope};
+use crate::present::cleanup::request::Copies;
+use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
+use crate::terms::TopicPartition;
+
+/// The name of the widest scope. No topic has a space in its name.
+const ALL_TOPICS: &str = "all topics";
+
+/// What separates the names of several topics.
+const SEPARATORS: [char; 2] = [',', ' '];
+
+/// A row of the form.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FormRow {
+    Scope,
+    Time,
+    Size,
+    /// Whether a cleanup keeps a copy. The row exists only while the broker is stopped.
+    Backup,
+}
+
+/// What came of the last Enter.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum FormStatus {
+    Editing,
+    /// Enter could not lead to a plan.
+    Refused,
+    /// The form is closed and waits for its cleanup plan.
+    Planning,
+    /// Making the plan failed, for this reason.
+    Failed(String),
+}
+
+/// The current value of a limit on the partitions in scope.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum CurrentLimit {
+    #[default]
+    Unknown,
+    Same(i64),
+    /// The tightest and the loosest limit.
+    Between(i64, i64),
+}
+
+impl CurrentLimit {
+    fn of(values: impl Iterator<Item = Option<i64>>) -> Self {
+        let values: Vec<i64> = values.collect::<Option<_>>().unwrap_or_default();
+        // A negative value means "no limit", which is looser than any other.
+        let looseness = |value: &&i64| u64::try_from(**value).unwrap_or(u64::MAX);
+        let (tightest, loosest) = (values.iter(), values.iter());
+        match (tightest.min_by_key(looseness), loosest.max_by_key(looseness)) {
+            (Some(min), Some(max)) if min == max => Self::Same(*min),
+            (Some(min), Some(max)) => Self::Between(*min, *max),
+            _ => Self::Unknown,
+        }
+    }
+
+    /// Proposes the current value in `field`, unless something was typed there.
+    fn propose(self, field: &mut Field, format: fn(i64) -> String) {
+        if field.is_proposed() || field.value().is_empty() {
+            *field = match self {
+                Self::Same(value) => Field::proposed(format(value)),
+                _ => Field::default(),
+            };
+        }
+    }
+}
+
+/// The retention form while it is open.
+#[derive(Debug, Clone)]
+pub(crate) struct RetentionForm {
+    pub(crate) focus: FormRow,
+    pub(crate) scope_name: Field,
+    /// The last valid scope.
+    pub(crate) scope: WhatIfScope,
+    /// The topics that were named after that of `scope`.
+    pub(crate) more_topics: Vec<String>,
+    pub(crate) scope_error: Option<String>,
+    pub(crate) time: Field,
+    pub(crate) size: Field,
+    pub(crate) current_time: CurrentLimit,
+    pub(crate) current_size: CurrentLimit,
+    pub(crate) copies: Copies,
+    /// Whether the operator has set `copies`.
+    is_backup_chosen: bool,
+    pub(crate) impact: Impact,
+    pub(crate) status: FormStatus,
+    /// The first paragraph shown, for a terminal that is too low for all of them.
+    pub(crate) scroll: usize,
+    /// The pane that Esc returns to.
+    pub(crate) opened_from: PaneId,
+    /// The partition whose topic and name the arrow keys offer as scopes.
+    anchor: Option<TopicPartition>,
+}
+
+impl RetentionForm {
+    /// Opens the form on `scope`. It never opens on all topics: then [`Self::propose`] chooses one.
+    pub(crate) fn new(scope: WhatIfScope, anchor: Option<TopicPartition>, opened_from: PaneId) -> Self {
+        let scope = match scope {
+            WhatIfScope::Host => WhatIfScope::Topic(String::new()),
+            narrow => narrow,
+        };
+        Self {
+            focus: FormRow::Time,
+            scope_name: Field::proposed(scope_name(&scope)),
+            scope,
+            more_topics: Vec::new(),
+            scope_error: None,
+            time: Field::default(),
+            size: Field::default(),
+            current_time: CurrentLimit::Unknown,
+            current_size: CurrentLimit::Unknown,
+            copies: Copies::Kept,
+            is_backup_chosen: false,
+            impact: Impact::default(),
+            status: FormStatus::Editing,
+            scroll: 0,
+            opened_from,
+            anchor,
+        }
+    }
+
+    /// Sets the scope to the largest topic. Kafka's own topics, and those that retention does not shorten, come last.
+    fn choose_topic(&mut self, host: &HostRetention) {
+        let mut sizes = std::collections::BTreeMap::<&str, u64>::new();
+        for log in &host.logs {
+            let size = sizes.entry(&log.facts.topic_partition.topic).or_default();
+            *size = log.facts.segments.iter().fold(*size, |sum, it| sum.saturating_add(it.bytes));
+        }
+        let largest = host.logs.iter().rev().max_by_key(|log| {
+            let topic = log.facts.topic_partition.topic.as_str();
+            (!topic.starts_with("__"), log.limits.deletes(), sizes.get(topic).copied())
+        });
+        self.anchor = largest.map(|log| log.facts.topic_partition.clone());
+        self.scope_error = largest.is_none().then(|| "This broker has no topic.".to_owned());
+        if let Some(anchor) = &self.anchor {
+            self.scope = WhatIfScope::Topic(anchor.topic.clone());
+            self.scope_name = Field::proposed(scope_name(&self.scope));
+        }
+    }
+
+    /// Reads the current limits of the scope and proposes them. A topic without a name is chosen first.
+    pub(crate) fn propose(&mut self, host: &HostRetention) {
+        if matches!(&self.scope, WhatIfScope::Topic(it) if it.is_empty()) {
+            self.choose_topic(host);
+        }
+        let logs = host.logs.iter();
+        let in_scope = logs.filter(|log| self.covers(&log.facts.topic_partition));
+        let mut limits: Vec<&RetentionLimits> = in_scope.map(|log| &log.limits).collect();
+        if limits.iter().any(|it| it.deletes()) {
+            limits.retain(|it| it.deletes());
+        }
+        let time = |it: &&RetentionLimits| it.evidence.time_applies().then_some(it.retention_ms);
+        let size = |it: &&RetentionLimits| it.evidence.size_applies().then_some(it.retention_bytes);
+        self.current_time = CurrentLimit::of(limits.iter().map(time));
+        self.current_size = CurrentLimit::of(limits.iter().map(size));
+        self.current_time.propose(&mut self.time, time_limit_text);
+        self.current_size.propose(&mut self.size, size_limit_text);
+    }
+
+    /// Compares what the limits delete with the space for its backup.
+    pub(crate) fn backup_room(&self, place: Option<&BackupPlace>) -> BackupRoom {
+        let space = place.map(|it| it.space_for(&self.impact.offline_dirs));
+        BackupRoom { bytes: self.impact.offline.on_disk, space }
+    }
+
+    pub(crate) fn propose_backup(&mut self, place: Option<&BackupPlace>) {
+        if !self.is_backup_chosen {
+            self.copies = Copies::proposed_for(self.backup_room(place));
+        }
+    }
+
+    /// Returns the typed limits. A proposed value is the current setting, so it is not tried.
+    pub(crate) fn typed(&self) -> WhatIfEdit {
+        let input = |field: &Field| {
+            if field.is_proposed() { Input::default() } else { Input::new(field.value().to_owned()) }
+        };
+        WhatIfEdit {
+            ms: input(&self.time),
+            bytes: input(&self.size),
+            field: match self.focus {
+                FormRow::Size => WhatIfField::Bytes,
+                _ => WhatIfField::Ms,
+            },
+            reach: self.reach(),
+        }
+    }
+
+    /// Checks whether the typed limits apply to `partition`.
+    pub(crate) fn covers(&self, partition: &TopicPartition) -> bool {
+        self.scope.contains(partition) || self.more_topics.contains(&partition.topic)
+    }
+
+    /// Returns the name of the scope, and those of the further topics.
+    pub(crate) fn names(&self) -> Vec<String> {
+        std::iter::once(scope_name(&self.scope)).chain(self.more_topics.iter().cloned()).collect()
+    }
+
+    /// Returns the chosen topics with the typed limits. There are none if the scope is a partition or all topics.
+    pub(crate) fn topic_limits(&self) -> Vec<(String, WhatIf)> {
+        let (limits, _) = self.typed().wish();
+        let topics = if self.reach() == WhatIfExtent::Topic { self.names() } else { Vec::new() };
+        topics.into_iter().map(|topic| (topic, limits)).collect()
+    }
+
+    /// Checks whether the scope is `partition` alone.
+    pub(crate) fn is_only_for(&self, partition: &TopicPartition) -> bool {
+        matches!(&self.scope, WhatIfScope::Partition(it) if it == partition)
+    }
+
+    fn reach(&self) -> WhatIfExtent {
+        match self.scope {
+            WhatIfScope::Partition(_) => WhatIfExtent::Partition,
+            WhatIfScope::Topic(_) => WhatIfExtent::Topic,
+            WhatIfScope::Host => WhatIfExtent::Host,
+        }
+    }
+
+    /// Moves the focus to another row. Tab wraps around, and the arrows stop at both ends.
+    pub(crate) fn step_focus(&mut self, action: &Action, has_backup: bool) {
+        let all = [FormRow::Scope, FormRow::Time, FormRow::Size, FormRow::Backup];
+        let len = all.len() - usize::from(!has_backup);
+        let next = match *action {
+            Action::Complete(step) => cursor::wrapped(self.focus as usize, step, len),
+            Action::MoveBy(step) => cursor::moved(self.focus as usize, step, len),
+            _ => return,
+        };
+        self.focus = all.get(next).copied().unwrap_or(FormRow::Time);
+        if self.scope_error.is_none() {
+            self.scope_name = Field::proposed(self.names().join(", "));
+        }
+    }
+
+    /// Widens or narrows the scope: the partition, its topic, all topics. It stops at both ends.
+    fn step_scope(&mut self, step: isize, host: &HostRetention) {
+        if let (WhatIfExtent::Partition, ..0) | (WhatIfExtent::Host, 1..) = (self.reach(), step) {
+            return;
+        }
+        let first = host.logs.first().map(|log| &log.facts.topic_partition);
+        let Some(anchor) = self.anchor.as_ref().or(first) else {
+            return;
+        };
+        self.more_topics.clear();
+        self.scope = match self.reach().beside(step) {
+            WhatIfExtent::Partition => WhatIfScope::Partition(anchor.clone()),
+            WhatIfExtent::Topic => WhatIfScope::Topic(anchor.topic.clone()),
+            WhatIfExtent::Host => WhatIfScope::Host,
+        };
+        self.scope_name = Field::proposed(scope_name(&self.scope));
+        self.scope_error = None;
+        self.propose(host);
+    }
+
+    /// Applies an editing key to the row that has the focus.
+    pub(crate) fn edit(&mut self, request: InputRequest, host: Option<&HostRetention>) {
+        let step = match request {
+            InputRequest::GoToPrevChar => Some(-1),
+            InputRequest::GoToNextChar => Some(1),
+            _ => None,
+        };
+        match self.focus {
+            FormRow::Scope
+                if !self.scope_name.is_typed()
+                    && let Some((step, host)) = step.zip(host) =>
+            {
+                self.step_scope(step, host);
+            }
+            FormRow::Time => self.time.edit(request),
+            FormRow::Size => self.size.edit(request),
+            FormRow::Scope => {
+                let before = self.scope_name.value().to_owned();
+                let completes = step == Some(1) && self.scope_error.is_some();
+                let last = before.trim_end().rsplit(SEPARATORS).next().unwrap_or_default();
+                let first = before.trim_end().strip_suffix(last).unwrap_or_default();
+                // A comma adds a topic to the proposed one, which any other letter replaces.
+                let adds = self.scope_name.is_proposed() && request == InputRequest::InsertChar(',');
+                match host.filter(|_| completes).and_then(|it| similar_topic(it, last)) {
+                    // The name counts as typed, so a second press does not widen the scope.
+                    Some(topic) => self.type_scope(&[first, topic].concat()),
+                    None if adds => self.type_scope(&format!("{before},")),
+                    None => self.scope_name.edit(request),
+                }
+                if let Some(host) = host.filter(|_| self.scope_name.value() != before) {
+                    self.resolve_scope(host);
+                }
+            }
+            FormRow::Backup => {
+                if step.is_some() || request == InputRequest::InsertChar(' ') {
+                    self.is_backup_chosen = true;
+                    self.copies = match self.copies {
+                        Copies::Kept => Copies::None,
+                        Copies::None => Copies::Kept,
+                    };
+                }
+            }
+        }
+    }
+
+    fn type_scope(&mut self, text: &str) {
+        self.scope_name = Field::default();
+        for it in text.chars() {
+            self.scope_name.edit(InputRequest::InsertChar(it));
+        }
+    }
+
+    /// Looks up the typed name. A topic's name may look like a partition's, and counts first.
+    fn resolve_scope(&mut self, host: &HostRetention) {
+        let name = self.scope_name.value().trim();
+        let partitions = || host.logs.iter().map(|log| &log.facts.topic_partition);
+        let named = parse_partition(name);
+        self.scope_error = None;
+        let mut seen = std::collections::BTreeSet::new();
+        let topics: Vec<&str> = name.split(SEPARATORS).filter(|it| !it.is_empty() && seen.insert(*it)).collect();
+        let find = |topic: &str| partitions().find(|it| it.topic == topic);
+        let unknown = topics.iter().copied().find(|it| find(it).is_none());
+        if unknown.is_none()
+            && let Some(first) = topics.first().and_then(|it| find(it))
+        {
+            self.more_topics = topics.iter().skip(1).map(|it| (*it).to_owned()).collect();
+            self.scope = WhatIfScope::Topic(first.topic.clone());
+            self.anchor = Some(first.clone());
+        } else if let Some(partition) = named.filter(|named| partitions().any(|it| it == named)) {
+            self.scope = WhatIfScope::Partition(partition.clone());
+            self.anchor = Some(partition);
+            self.more_topics.clear();
+        } else if name == ALL_TOPICS || name == "all" {
+            self.scope = WhatIfScope::Host;
+            self.more_topics.clear();
+        } else {
+            let part = unknown.unwrap_or_default();
+            self.scope_error = Some(match similar_topic(host, part).filter(|_| name.ends_with(part)) {
+                Some(topic) => format!("Press → for {topic}."),
+                None if topics.len() > 1 => format!("This broker has no topic {part}."),
+                None => "This broker has no such topic or partition.".to_owned(),
+            });
+        }
+        self.propose(host);
+    }
+}
+
+/// Returns the first topic that starts with `part`, or else the first that contains it.
+fn similar_topic<'a>(host: &'a HostRetention, part: &str) -> Option<&'a str> {
+    let topics = || host.logs.iter().map(|log| log.facts.topic_partition.topic.as_str());
+    topics().find(|it| it.starts_with(part)).or_else(|| topics().find(|it| it.contains(part)))
+}
+
+/// Returns the name of the topic or partition, or "all topics".
+pub(crate) fn scope_name(scope: &WhatIfScope) -> String {
+    match scope {
+        WhatIfScope::Partition(partition) => partition.to_string(),
+        WhatIfScope::Topic(topic) => topic.clone(),
+        WhatIfScope::Host => ALL_TOPICS.to_owned(),
+    }
+}
+
+/// Parses a name such as `orders-2`.
+pub(crate) fn parse_partition(name: &str) -> Option<TopicPartition> {
+    crate::plan::parse_partition(name).ok()
+}

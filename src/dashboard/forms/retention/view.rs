@@ -1,0 +1,186 @@
+//! The retention form. It stands across the bottom of the screen, so that the map above shows the effect of each key.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+
+use super::route::Obstacle;
+use super::state::{CurrentLimit, FormRow, FormStatus, RetentionForm};
+use crate::dashboard::action::Action;
+use crate::dashboard::forms::forecast::state::VolumePreview;
+use crate::dashboard::forms::{forecast, retention};
+use crate::dashboard::kit::Field;
+use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::view::{Anchor, CANCEL, Dialog, KeyHint, Prose, Theme, drawn, field_spans, with_keys};
+use crate::dashboard::state::State;
+use crate::plan::retention::WhatIfScope;
+use crate::present::cleanup::backup::BackupField;
+use crate::present::facts::Presence;
+use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
+use crate::present::text;
+
+/// The width of the labels, and the least width of the values.
+const LABEL_WIDTH: usize = 16;
+const VALUE_WIDTH: usize = 15;
+/// From this height on, a blank line separates the fields from their effect.
+const SPACIOUS: u16 = 24;
+/// From this age on, in ms, the preview says how old its segments are.
+const OLD_MS: i64 = 15_000;
+
+/// Draws the form over `screen`.
+pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffer) {
+    let Some(form) = &state.view.segments.form else {
+        return;
+    };
+    let mut dialog = Dialog::new("Retention", screen.width);
+    dialog.anchor = Anchor::Bottom;
+    if state.world.presence() == Some(&Presence::Down) {
+        let text = "Stopped broker: deletes once, changes no setting";
+        dialog.badge = Some(Span::styled(text, theme.warn));
+    }
+    dialog.scroll = form.scroll;
+    let view = FormView { state, form, theme };
+    view.add_fields(&mut dialog.body);
+    if screen.height >= SPACIOUS {
+        dialog.body.blank();
+    }
+    view.add_effect(&mut dialog.body);
+    if let Some(preview) = VolumePreview::of_limits(state) {
+        forecast::view::add(&mut dialog.body, &preview, screen, theme);
+    }
+    let route = form.route(state);
+    let (text, style) = match (&form.status, &route) {
+        (FormStatus::Failed(cause), _) => (cause.clone(), theme.danger),
+        (_, Ok(act)) => (retention::text::next_step(form, act), theme.text),
+        (FormStatus::Refused, Err(obstacle)) => (retention::text::obstacle(form, obstacle), theme.danger),
+        (_, Err(obstacle @ (Obstacle::NothingTyped | Obstacle::StillReading))) => {
+            (retention::text::obstacle(form, obstacle), theme.text)
+        }
+        (_, Err(obstacle)) => (retention::text::obstacle(form, obstacle), theme.warn),
+    };
+    let mut spans = with_keys(&text, theme);
+    for span in spans.iter_mut().filter(|it| it.style == theme.text) {
+        span.style = style;
+    }
+    dialog.keep_visible = (form.status != FormStatus::Editing).then(|| dialog.body.len());
+    dialog.body.hanging(vec![Span::raw("  ")], spans);
+    dialog.keys.extend(route.is_ok().then_some(KeyHint::new("Enter", "Review the plan")));
+    dialog.keys.push(KeyHint::new("↑↓", "Move"));
+    if matches!(form.focus, FormRow::Scope | FormRow::Backup) {
+        dialog.keys.push(KeyHint::new("←→", "Change"));
+    }
+    dialog.keys.push(CANCEL);
+    // The height of the form may not depend on how many lines the header takes.
+    let from_top = Rect::new(screen.x, 0, screen.width, screen.bottom());
+    dialog.render(theme, from_top, buf);
+    // The form scrolls by single paragraphs, and a step of 1 would move its focus.
+    drawn::note(|drawn| drawn.paging = None);
+}
+
+struct FormView<'a> {
+    state: &'a State,
+    form: &'a RetentionForm,
+    theme: &'a Theme,
+}
+
+impl FormView<'_> {
+    fn add_fields(&self, body: &mut Prose) {
+        let (form, theme) = (self.form, self.theme);
+        let typed = &self.state.view.segments.what_if;
+        let partitions = text::plural(form.impact.partitions, "partition", "partitions");
+        let scope = match (&form.scope_error, &form.scope) {
+            (Some(error), _) => Span::styled(error.clone(), theme.danger),
+            (None, WhatIfScope::Partition(_)) => Span::styled("this partition only", theme.text),
+            (None, _) => Span::styled(format!("{partitions} on this broker"), theme.text),
+        };
+        self.add_field(body, FormRow::Scope, &form.scope_name, scope);
+        let time = self.note(&typed.time(), &form.time, form.current_time, time_limit_text);
+        self.add_field(body, FormRow::Time, &form.time, time);
+        let size = self.note(&typed.size(), &form.size, form.current_size, size_limit_text);
+        // The field has the exact value, and the pane a rounded one.
+        let size = match form.current_size {
+            CurrentLimit::Same(limit @ 1024..) if form.size.is_proposed() && limit % 1024 != 0 => {
+                Span::styled(format!("= {}", text::bytes(limit.unsigned_abs())), theme.text)
+            }
+            _ => size,
+        };
+        self.add_field(body, FormRow::Size, &form.size, size);
+        if self.state.world.presence() == Some(&Presence::Down) {
+            let room = form.backup_room(self.state.view.segments.backup_place.as_ref());
+            let BackupField { value, note, tone } = BackupField::of(form.copies, room);
+            let note = match form.focus {
+                FormRow::Backup => format!("{note} (Space changes this)"),
+                _ => note,
+            };
+            self.add_field(body, FormRow::Backup, &Field::proposed(value), Span::styled(note, theme.tone(tone)));
+        }
+    }
+
+    /// Returns the text beside a limit: its error, else how it was understood and the current value.
+    fn note(
+        &self,
+        parsed: &Result<Option<i64>, String>,
+        field: &Field,
+        current: CurrentLimit,
+        format: fn(i64) -> String,
+    ) -> Span<'static> {
+        let text = match parsed {
+            Err(error) => return Span::styled(error.clone(), self.theme.danger),
+            Ok(Some(value)) => {
+                format!("= {} ({})", format(*value), retention::text::current(current, format))
+            }
+            Ok(None) if field.is_proposed() => String::new(),
+            Ok(None) => retention::text::current(current, format),
+        };
+        Span::styled(text, self.theme.text)
+    }
+
+    fn add_field(&self, body: &mut Prose, row: FormRow, field: &Field, note: Span<'static>) {
+        let (theme, has_focus) = (self.theme, self.form.focus == row);
+        let name = match row {
+            FormRow::Scope => "Scope",
+            FormRow::Time => "Retention time",
+            FormRow::Size => "Retention size",
+            FormRow::Backup => "Backup",
+        };
+        let label = if has_focus {
+            Span::styled(format!("› {name:LABEL_WIDTH$}"), theme.key.patch(theme.title))
+        } else {
+            Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.text)
+        };
+        let mut spans = field_spans(field, has_focus, theme);
+        if field.value().is_empty() && row != FormRow::Scope {
+            spans.push(Span::styled("unchanged", theme.dim));
+        }
+        let used: usize = spans.iter().map(Span::width).sum();
+        spans.push(Span::raw(" ".repeat(VALUE_WIDTH.saturating_sub(used).max(2))));
+        spans.push(note);
+        let step = row as isize - self.form.focus as isize;
+        body.hanging(vec![label], spans).clickable(Target::Act(Action::Complete(step)));
+    }
+
+    /// Adds what the typed limits would free. Without any, it adds what has expired.
+    fn add_effect(&self, body: &mut Prose) {
+        let Some(facts) = &self.state.shown().retention else {
+            return;
+        };
+        let (theme, impact) = (self.theme, &self.form.impact);
+        let is_preview = self.state.view.segments.is_preview();
+        let name = if is_preview { "Would delete" } else { "Expired now" };
+        let label = |name| vec![Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.title)];
+        let style = if impact.additional.segments > 0 { theme.danger } else { theme.title };
+        let amount = match self.state.world.presence() {
+            Some(Presence::Running { .. }) => retention::text::local_amount(impact.deleted),
+            _ => retention::text::amount(impact.deleted),
+        };
+        let mut amount = vec![Span::styled(amount, style)];
+        if self.state.now.0.saturating_sub(facts.at.0) >= OLD_MS {
+            let age = text::age(facts.at, self.state.now);
+            amount.push(Span::styled(format!(" (read {age})"), theme.warn));
+        }
+        body.hanging(label(name), amount);
+        let comparison =
+            if is_preview { retention::text::comparison(impact) } else { retention::text::exceptions(impact) };
+        body.hanging(label(""), vec![Span::styled(comparison, theme.text)]);
+    }
+}

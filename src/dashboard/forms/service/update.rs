@@ -1,0 +1,137 @@
+//! Asks before the broker is started or stopped, and reports the result.
+
+use tui_input::InputRequest;
+
+use super::state::{ServiceEvent, ServiceForm};
+use crate::dashboard::action::Action;
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::stack;
+use crate::dashboard::forms::stack::{close, current, explain, push, replace};
+use crate::dashboard::kit::Prompt;
+use crate::dashboard::query::Question;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::{State, Subject};
+use crate::dashboard::update::common;
+use crate::dashboard::update::common::notify;
+use crate::present::confirm::Phrase;
+use crate::present::service::{ServiceAction, ServiceOrder};
+
+pub(crate) fn open_service(state: &mut State, action: ServiceAction, effects: &mut Effects) {
+    if state.setup.subject == Subject::Recording {
+        return explain(state, action.title(), vec!["A recording has no broker to start or stop.".to_owned()]);
+    }
+    // The confirmation depends on the verdict as it is now.
+    if state.frozen.is_some() {
+        common::freeze(state);
+    }
+    state.view.dialogs.last_service_form += 1;
+    let id = state.view.dialogs.last_service_form;
+    let was_armed = state.session.is_armed();
+    let form = ServiceForm { id, action, offer: None, stop_check: None, prompt: None, was_armed, scroll: 0 };
+    push(state, OpenForm::Service(Box::new(form)), effects);
+    effects.push(AppEffect::Ask(Question::OfferService(id, action)));
+}
+
+pub(crate) fn on_action(state: &mut State, mut form: ServiceForm, action: &Action, effects: &mut Effects) {
+    match (form.prompt.as_mut(), action) {
+        (_, Action::Back) => return cancel(state, &form),
+        (_, Action::MoveBy(_)) => stack::shift(&mut form.scroll, action, usize::MAX),
+        (None, Action::Choose('w')) => ask(state, &mut form, effects),
+        (None, Action::Enter | Action::Choose('y')) if state.session.is_armed() => {
+            ask(state, &mut form, effects);
+        }
+        (Some(prompt), _) if !prompt.is_deaf(state.now) => match (prompt.phrase.clone(), action) {
+            (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) => {
+                return confirm(state, form, &Phrase::Yes, effects);
+            }
+            (Phrase::Yes, Action::Edit(_) | Action::Enter) => return cancel(state, &form),
+            (phrase, Action::Enter) if phrase.accepts(prompt.input.value()) => {
+                return confirm(state, form, &phrase, effects);
+            }
+            (_, Action::Enter) => prompt.wrong = true,
+            (_, Action::Edit(request)) => {
+                prompt.wrong = false;
+                prompt.input.handle(*request);
+            }
+            _ => {}
+        },
+        _ => {}
+    }
+    replace(state, OpenForm::Service(Box::new(form)));
+}
+
+fn ask(state: &mut State, form: &mut ServiceForm, effects: &mut Effects) {
+    form.prompt = None;
+    if let Some((_, phrase)) = form.order(state)
+        && state.session.arm(state.now).is_ok()
+    {
+        form.prompt = Some(Prompt::new(phrase, state.now));
+        effects.push(AppEffect::DrainInput);
+    }
+}
+
+fn cancel(state: &mut State, form: &ServiceForm) {
+    if !form.was_armed {
+        state.session.disarm();
+    }
+    close(state);
+}
+
+/// Runs the command, or asks again if the verdict has changed so that `given` is not enough.
+fn confirm(state: &mut State, mut form: ServiceForm, given: &Phrase, effects: &mut Effects) {
+    let confirmed = form.order(state).filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
+    let Some((order, _)) = confirmed.filter(|_| state.session.is_armed()) else {
+        ask(state, &mut form, effects);
+        return replace(state, OpenForm::Service(Box::new(form)));
+    };
+    state.session.disarm();
+    close(state);
+    notify(state, effects, Level::Note, &format!("Running {}", order.command));
+    effects.push(AppEffect::Ask(Question::RunService(order)));
+}
+
+pub(crate) fn on_service(state: &mut State, event: ServiceEvent, effects: &mut Effects) {
+    match (event, current(state)) {
+        (ServiceEvent::Offered(id, offer), Some(OpenForm::Service(form))) if form.id == id => {
+            form.offer = Some(offer);
+        }
+        (ServiceEvent::StopChecked(id, check), Some(OpenForm::Service(form))) if form.id == id => {
+            form.stop_check = Some(check);
+        }
+        (ServiceEvent::Replayed, _) => on_replayed(state),
+        (ServiceEvent::Available(it), _) => state.view.dialogs.has_service = it,
+        (ServiceEvent::Ended(order, result), _) => on_ended(state, &order, result, effects),
+        _ => {}
+    }
+}
+
+fn on_replayed(state: &mut State) {
+    close(state);
+    state.setup.subject = Subject::Recording;
+    state.session.forbid("this is a recording");
+    let hint = "Demo: a recording of real Kafka on these files. The demo ends at HEALTHY.";
+    (state.view.notice, state.view.hint) = (None, Some(hint.to_owned()));
+    state.view.dialogs.hint_after_job = Some(hint.to_owned());
+}
+
+fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, String>, effects: &mut Effects) {
+    // The polls notice a broker that starts. A check before that would only compete with it for the disk.
+    let has_started = order.action == ServiceAction::Start && result.is_ok();
+    if !has_started && state.world.running().is_none() {
+        effects.push(AppEffect::List);
+    }
+    match result {
+        Ok(output) => {
+            let text = format!("Ran {}. {output}", order.command);
+            notify(state, effects, Level::Note, text.trim_end());
+        }
+        Err(cause) => {
+            notify(state, effects, Level::Error, &cause);
+            if state.view.overlays.is_empty() {
+                state.view.notice = None;
+                explain(state, order.action.title(), vec![cause]);
+            }
+        }
+    }
+}

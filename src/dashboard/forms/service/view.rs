@@ -1,0 +1,65 @@
+//! The dialog that starts or stops the broker: the verdict, the command and the confirmation.
+
+use ratatui::text::Span;
+
+use super::state::{ServiceForm, StopCheck};
+use crate::dashboard::forms::plan::view::add_prompt;
+use crate::dashboard::kit::view::{CANCEL, CLOSE, Dialog, KeyHint, Prose, Theme};
+use crate::dashboard::state::State;
+use crate::dashboard::verdict::HostVerdict;
+use crate::dashboard::verdict::host::is_before_serving;
+use crate::log::Severity;
+use crate::present::service::ServiceAction;
+use crate::present::text::finding_sentence;
+
+pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new(form.action.title(), 100);
+    let is_stop = form.action == ServiceAction::Stop;
+    if is_stop && !is_before_serving(state) {
+        let refusal = form.offer.as_ref().and_then(|it| it.refusal.as_deref()).unwrap_or_default();
+        add_stop_check(&mut dialog.body, form.stop_check.as_ref(), refusal, theme);
+    } else {
+        let verdict = HostVerdict::of(state);
+        let text = format!("{}: {}", verdict.label, verdict.reason());
+        dialog.body.text(text, theme.urgency(verdict.urgency));
+        if is_stop {
+            let text = "The broker serves no clients now. A stop also ends its automatic restarts.";
+            dialog.body.blank();
+            dialog.body.text(text, theme.title);
+        }
+    }
+    (dialog.scroll, dialog.essential) = (form.scroll, 1);
+    if let Some(command) = form.offer.as_ref().and_then(|it| it.command.as_ref()) {
+        let command = Span::styled(command.to_string(), theme.title);
+        dialog.pinned.hanging(vec![Span::styled("$ ", theme.key)], vec![command]);
+    }
+    if let Some(why) = form.refusal(state) {
+        dialog.pinned.text(why, theme.warn);
+        dialog.keys = vec![CLOSE];
+    } else if let Some(prompt) = &form.prompt {
+        add_prompt(&mut dialog, prompt, ["Run", "this command"], None, state, theme);
+    } else if form.order(state).is_none() {
+        dialog.keys = vec![CANCEL];
+    } else if state.session.is_armed() {
+        dialog.keys = vec![KeyHint::new("Enter", "Continue"), CANCEL];
+    } else {
+        dialog.keys = vec![KeyHint::new("w", "Enable changes"), CANCEL];
+    }
+    dialog
+}
+
+/// Leaves out a finding that the `refusal` repeats.
+fn add_stop_check(body: &mut Prose, check: Option<&StopCheck>, refusal: &str, theme: &Theme) {
+    let Some(check) = check else {
+        body.text("Checking what a stop would do…", theme.busy);
+        return;
+    };
+    let findings = check.problems.iter().map(|it| &it.finding);
+    let serious = findings.filter(|it| it.severity > Severity::Routine);
+    let worst = serious.clone().map(|it| it.severity).max();
+    body.text(&check.headline, worst.map_or(theme.title, |it| theme.severity(it)));
+    for finding in serious.filter(|it| !refusal.contains(&it.text)) {
+        let text = format!("{} {}", finding_sentence(&finding.text), finding.next);
+        body.hanging(vec![Span::styled("• ", theme.dim)], vec![Span::styled(text, theme.text)]);
+    }
+}

@@ -1,0 +1,74 @@
+//! Opens, replaces and closes forms.
+
+use super::overlay::{Form, OpenForm, Overlay};
+use super::submission::Submission;
+use crate::dashboard::action::Action;
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::state::State;
+
+/// Opens a form in place of all dialogs.
+pub(super) fn open(state: &mut State, form: OpenForm) {
+    state.view.overlays = vec![Overlay::Form(Box::new(Form(form)))];
+}
+
+/// Opens a form over the open dialog, to which Esc returns.
+pub(crate) fn push(state: &mut State, form: OpenForm, effects: &mut Effects) {
+    close(state);
+    state.view.overlays.push(Overlay::Form(Box::new(Form(form))));
+    effects.push(AppEffect::DrainInput);
+}
+
+/// Remembers the form that asks for a plan, so that Esc in that plan returns to it.
+pub(super) fn leave(state: &mut State, form: OpenForm) {
+    state.view.dialogs.origin = Some(Overlay::Form(Box::new(Form(form))));
+}
+
+/// Returns the open form. The quit question may cover it.
+pub(crate) fn current(state: &mut State) -> Option<&mut OpenForm> {
+    let mut overlays = state.view.overlays.iter_mut();
+    overlays.find_map(|overlay| match overlay {
+        Overlay::Form(form) => Some(&mut form.0),
+        _ => None,
+    })
+}
+
+/// Stores a changed copy of the open form.
+pub(super) fn replace(state: &mut State, form: OpenForm) {
+    match current(state) {
+        Some(current) => *current = form,
+        None => open(state, form),
+    }
+}
+
+pub(crate) fn close(state: &mut State) {
+    let overlays = &mut state.view.overlays;
+    overlays.retain(|overlay| !matches!(overlay, Overlay::Form(_)));
+}
+
+/// Explains in a dialog why a form cannot be opened.
+pub(super) fn explain(state: &mut State, title: &str, lines: Vec<String>) {
+    state.view.overlays.push(Overlay::Lines { title: title.to_owned(), lines, scroll: 0 });
+}
+
+pub(super) fn request(state: &mut State, request: Submission, effects: &mut Effects) {
+    state.view.dialogs.request = Some(request.clone());
+    state.view.dialogs.progress = None;
+    effects.push(AppEffect::Submit(request));
+}
+
+pub(crate) fn cancel_request(state: &mut State, effects: &mut Effects) {
+    if state.view.dialogs.request.take().is_some() {
+        effects.push(AppEffect::CancelSubmission);
+    }
+}
+
+/// Moves a position in a list of `len` entries.
+pub(crate) fn shift(position: &mut usize, action: &Action, len: usize) {
+    let last = len.saturating_sub(1);
+    *position = match action {
+        Action::MoveBy(rows) => position.saturating_add_signed(*rows).min(last),
+        Action::First => 0,
+        Action::Last => last,
+        _ => *position,
+    };
+}

@@ -1,0 +1,79 @@
+//! The state that the dialogs share.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use super::overlay::Overlay;
+use super::plan::admin_state::{CheckedPlan, TemporaryChange};
+use super::plan::state::Review;
+use super::submission::Submission;
+use crate::check::step::NextStep;
+use crate::dashboard::action::Action;
+use crate::dashboard::panes::records::state::Viewer;
+use crate::dashboard::state::advice::PlanFacts;
+use crate::dashboard::state::world::ShownPlan;
+use crate::plan::{BrokerResult, LivePlan};
+
+/// The state that the action dialogs share.
+#[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct DialogsView {
+    /// The action that a pane or a form has handed on. It runs before the event ends.
+    pub(crate) follow_up: Option<Action>,
+    /// The content of the open plan dialog. Only one is open at a time.
+    pub(crate) review: Option<Review>,
+    /// The request that the open form waits for. The reply to any other is ignored.
+    pub(crate) request: Option<Submission>,
+    /// How many bytes that request has read, and how many it will read.
+    pub(crate) progress: Option<(u64, u64)>,
+    /// The hash of the plan that answers a [`Submission`], and that request. Cancelling discards the plan.
+    pub(crate) chosen_plan: Option<(String, Submission)>,
+    /// The facts of the newest plan.
+    pub(crate) facts: Option<Arc<PlanFacts>>,
+    /// The titles of applied plans, by hash.
+    pub(crate) applied_titles: HashMap<String, String>,
+    /// The plans for the running cluster that this session has made, by hash.
+    pub(crate) checked_plans: HashMap<String, Arc<CheckedPlan>>,
+    /// Whether the open plan for the running cluster will be applied as a lasting change.
+    pub(crate) is_lasting: bool,
+    /// The changes in effect that are meant to stay.
+    pub(crate) lasting: Vec<TemporaryChange>,
+    /// The changes in effect of each plan for several topics.
+    pub(crate) combined: Vec<Vec<LivePlan>>,
+    /// What the applied changes have freed, by hash.
+    pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
+    /// The form that led to the open plan, to which Esc returns.
+    pub(crate) origin: Option<Overlay>,
+    pub(crate) viewer: Option<Viewer>,
+    /// The id of the viewer's newest read.
+    pub(crate) last_read: u64,
+    /// Whether the mouse is left to the terminal.
+    pub(crate) is_mouse_off: bool,
+    /// The reports that the losses of the applied plans call for, until they are opened.
+    pub(crate) due_reports: BTreeSet<&'static str>,
+    /// Whether krescue may run the commands of the broker's service.
+    pub(crate) has_service: bool,
+    /// The id of the newest dialog that starts or stops the broker.
+    pub(crate) last_service_form: u64,
+    /// What a demo says once a job has ended.
+    pub(crate) hint_after_job: Option<String>,
+}
+
+impl DialogsView {
+    /// Returns the request of a form that the plan `hash` answers.
+    pub(crate) fn request_of(&self, hash: &str) -> Option<&Submission> {
+        let (chosen, request) = self.chosen_plan.as_ref()?;
+        (chosen == hash).then_some(request)
+    }
+
+    pub(crate) fn facts_of(&self, shown: &ShownPlan) -> Arc<PlanFacts> {
+        let known = self.facts.clone().filter(|it| it.hash == shown.hash);
+        known.unwrap_or_else(|| Arc::new(PlanFacts::of_plan(&shown.hash, &shown.plan)))
+    }
+
+    /// Returns the step that leads on from the gate's refusal of the plan `hash`.
+    pub(crate) fn step_after(&self, hash: &str) -> Option<&NextStep> {
+        let facts = self.facts.as_ref().filter(|it| it.hash == hash)?;
+        facts.refusal()?.step.as_ref()
+    }
+}

@@ -1,0 +1,7 @@
+//! `T`: truncates a partition.
+
+mod checks;
+pub(crate) mod state;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,96 @@
+//! Bars and sparklines that are one line high and fit into a line of text or a table cell.
+
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+use super::theme::Theme;
+
+/// The glyphs of a sparkline, lowest first.
+const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+
+/// Returns `part` of `whole` in units of `1 / steps`, rounded down.
+fn scaled(part: u64, whole: u64, steps: usize) -> usize {
+    let scaled = (u128::from(part.min(whole)) * steps as u128).checked_div(u128::from(whole));
+    scaled.and_then(|it| it.try_into().ok()).unwrap_or(0)
+}
+
+/// Returns a progress bar of `width` cells. It is full only when all is done, and empty only when nothing is.
+///
+/// It is lower than a cell, so that the bars of two rows stay apart.
+pub(crate) fn gauge(done: u64, total: u64, width: u16, style: Style, theme: &Theme) -> Vec<Span<'static>> {
+    let width = usize::from(width);
+    let least = usize::from(done > 0 && total > 0 && width > 1);
+    let filled = scaled(done, total, width).max(least);
+    vec![Span::styled("▇".repeat(filled), style), Span::styled("·".repeat(width - filled), theme.bar_rest)]
+}
+
+/// Returns a bar of exactly `width` cells that is divided among `parts`: an amount, its glyph and its style.
+///
+/// Every part above zero gets at least one cell if the width allows, so that small shares stay visible.
+pub(crate) fn stacked_bar(parts: &[(u64, char, Style)], width: u16) -> Vec<Span<'static>> {
+    let width = usize::from(width);
+    let total = parts.iter().map(|it| it.0).fold(0, u64::saturating_add);
+    let mut lengths: Vec<usize> =
+        parts.iter().map(|&(amount, ..)| scaled(amount, total, width).max(usize::from(amount > 0))).collect();
+    // The longest part absorbs the rounding error.
+    loop {
+        let sum: usize = lengths.iter().sum();
+        match lengths.iter_mut().max() {
+            Some(longest) if sum < width && total > 0 => *longest += width - sum,
+            Some(longest) if sum > width => *longest -= 1,
+            _ => break,
+        }
+    }
+    let span = |(&(_, glyph, style), length): (&(u64, char, Style), usize)| {
+        Span::styled(glyph.to_string().repeat(length), style)
+    };
+    parts.iter().zip(lengths).map(span).collect()
+}
+
+/// Returns the newest `width` of `values` as a sparkline, scaled from zero to their maximum and padded on the left.
+pub(crate) fn sparkline(values: &[u64], width: u16) -> String {
+    let width = usize::from(width);
+    let shown = values.iter().skip(values.len().saturating_sub(width));
+    let max = shown.clone().copied().max().unwrap_or(0);
+    let glyph = |&value: &u64| {
+        let level = scaled(value, max, LEVELS.len() - 1).max(usize::from(value > 0));
+        LEVELS.get(level).copied().unwrap_or('█')
+    };
+    format!("{:>width$}", shown.map(glyph).collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(spans: &[Span<'_>]) -> String {
+        spans.iter().map(|span| span.content.as_ref()).collect()
+    }
+
+    #[test]
+    fn a_gauge_is_full_only_at_the_end_and_empty_only_at_the_start() {
+        let theme = Theme::built_in(false);
+        let bar = |done| text(&gauge(done, 1000, 4, theme.bar, &theme));
+        assert_eq!([bar(0), bar(1), bar(999)], ["····", "▇···", "▇▇▇·"]);
+        assert_eq!([bar(1000), bar(u64::MAX)], ["▇▇▇▇", "▇▇▇▇"]);
+    }
+
+    #[test]
+    fn a_stacked_bar_fills_its_width_and_shows_small_parts() {
+        let bar = |amounts: [u64; 3], width| {
+            let parts = amounts.into_iter().zip(['a', 'b', 'c']);
+            let parts: Vec<_> = parts.map(|(n, glyph)| (n, glyph, Style::new())).collect();
+            text(&stacked_bar(&parts, width))
+        };
+        assert_eq!(bar([1000, 1, 0], 5), "aaaab");
+        assert_eq!(bar([1, 1, 2], 8), "aabbcccc");
+        assert_eq!(bar([1, 1, 1], 2).len(), 2);
+        assert_eq!(bar([0, 0, 0], 4), "");
+    }
+
+    #[test]
+    fn a_sparkline_shows_the_newest_values() {
+        assert_eq!(sparkline(&[900, 0, 1, 70], 3), "▁▂█");
+        assert_eq!(sparkline(&[0], 3), "  ▁");
+    }
+}

@@ -1,0 +1,377 @@
+//! Measures and shortens text, writes it into cells, and converts a screen to ASCII or to text.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
+
+use super::theme::Theme;
+use crate::terms::printable::is_unprintable;
+
+/// A buffer, a theme and the area to draw in.
+#[derive(Debug)]
+pub struct Pen<'a> {
+    /// The cells of the screen.
+    pub buf: &'a mut Buffer,
+    /// The colors.
+    pub theme: &'a Theme,
+    /// The area that may be drawn in.
+    pub area: Rect,
+}
+
+impl Pen<'_> {
+    /// Writes text at a position of the area and returns the column after it.
+    pub(crate) fn put(&mut self, at: (u16, u16), text: &str, style: Style) -> u16 {
+        put(self.buf, self.area, at, text, style)
+    }
+
+    /// Gives a whole row a style.
+    pub(crate) fn fill(&mut self, y: u16, style: Style) {
+        fill(self.buf, self.area, y, style);
+    }
+}
+
+/// Writes `text` at column `x` of row `y` of `area`, both counted from its corner; what does not fit is cut.
+///
+/// Returns the column after the text.
+pub(crate) fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, style: Style) -> u16 {
+    let area = area.intersection(buf.area);
+    if y >= area.height || x >= area.width {
+        return x;
+    }
+    let room = usize::from(area.width - x);
+    let (end, _) = buf.set_stringn(area.x + x, area.y + y, text, room, style);
+    end - area.x
+}
+
+/// Writes `text` so that it ends at the right edge of row `y`, if all of it fits after column `after`.
+pub(crate) fn put_right(buf: &mut Buffer, area: Rect, (after, y): (u16, u16), text: &str, style: Style) {
+    let width = width(text);
+    if let Some(x) = area.width.checked_sub(width).filter(|&x| x >= after) {
+        put(buf, area, (x, y), text, style);
+    }
+}
+
+/// Gives a whole row a style.
+pub(crate) fn fill(buf: &mut Buffer, area: Rect, y: u16, style: Style) {
+    if y < area.height {
+        let row = Rect::new(area.x, area.y + y, area.width, 1);
+        buf.set_style(row.intersection(buf.area), style);
+    }
+}
+
+/// Removes the characters that reorder text from every cell. ratatui itself drops control characters.
+pub(crate) fn strip_unprintable(buf: &mut Buffer) {
+    for cell in &mut buf.content {
+        if cell.symbol().len() > 1 && cell.symbol().contains(is_unprintable) {
+            let kept = cell.symbol().replace(is_unprintable, "");
+            cell.set_symbol(if kept.is_empty() { " " } else { &kept });
+        }
+    }
+}
+
+/// Returns how many columns a text takes.
+pub(crate) fn width(text: &str) -> u16 {
+    u16::try_from(text.width()).unwrap_or(u16::MAX)
+}
+
+/// Shortens text to `room` columns and ends it with `…`.
+pub(crate) fn cut(text: &str, room: u16) -> String {
+    if width(text) <= room {
+        return text.to_owned();
+    }
+    let mut left = usize::from(room).saturating_sub(1);
+    let mut cut: String = text
+        .chars()
+        .take_while(|c| {
+            let columns = c.width().unwrap_or(0);
+            let fits = columns <= left;
+            left = left.saturating_sub(columns);
+            fits
+        })
+        .collect();
+    if room > 0 {
+        cut.push('…');
+    }
+    cut
+}
+
+/// Shortens a name, or the name in a title, and keeps what tells it apart from the host's other topics.
+pub(crate) fn cut_middle(text: &str, room: u16) -> String {
+    shorten(text, room, &[])
+}
+
+/// Shortens text in the middle, because partitions and files differ at the end of their names.
+fn cut_in_half(text: &str, room: u16) -> String {
+    if width(text) <= room || room < 5 {
+        return cut(text, room);
+    }
+    let mut left = usize::from((room - 1) / 2);
+    let fits = |(_, c): &(usize, char)| {
+        let rest = left.checked_sub(c.width().unwrap_or(0));
+        left = rest.unwrap_or(0);
+        rest.is_some()
+    };
+    let start = text.char_indices().rev().take_while(fits).last();
+    let tail = text.split_at(start.map_or(text.len(), |(at, _)| at)).1;
+    format!("{}{tail}", cut(text, room - width(tail)))
+}
+
+/// Breaks a text into lines of at most `room` columns, at spaces where there are any.
+pub(crate) fn wrap(text: &str, room: u16) -> Vec<String> {
+    let room = usize::from(room.max(1));
+    let mut lines = Vec::new();
+    let mut line = String::new();
+    for word in text.split_whitespace() {
+        let mut word = word;
+        loop {
+            let gap = usize::from(!line.is_empty());
+            if line.width() + gap + word.width() <= room {
+                if gap == 1 {
+                    line.push(' ');
+                }
+                line.push_str(word);
+                break;
+            }
+            if !line.is_empty() {
+                lines.push(std::mem::take(&mut line));
+                continue;
+            }
+            // A word longer than the line: paths and names.
+            let (head, rest) = split_at_width(word, room);
+            lines.push(head.to_owned());
+            word = rest;
+        }
+    }
+    if !line.is_empty() || lines.is_empty() {
+        lines.push(line);
+    }
+    lines
+}
+
+fn split_at_width(word: &str, room: usize) -> (&str, &str) {
+    let mut left = room;
+    let mut at = 0;
+    for (index, c) in word.char_indices() {
+        let columns = c.width().unwrap_or(0);
+        // Take at least one character, or the caller would loop forever.
+        if columns > left && index > 0 {
+            break;
+        }
+        left = left.saturating_sub(columns);
+        at = index + c.len_utf8();
+    }
+    word.split_at(at)
+}
+
+/// Replaces every cell that is not ASCII, for terminals and fonts without other glyphs.
+pub(crate) fn to_ascii(buf: &mut Buffer) {
+    for cell in &mut buf.content {
+        if !cell.symbol().is_ascii() {
+            let plain = ascii(cell.symbol());
+            cell.set_symbol(plain);
+        }
+    }
+}
+
+fn ascii(symbol: &str) -> &'static str {
+    match symbol {
+        "█" | "▇" | "┃" => "#",
+        "▓" => "%",
+        "▒" => ":",
+        "▁" => "_",
+        "▂" => ",",
+        "▃" | "╌" | "┄" | "─" | "−" | "–" => "-",
+        "▄" | "▅" => "=",
+        "▆" | "•" | "●" => "*",
+        "▀" => "\"",
+        "▎" | "▍" | "▋" | "▊" | "▉" | "░" | "·" => ".",
+        "▏" | "│" | "▌" | "▐" | "▕" | "┊" => "|",
+        "┌" | "┐" | "└" | "┘" | "├" | "┤" | "┬" | "┴" | "┼" | "✓" => "+",
+        "≡" => "c",
+        "✗" | "×" => "x",
+        "…" => "~",
+        "≠" => "!",
+        "▲" | "↑" => "^",
+        "▼" | "↓" | "▾" => "v",
+        "←" | "‹" | "≤" => "<",
+        "›" | "▶" | "→" | "▸" => ">",
+        // Charts may draw with Braille dots.
+        "\u{2800}" => " ",
+        _ if symbol.starts_with(|c| ('\u{2801}'..='\u{28ff}').contains(&c)) => "*",
+        _ => "?",
+    }
+}
+
+/// Returns the screen as text, one line for each row, without trailing spaces.
+pub fn to_text(buf: &Buffer) -> String {
+    let mut text = String::new();
+    for y in buf.area.top()..buf.area.bottom() {
+        let mut line = String::new();
+        let mut skip = 0;
+        for x in buf.area.left()..buf.area.right() {
+            // A wide character covers the cells after it.
+            if skip > 0 {
+                skip -= 1;
+                continue;
+            }
+            if let Some(cell) = buf.cell((x, y)) {
+                skip = cell.symbol().width().saturating_sub(1);
+                line.push_str(cell.symbol());
+            }
+        }
+        text.push_str(line.trim_end());
+        text.push('\n');
+    }
+    text
+}
+
+/// A name within a longer text is not shortened below this width.
+const MIN_WIDTH: u16 = 12;
+
+thread_local! {
+    /// The sorted topics of the host that this thread draws. The public `Pane` trait has no way to pass them down.
+    static TOPICS: RefCell<Arc<Vec<String>>> = RefCell::default();
+}
+
+/// Sets the topics with which every name is compared.
+pub(crate) fn set_topics(sorted: &Arc<Vec<String>>) {
+    TOPICS.set(Arc::clone(sorted));
+}
+
+/// Shortens the longest word of `text`, and keeps where it differs from the host's topics and from the sorted `neighbors`.
+pub(super) fn shorten(text: &str, room: u16, neighbors: &[String]) -> String {
+    let excess = width(text).saturating_sub(room);
+    let name = text.split(' ').max_by_key(|it| it.len()).unwrap_or(text);
+    let name_room = width(name).saturating_sub(excess);
+    if excess == 0 || name_room < MIN_WIDTH {
+        return cut_in_half(text, room);
+    }
+    let mut places = TOPICS.with_borrow(|topics| differences(name, topics));
+    places.extend(differences(name, neighbors));
+    // A cut in the middle is enough unless it hits a word that differs. Both ends always stay.
+    let end = usize::from((name_room - 1) / 2);
+    let middle = end..name.len().saturating_sub(end);
+    let mut words = parts(name, |it| !it.is_alphanumeric());
+    words.retain(|it| it.end >= middle.start && it.start < middle.end);
+    let short = if words.iter().any(|it| places.range(it.start.max(middle.start)..=it.end).next().is_some()) {
+        keep(name, &places, name_room)
+    } else {
+        cut_in_half(name, name_room)
+    };
+    text.replacen(name, &short, 1)
+}
+
+/// Returns each byte position at which one of the sorted `others` first differs from `name`.
+fn differences(name: &str, mut others: &[String]) -> BTreeSet<usize> {
+    let mut places = BTreeSet::new();
+    for (at, byte) in name.bytes().enumerate() {
+        let start = others.partition_point(|it| it.as_bytes().get(at) < Some(&byte));
+        let end = others.partition_point(|it| it.as_bytes().get(at) <= Some(&byte));
+        places.extend((end - start < others.len()).then_some(at));
+        others = others.get(start..end).unwrap_or_default();
+    }
+    places
+}
+
+/// Keeps the characters at `places`, and then as much around them as fits: their words, their dotted parts, and other words.
+fn keep(name: &str, places: &BTreeSet<usize>, room: u16) -> String {
+    let words = parts(name, |it| !it.is_alphanumeric());
+    let dotted = parts(name, |it| matches!(it, '.' | '/'));
+    let letters: Vec<_> = name.char_indices().map(|(at, it)| at..at + it.len_utf8()).collect();
+    // The last word is the number of a partition, or the state of its dir. The latest difference is that from the most similar name.
+    let mut wanted = Vec::from_iter(words.last().filter(|it| it.len() <= "delete".len()).cloned());
+    for units in [&letters, &words, &dotted] {
+        let holder = |at: &usize| units.iter().find(|it| it.end > *at).cloned();
+        wanted.extend(places.iter().rev().filter_map(holder));
+    }
+    // A first word that does not fit is kept as far as possible.
+    let first_end = words.first().map_or(0, |it| it.end);
+    let starts = letters.iter().take_while(|it| it.end < first_end).chain(&words);
+    wanted.extend(starts.map(|it| 0..it.end));
+    wanted.extend(words.iter().rev().map(|it| it.start..name.len()));
+    let mut kept = vec![false; name.len()];
+    for range in wanted {
+        let mut more = kept.clone();
+        more.get_mut(range).unwrap_or_default().fill(true);
+        if width(&elided(name, &more)) <= room {
+            kept = more;
+        }
+    }
+    elided(name, &kept)
+}
+
+/// Returns the byte ranges between the separators.
+fn parts(name: &str, is_separator: fn(char) -> bool) -> Vec<Range<usize>> {
+    let mut start = 0;
+    let ranges = name.split_inclusive(is_separator).map(|part| {
+        let range = start..start + part.trim_end_matches(is_separator).len();
+        start += part.len();
+        range
+    });
+    ranges.filter(|it| !it.is_empty()).collect()
+}
+
+/// Replaces each run of bytes that are not kept with `…`, unless that saves nothing.
+fn elided(name: &str, kept: &[bool]) -> String {
+    let (mut text, mut start) = (String::new(), 0);
+    for run in kept.chunk_by(|a, b| a == b) {
+        let part = name.get(start..start + run.len());
+        let is_shown = matches!(run, [_] | [true, ..]);
+        text.push_str(part.filter(|_| is_shown).unwrap_or("…"));
+        start += run.len();
+    }
+    text
+}
+
+/// Converts a length to a number of terminal cells.
+pub(crate) fn cells(len: usize) -> u16 {
+    u16::try_from(len).unwrap_or(u16::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nothing_is_written_outside_of_the_area() {
+        let mut buf = Buffer::empty(Rect::new(0, 0, 4, 2));
+        let area = Rect::new(1, 0, 9, 9);
+        assert_eq!(put(&mut buf, area, (0, 0), "abcdef", Style::new()), 3);
+        put(&mut buf, area, (0, 5), "x", Style::new());
+        put(&mut buf, area, (30, 0), "x", Style::new());
+        put(&mut buf, Rect::ZERO, (0, 0), "x", Style::new());
+        assert_eq!(to_text(&buf), " abc\n\n");
+    }
+
+    #[test]
+    fn cut_texts_say_so() {
+        assert_eq!(cut("orders-7", 8), "orders-7");
+        assert_eq!(cut("orders-7", 5), "orde…");
+        assert_eq!(cut("orders-7", 0), "");
+        assert_eq!(cut_middle("__consumer_offsets-12", 11), "__con…ts-12");
+        assert_eq!(cut("日本語", 3), "日…");
+        assert_eq!(cut_middle("日本語のトピック-12", 11), "日本…ク-12");
+    }
+
+    #[test]
+    fn lines_break_at_spaces_and_long_words_anywhere() {
+        assert_eq!(wrap("a disk holds it", 6), ["a disk", "holds", "it"]);
+        assert_eq!(wrap("/var/lib/kafka x", 5), ["/var/", "lib/k", "afka", "x"]);
+        assert_eq!(wrap("", 5), [""]);
+        assert_eq!(wrap("日本", 1), ["日", "本"]);
+    }
+
+    #[test]
+    fn the_ascii_pass_leaves_ascii_only() {
+        let mut buf = Buffer::empty(Rect::new(0, 0, 8, 1));
+        put(&mut buf, Rect::new(0, 0, 8, 1), (0, 0), "█░…−│日x", Style::new());
+        to_ascii(&mut buf);
+        assert!(buf.content.iter().all(|cell| cell.symbol().is_ascii()));
+    }
+}

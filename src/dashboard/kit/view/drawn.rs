@@ -1,0 +1,93 @@
+//! What the last frame has put where. Clicks, page keys and sort keys are answered from it.
+//!
+//! The public [`Pane`](super::pane::Pane) trait draws into a bare buffer, so widgets add to a record that belongs to the
+//! drawing thread. Outside of [`record`], they add nothing.
+
+use std::cell::RefCell;
+
+use crossterm::event::KeyCode;
+use ratatui::layout::{Position, Rect};
+
+use crate::dashboard::action::Action;
+
+thread_local! {
+    static FRAME: RefCell<Option<Drawn>> = const { RefCell::new(None) };
+}
+
+/// What a click does.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Target {
+    Key(KeyCode),
+    Act(Action),
+    /// Selects the row this far from the cursor, or opens the selected one.
+    Row(isize),
+    /// Shows a row of a table that has no cursor in its pane. The row has this index and name.
+    Listed(usize, String),
+    /// Sorts by the column with this index and title.
+    Column(usize, String),
+}
+
+impl Target {
+    pub(crate) fn row(index: usize, cursor: usize) -> Self {
+        Self::Row(index.cast_signed() - cursor.cast_signed())
+    }
+}
+
+/// A change of the order of a table that sorts itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Resort {
+    Beside(isize),
+    By(usize),
+    Reverse,
+}
+
+/// The table that has the cursor.
+#[derive(Debug, Clone)]
+pub(crate) enum DrawnTable {
+    /// The state orders its rows. The index is that of the column with the arrow.
+    Ordered(Option<usize>),
+    /// It sorts itself. `order` has the state's index of each row, unless it is empty, and `place` is the cursor's row.
+    SelfSorting { order: Vec<usize>, place: usize },
+}
+
+/// The steps by which a dialog scrolls without skipping a line.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Paging {
+    pub(crate) up: isize,
+    pub(crate) down: isize,
+    /// The step to the last position; `None` if a cursor moves instead.
+    pub(crate) end: Option<isize>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Drawn {
+    pub(crate) targets: Vec<(Rect, Target)>,
+    pub(crate) table: Option<DrawnTable>,
+    pub(crate) paging: Option<Paging>,
+    /// The changes of order that the next frame applies.
+    pub(crate) resorts: Vec<Resort>,
+}
+
+impl Drawn {
+    /// Returns the target that was drawn last at a cell.
+    pub(crate) fn target_at(&self, cell: Position) -> Option<Target> {
+        let found = self.targets.iter().rfind(|(area, _)| area.contains(cell));
+        found.map(|(_, target)| target.clone())
+    }
+}
+
+/// Draws a frame, and returns what it has recorded.
+pub(crate) fn record(resorts: Vec<Resort>, draw: impl FnOnce()) -> Drawn {
+    FRAME.set(Some(Drawn { resorts, ..Drawn::default() }));
+    draw();
+    FRAME.take().unwrap_or_default()
+}
+
+/// Changes the record of the frame that is being drawn.
+pub(crate) fn note(change: impl FnOnce(&mut Drawn)) {
+    FRAME.with_borrow_mut(|drawn| drawn.as_mut().map(change));
+}
+
+pub(crate) fn clickable(area: Rect, target: Target) {
+    note(|drawn| drawn.targets.push((area, target)));
+}

@@ -1,0 +1,27 @@
+//! The building blocks of panes and dialogs, so that all of them look and behave alike.
+
+mod bars;
+pub(crate) mod canvas;
+mod dialog;
+pub(crate) mod drawn;
+mod frame;
+mod keys;
+mod line;
+mod order;
+mod prose;
+mod table;
+mod theme;
+
+pub(crate) use bars::{gauge, sparkline, stacked_bar};
+pub(crate) use canvas::cells;
+pub(crate) use dialog::{
+    Anchor, BACK, CANCEL, CHOOSE, CLOSE, Dialog, add_aligned, add_labelled, field_spans, fit, input_spans, row_mark,
+};
+pub(crate) use frame::PaneFrame;
+pub use keys::KeyHint;
+pub(crate) use keys::{NEXT_STEP, clickable_keys, key_lines, with_keys};
+pub(crate) use line::thin_line;
+pub(crate) use order::SortOrder;
+pub(crate) use prose::Prose;
+pub(crate) use table::{Cell, Column, DataTable, Row, Rows};
+pub use theme::{Theme, ThemeError};

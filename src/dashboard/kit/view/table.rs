@@ -1,0 +1,426 @@
+//! A table that formats only the rows on screen, sizes its columns to their content and drops optional ones that do not fit.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Alignment, Constraint, Flex, Rect};
+use ratatui::style::{Modifier, Style};
+use ratatui::text::{Line, Span};
+use ratatui::widgets;
+use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Table, Widget};
+
+use super::canvas::{cells, cut, put, shorten, width};
+use super::drawn::{DrawnTable, Target, clickable};
+use super::order::{Sort, SortColumn, SortOrder};
+use super::theme::Theme;
+use super::{drawn, order};
+
+/// The spaces between two columns.
+const GAP: u16 = 2;
+/// A name column is shortened to this before an optional column is dropped.
+const MIN_NAME_WIDTH: u16 = 18;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Name,
+    Text,
+    Number,
+    /// Takes the width that is left, within these limits.
+    Flexible {
+        min: u16,
+        max: u16,
+    },
+}
+
+/// One column of a table.
+#[derive(Debug, Clone)]
+pub(crate) struct Column {
+    title: String,
+    kind: Kind,
+    /// Optional columns are dropped in descending order of this; 0 is never dropped.
+    drop_order: u8,
+    /// Whether the state orders the rows. If no column says so, the table sorts itself.
+    is_ordered: bool,
+    arrow: Option<SortOrder>,
+}
+
+impl Column {
+    /// Returns a column of names or paths. Only these may be shortened, in the middle.
+    pub(crate) fn name(title: impl Into<String>) -> Self {
+        Self::new(title.into(), Kind::Name)
+    }
+
+    /// Returns a left-aligned column as wide as its content.
+    pub(crate) fn text(title: impl Into<String>) -> Self {
+        Self::new(title.into(), Kind::Text)
+    }
+
+    /// Returns a right-aligned column as wide as its content.
+    pub(crate) fn number(title: impl Into<String>) -> Self {
+        Self::new(title.into(), Kind::Number)
+    }
+
+    /// Returns a column that takes the remaining width, from `min` to `max`, for bars and maps.
+    pub(crate) fn flexible(title: impl Into<String>, min: u16, max: u16) -> Self {
+        Self::new(title.into(), Kind::Flexible { min, max })
+    }
+
+    fn new(title: String, kind: Kind) -> Self {
+        Self { title, kind, drop_order: 0, is_ordered: false, arrow: None }
+    }
+
+    /// Lets the column be dropped on a narrow screen. The highest `order` is dropped first.
+    pub(crate) fn optional(mut self, order: u8) -> Self {
+        self.drop_order = order;
+        self
+    }
+
+    /// Adds an arrow to the title if the table is sorted by this column.
+    pub(crate) fn sorted(mut self, direction: Option<SortOrder>) -> Self {
+        (self.is_ordered, self.arrow) = (true, direction);
+        self
+    }
+
+    /// Returns the title with its arrow, which takes the place of any padding.
+    fn heading(&self) -> String {
+        let arrow = match self.arrow {
+            Some(SortOrder::Ascending) => '▲',
+            Some(SortOrder::Descending) => '▼',
+            None => return self.title.clone(),
+        };
+        let (title, len) = (format!("{}{arrow}", self.title.trim()), self.title.chars().count());
+        match self.kind {
+            Kind::Number => format!("{title:>len$}"),
+            _ => format!("{title:len$}"),
+        }
+    }
+}
+
+pub(crate) enum Cell<'a> {
+    Text(Span<'static>),
+    /// Content that depends on the width of its column, such as a bar.
+    Drawn(Box<dyn Fn(u16) -> Vec<Span<'static>> + 'a>),
+}
+
+impl<'a> Cell<'a> {
+    pub(crate) fn text(text: impl Into<String>, style: Style) -> Self {
+        Self::Text(Span::styled(text.into(), style))
+    }
+
+    pub(crate) fn drawn(draw: impl Fn(u16) -> Vec<Span<'static>> + 'a) -> Self {
+        Self::Drawn(Box::new(draw))
+    }
+
+    fn width(&self) -> u16 {
+        match self {
+            Self::Text(span) => cells(span.width()),
+            Self::Drawn(_) => 0,
+        }
+    }
+
+    fn line(&self, kind: Kind, width: u16, names: &[String]) -> Line<'static> {
+        let line = match (self, kind) {
+            (Self::Drawn(draw), _) => Line::from(draw(width)),
+            (Self::Text(it), Kind::Name) => Line::styled(shorten(&it.content, width, names), it.style),
+            (Self::Text(it), _) => Line::styled(cut(&it.content, width), it.style),
+        };
+        line.alignment(match kind {
+            Kind::Number => Alignment::Right,
+            _ => Alignment::Left,
+        })
+    }
+}
+
+/// One row: a cell for each column, dropped columns included.
+pub(crate) struct Row<'a> {
+    cells: Vec<Cell<'a>>,
+    is_marked: bool,
+    /// Text across all columns, in place of the cells.
+    banner: Option<Span<'static>>,
+}
+
+impl<'a> Row<'a> {
+    pub(crate) fn new(cells: Vec<Cell<'a>>) -> Self {
+        Self { cells, is_marked: false, banner: None }
+    }
+
+    pub(crate) fn banner(text: Span<'static>) -> Self {
+        Self { banner: Some(text), ..Self::new(Vec::new()) }
+    }
+
+    /// Returns the texts in the columns of names. A table without one has its names in the first column.
+    fn names(&self, columns: &[Column]) -> Vec<String> {
+        let has_names = columns.iter().any(|it| it.kind == Kind::Name);
+        let cells = self.cells.iter().zip(columns).enumerate();
+        let names = cells.filter_map(|(at, (cell, column))| match cell {
+            Cell::Text(it) if column.kind == Kind::Name || at == 0 && !has_names => Some(it.content.trim().to_owned()),
+            _ => None,
+        });
+        names.collect()
+    }
+
+    /// Returns what a click on the row does.
+    fn target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> Target {
+        match cursor {
+            Some(cursor) => Target::row(index, cursor),
+            None => Target::Listed(index, self.names(columns).into_iter().next().unwrap_or_default()),
+        }
+    }
+
+    pub(crate) fn marked(mut self, is_marked: bool) -> Self {
+        self.is_marked = is_marked;
+        self
+    }
+}
+
+/// The content of a table.
+pub(crate) struct Rows<'a, F> {
+    /// The columns. If all titles are empty, there is no header line.
+    pub(crate) columns: &'a [Column],
+    pub(crate) len: usize,
+    /// The selected row. Without one the table has no column for the cursor and no scrollbar.
+    pub(crate) cursor: Option<usize>,
+    /// Formats the row of an index.
+    pub(crate) row: F,
+}
+
+/// The scroll position of a table. It lives as long as its pane.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct DataTable {
+    offset: usize,
+    page: u16,
+    /// The order of a table that sorts itself.
+    sort: Option<Sort>,
+}
+
+impl DataTable {
+    /// Returns how many rows fitted at the last frame.
+    pub(crate) fn page(&self) -> u16 {
+        self.page
+    }
+
+    /// Returns the line of the table on which the last frame drew a row.
+    pub(crate) fn line_of(&self, row: usize) -> usize {
+        row.saturating_sub(self.offset)
+    }
+
+    /// Scrolls so that a row is on this line of the table.
+    pub(crate) fn place(&mut self, row: usize, line: usize) {
+        self.offset = row.saturating_sub(line);
+    }
+
+    /// Applies the sort keys since the last frame, and returns the index of each row in its order. It is empty for the state's order.
+    fn sort<'a>(&mut self, content: &Rows<'_, impl Fn(usize) -> Row<'a>>, columns: &mut [Column]) -> Vec<usize> {
+        let sortable = columns.iter().enumerate().filter_map(|(index, column)| {
+            let is_shown = !column.title.is_empty() && !matches!(column.kind, Kind::Flexible { .. });
+            is_shown.then_some((index, column.kind == Kind::Number))
+        });
+        let sortable: Vec<SortColumn> = sortable.collect();
+        drawn::note(|drawn| {
+            for change in drawn.resorts.drain(..) {
+                self.sort = order::changed(self.sort, change, &sortable);
+            }
+        });
+        let sorted = self.sort.and_then(|(index, order)| Some((index, order, columns.get_mut(index)?)));
+        let Some((index, direction, column)) = sorted else {
+            return Vec::new();
+        };
+        (column.arrow, column.drop_order) = (Some(direction), 0);
+        let text = |row: usize| match (content.row)(row).cells.get(index) {
+            Some(Cell::Text(span)) => span.content.to_string(),
+            _ => String::new(),
+        };
+        let texts: Vec<String> = (0..content.len).map(text).collect();
+        order::sorted(&texts, column.kind == Kind::Number, direction)
+    }
+
+    /// Draws the header and the rows around the cursor. The scrollbar is drawn on the frame, two cells right of `area`.
+    pub(crate) fn render<'a>(
+        &mut self,
+        content: &Rows<'_, impl Fn(usize) -> Row<'a>>,
+        theme: &Theme,
+        area: Rect,
+        buf: &mut Buffer,
+    ) {
+        let area = area.intersection(buf.area);
+        let mut columns = content.columns.to_vec();
+        let sorts_itself = content.cursor.is_some() && !columns.iter().any(|it| it.is_ordered);
+        let order = if sorts_itself { self.sort(content, &mut columns) } else { Vec::new() };
+        let columns = columns.as_slice();
+        let index_at = |place: usize| order.get(place).copied().unwrap_or(place);
+        let place = (content.cursor).map(|cursor| order.iter().position(|it| *it == cursor).unwrap_or(cursor));
+        let header = u16::from(columns.iter().any(|column| !column.title.is_empty()));
+        self.page = area.height.saturating_sub(header);
+        self.scroll_to(content.len, place);
+        let shown = self.offset..content.len.min(self.offset + usize::from(self.page));
+        let shown = shown.map(index_at);
+        let rows: Vec<Row<'a>> = shown.clone().map(&content.row).collect();
+
+        let gutter = if content.cursor.is_some() { 2 } else { 0 }.min(area.width);
+        let table_area = Rect { x: area.x + gutter, width: area.width - gutter, ..area };
+        let widths = fit(columns, &rows, table_area.width);
+        let mut names: Vec<_> = rows.iter().flat_map(|it| it.names(columns)).collect();
+        names.sort_unstable();
+        let lines = |cells: &[Cell<'_>]| -> Vec<widgets::Cell<'static>> {
+            let all = cells.iter().zip(columns).zip(&widths);
+            all.filter_map(|((cell, column), width)| Some(cell.line(column.kind, (*width)?, &names).into())).collect()
+        };
+        let body = rows.iter().map(|row| widgets::Row::new(lines(&row.cells)));
+        let constraints = widths.iter().flatten().map(|&it| Constraint::Length(it));
+        let mut table = Table::new(body, constraints).column_spacing(GAP).flex(Flex::Start);
+        if header > 0 {
+            let title = |column: &Column| Cell::text(column.heading(), theme.heading());
+            let titles: Vec<_> = columns.iter().map(title).collect();
+            table = table.header(widgets::Row::new(lines(&titles)));
+        }
+        Widget::render(table, table_area, buf);
+
+        let first_width = widths.iter().flatten().next().copied().unwrap_or(0);
+        for ((index, row), y) in shown.zip(&rows).zip(header..) {
+            let line = Rect::new(area.x, area.y + y, area.width, 1);
+            clickable(line, row.target(index, content.cursor, columns));
+            if let Some(banner) = &row.banner {
+                put(buf, table_area, (0, y), &cut(&banner.content, table_area.width), banner.style);
+            }
+            if row.is_marked && gutter > 0 {
+                put(buf, area, (1, y), "●", theme.marked);
+            }
+            if content.cursor == Some(index) {
+                put(buf, area, (0, y), "›", theme.key.patch(theme.title));
+                // Only the name is inverted: inverted bars and maps would swap their meaning.
+                let name_width = row.banner.as_ref().map_or(first_width, |it| cells(it.width()));
+                let name = Rect::new(table_area.x, area.y + y, name_width, 1);
+                let style = theme.selected.add_modifier(Modifier::BOLD);
+                buf.set_style(name.intersection(area), style);
+            }
+        }
+        if let Some(place) = place {
+            self.scrollbar(content.len, theme, area, buf);
+            clickable_titles(columns, &widths, Rect { height: header.min(area.height), ..table_area });
+            let table = if sorts_itself {
+                DrawnTable::SelfSorting { order, place }
+            } else {
+                DrawnTable::Ordered(columns.iter().position(|it| it.arrow.is_some()))
+            };
+            drawn::note(|drawn| drawn.table = Some(table));
+        }
+    }
+
+    fn scroll_to(&mut self, len: usize, cursor: Option<usize>) {
+        let page = usize::from(self.page.max(1));
+        self.offset = match cursor {
+            Some(cursor) => self.offset.clamp((cursor + 1).saturating_sub(page), cursor),
+            None => 0,
+        };
+        self.offset = self.offset.min(len.saturating_sub(page));
+    }
+
+    fn scrollbar(&self, len: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let page = usize::from(self.page);
+        let track = Rect::new(area.right().saturating_add(1), area.y, 1, area.height);
+        let track = track.intersection(buf.area);
+        if len <= page || track.is_empty() {
+            return;
+        }
+        let mut position = ScrollbarState::new(len - page + 1).viewport_content_length(page).position(self.offset);
+        Scrollbar::new(ScrollbarOrientation::VerticalRight)
+            .begin_symbol(None)
+            .end_symbol(None)
+            .track_symbol(None)
+            .thumb_symbol("┃")
+            .thumb_style(theme.key)
+            .render(track, buf, &mut position);
+    }
+}
+
+fn clickable_titles(columns: &[Column], widths: &[Option<u16>], header: Rect) {
+    let mut x = header.x;
+    for (index, (column, width)) in columns.iter().zip(widths).enumerate() {
+        if let Some(width) = *width {
+            let target = Target::Column(index, column.title.trim().to_owned());
+            clickable(Rect { x, width, ..header }.intersection(header), target);
+            x = x.saturating_add(width).saturating_add(GAP);
+        }
+    }
+}
+
+/// Returns the width of each column, or `None` for a dropped one.
+fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>> {
+    let limits = |(index, column): (usize, &Column)| {
+        let cells = rows.iter().filter_map(|row| row.cells.get(index));
+        let title = width(&column.heading());
+        let content = cells.map(Cell::width).fold(title, u16::max);
+        Some(match column.kind {
+            Kind::Name => (content.min(MIN_NAME_WIDTH.max(title)), content),
+            Kind::Text | Kind::Number => (content, content),
+            Kind::Flexible { min, max } => (min.max(title), max.max(title)),
+        })
+    };
+    let mut limits: Vec<Option<(u16, u16)>> = columns.iter().enumerate().map(limits).collect();
+    let needed = |limits: &[Option<(u16, u16)>]| {
+        let widths = limits.iter().flatten().map(|it| it.0.saturating_add(GAP));
+        widths.fold(0, u16::saturating_add).saturating_sub(GAP)
+    };
+    while needed(&limits) > available {
+        let shown = limits.iter_mut().zip(columns);
+        let optional = shown.filter(|(limit, column)| limit.is_some() && column.drop_order > 0);
+        match optional.max_by_key(|(_, column)| column.drop_order) {
+            Some((limit, _)) => *limit = None,
+            None => break,
+        }
+    }
+    let mut missing = needed(&limits).saturating_sub(available);
+    let mut spare = available.saturating_sub(needed(&limits));
+    // Names give way or grow first, then the flexible columns share the rest.
+    for (limit, column) in limits.iter_mut().zip(columns) {
+        if let (Some((width, max)), Kind::Name) = (limit, column.kind) {
+            let (less, more) = (missing.min(width.saturating_sub(8)), spare.min(*max - *width));
+            *width = *width - less + more;
+            (missing, spare) = (missing - less, spare - more);
+        }
+    }
+    while spare > 0 && limits.iter().flatten().any(|(width, max)| width < max) {
+        let growing = limits.iter_mut().flatten().filter(|(width, max)| width < max);
+        for (width, _) in growing.take(usize::from(spare)) {
+            *width += 1;
+            spare -= 1;
+        }
+    }
+    limits.into_iter().map(|it| Some(it?.0)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dashboard::kit::view::canvas::to_text;
+
+    fn table(width: u16, cursor: Option<usize>) -> String {
+        let columns = [
+            Column::name("PARTITION"),
+            Column::number("SIZE"),
+            Column::flexible("MAP", 4, 8),
+            Column::text("NOTE").optional(1),
+        ];
+        let row = |index: usize| {
+            Row::new(vec![
+                Cell::text(format!("orders-{index}"), Style::new()),
+                Cell::text("12 KiB", Style::new()),
+                Cell::drawn(|width| vec![Span::raw("x".repeat(width.into()))]),
+                Cell::text("kept", Style::new()),
+            ])
+        };
+        let rows = Rows { columns: &columns, len: 9, cursor, row };
+        let mut buf = Buffer::empty(Rect::new(0, 0, width, 2));
+        DataTable::default().render(&rows, &Theme::built_in(false), buf.area, &mut buf);
+        to_text(&buf)
+    }
+
+    #[test]
+    fn columns_are_two_spaces_apart_and_optional_ones_are_dropped() {
+        assert_eq!(table(40, None), "PARTITION    SIZE  MAP       NOTE\norders-0   12 KiB  xxxxxxxx  kept\n");
+        assert_eq!(table(25, None), "PARTITION    SIZE  MAP\norders-0   12 KiB  xxxxxx\n");
+    }
+
+    #[test]
+    fn the_cursor_is_scrolled_into_view() {
+        assert!(table(40, Some(7)).contains("› orders-7"));
+    }
+}

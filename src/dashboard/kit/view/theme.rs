@@ -1,0 +1,259 @@
+//! Colors by role, read from `assets/themes`.
+
+use ratatui::style::{Color, Modifier, Style};
+use serde::Deserialize;
+
+use crate::dashboard::state::notice::Level;
+use crate::log::Severity;
+use crate::present::plan_line::Tone;
+use crate::present::urgency::Urgency;
+
+const DEFAULT: &str = include_str!("../../../../assets/themes/default.toml");
+const TERMINAL: &str = include_str!("../../../../assets/themes/terminal.toml");
+const MONO: &str = include_str!("../../../../assets/themes/mono.toml");
+
+/// The reason why a theme file cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum ThemeError {
+    /// The file is not TOML, or it lacks a role.
+    #[error("not a theme: {0}")]
+    Layout(#[from] toml::de::Error),
+    /// A word is neither a color nor an attribute.
+    #[error("{role}: \"{word}\" is not a color or an attribute")]
+    Word {
+        /// The role whose value has the word.
+        role: &'static str,
+        /// The unknown word.
+        word: String,
+    },
+}
+
+/// A style for each role on the screen.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Theme {
+    /// Plain text.
+    pub text: Style,
+    /// Labels and decoration.
+    pub dim: Style,
+    /// Headings.
+    pub title: Style,
+    /// Keys to press.
+    pub key: Style,
+    /// Something that is healthy.
+    pub good: Style,
+    /// Something that is in progress.
+    pub busy: Style,
+    /// A warning.
+    pub warn: Style,
+    /// A failure or a loss of data.
+    pub danger: Style,
+    /// The row under the cursor.
+    pub selected: Style,
+    /// A marked row.
+    pub marked: Style,
+    /// The filled part of a bar.
+    pub bar: Style,
+    /// The empty part of a bar.
+    pub bar_rest: Style,
+    /// The pane in front.
+    pub tab: Style,
+    /// The title line while write mode is enabled.
+    pub armed: Style,
+    /// Lines around boxes.
+    pub border: Style,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ThemeFile {
+    text: String,
+    dim: String,
+    title: String,
+    key: String,
+    good: String,
+    busy: String,
+    warn: String,
+    danger: String,
+    selected: String,
+    marked: String,
+    bar: String,
+    bar_rest: String,
+    tab: String,
+    armed: String,
+    border: String,
+}
+
+impl Theme {
+    /// Returns the theme of the terminal's own colors, or the one without colors.
+    pub fn built_in(colours: bool) -> Self {
+        let text = if colours { TERMINAL } else { MONO };
+        Self::parse(text).unwrap_or_else(|_| Self::plain())
+    }
+
+    /// Returns the embedded theme of a name.
+    pub fn named(name: &str) -> Option<Self> {
+        match name {
+            "default" => Self::parse(DEFAULT).ok(),
+            "terminal" => Some(Self::built_in(true)),
+            "mono" => Some(Self::built_in(false)),
+            _ => None,
+        }
+    }
+
+    /// Parses a theme from the TOML in `text`.
+    pub fn parse(text: &str) -> Result<Self, ThemeError> {
+        let words: ThemeFile = toml::from_str(text)?;
+        Ok(Self {
+            text: style("text", &words.text)?,
+            dim: style("dim", &words.dim)?,
+            title: style("title", &words.title)?,
+            key: style("key", &words.key)?,
+            good: style("good", &words.good)?,
+            busy: style("busy", &words.busy)?,
+            warn: style("warn", &words.warn)?,
+            danger: style("danger", &words.danger)?,
+            selected: style("selected", &words.selected)?,
+            marked: style("marked", &words.marked)?,
+            bar: style("bar", &words.bar)?,
+            bar_rest: style("bar_rest", &words.bar_rest)?,
+            tab: style("tab", &words.tab)?,
+            armed: style("armed", &words.armed)?,
+            border: style("border", &words.border)?,
+        })
+    }
+
+    /// Returns a theme that only highlights the selection.
+    fn plain() -> Self {
+        let plain = Style::new();
+        let reverse = plain.add_modifier(Modifier::REVERSED);
+        Self {
+            text: plain,
+            dim: plain,
+            title: plain,
+            key: plain,
+            good: plain,
+            busy: plain,
+            warn: plain,
+            danger: plain,
+            selected: reverse,
+            marked: plain,
+            bar: plain,
+            bar_rest: plain,
+            tab: reverse,
+            armed: reverse,
+            border: plain,
+        }
+    }
+
+    /// Returns the style of a table's column titles.
+    pub(crate) fn heading(&self) -> Style {
+        self.dim.patch(self.title)
+    }
+
+    /// Returns the style of a label that must stand out, such as the verdict: `style` as the background.
+    pub(crate) fn badge(style: Style) -> Style {
+        style.add_modifier(Modifier::REVERSED | Modifier::BOLD)
+    }
+
+    /// Returns the style of a situation.
+    pub fn urgency(&self, urgency: Urgency) -> Style {
+        match urgency {
+            Urgency::Fine => self.good,
+            Urgency::Busy => self.busy,
+            Urgency::Work => self.warn,
+            Urgency::Danger => self.danger,
+        }
+    }
+
+    /// Returns the style of a finding.
+    pub fn severity(&self, severity: Severity) -> Style {
+        match severity {
+            Severity::Routine => self.dim,
+            Severity::Warning => self.warn,
+            Severity::Loss | Severity::Fatal => self.danger,
+        }
+    }
+
+    /// Returns the style of a notice.
+    pub fn level(&self, level: Level) -> Style {
+        match level {
+            Level::Note => self.busy,
+            Level::Warn => self.warn,
+            Level::Error => self.danger,
+        }
+    }
+
+    /// Returns the style of a plan's line.
+    pub fn tone(&self, tone: Tone) -> Style {
+        match tone {
+            Tone::Plain => self.text,
+            Tone::Good => self.good,
+            Tone::Warn => self.warn,
+            Tone::Danger => self.danger,
+        }
+    }
+
+    /// Returns the style for the value of [`LogRow::word`](crate::dashboard::state::logs::row::LogRow::word).
+    pub fn word(&self, word: &str) -> Style {
+        match word {
+            "ASK" | "REFUSED" | "UNREADABLE" | "LOST" | "EMPTIED" | "FAILED" | "STRAY" | "RE-CREATED" => self.danger,
+            "ASK: left" | "would cut" | "cut" | "set aside" | "aside" => self.warn,
+            "scanning" | "applying" => self.busy,
+            "no change" | "done" => self.good,
+            "waiting" | "not read" | "skipped" | "left" => self.dim,
+            _ => self.text,
+        }
+    }
+}
+
+fn style(role: &'static str, words: &str) -> Result<Style, ThemeError> {
+    let mut style = Style::new();
+    let mut on = false;
+    for word in words.split_whitespace() {
+        let modifier = match word {
+            "on" => {
+                on = true;
+                continue;
+            }
+            "bold" => Modifier::BOLD,
+            "dim" => Modifier::DIM,
+            "italic" => Modifier::ITALIC,
+            "underline" => Modifier::UNDERLINED,
+            "reverse" => Modifier::REVERSED,
+            _ => {
+                let color: Color = word.parse().map_err(|_| ThemeError::Word { role, word: word.to_owned() })?;
+                style = if std::mem::take(&mut on) { style.bg(color) } else { style.fg(color) };
+                continue;
+            }
+        };
+        style = style.add_modifier(modifier);
+    }
+    Ok(style)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_built_in_themes_parse() {
+        let theme = Theme::parse(TERMINAL).unwrap();
+        assert_eq!(theme.armed, Style::new().fg(Color::White).bg(Color::Red).add_modifier(Modifier::BOLD));
+        assert!(Theme::parse(MONO).is_ok());
+    }
+
+    #[test]
+    fn a_theme_without_colours_sets_none() {
+        let theme = Theme::built_in(false);
+        for style in [theme.danger, theme.armed, theme.selected, theme.bar] {
+            assert_eq!((style.fg, style.bg), (None, None));
+        }
+    }
+
+    #[test]
+    fn a_bad_word_names_its_role() {
+        let text = MONO.replace("danger = \"bold\"", "danger = \"crimson-ish\"");
+        let error = Theme::parse(&text).unwrap_err().to_string();
+        assert_eq!(error, "danger: \"crimson-ish\" is not a color or an attribute");
+    }
+}

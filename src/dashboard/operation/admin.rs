@@ -1,0 +1,393 @@
+//! The actions on the running cluster: their commands, their menu rows, and why one is not available.
+
+use crate::dashboard::action::{MenuItem, Operation, PaneId, RISK_IN_PLAN};
+use crate::dashboard::forms::plan::admin_state::TemporaryChange;
+use crate::dashboard::panes::cluster_volumes;
+use crate::dashboard::panes::replicas::state::table::ReplicaPage;
+use crate::dashboard::selection;
+use crate::dashboard::state::{State, Subject};
+use crate::plan::{
+    AdminRequest, Class, ClusterRequest, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size, parse_time,
+    parse_topic_setting,
+};
+use crate::present::admin::restoring;
+use crate::present::confirm::class_word;
+use crate::present::facts::BackupFacts;
+use crate::present::text::with_period;
+use crate::terms::{Offset, TopicPartition};
+
+/// The selection, in the terms of the cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct LiveSubject {
+    pub(crate) topic: Option<String>,
+    pub(crate) partition: Option<TopicPartition>,
+    /// The broker that holds the selected replica.
+    pub(crate) broker: Option<i32>,
+    /// Whether that replica is being moved; `None` if that is unknown.
+    pub(super) moves: Option<bool>,
+}
+
+/// Returns the selection of the pane in front.
+fn subject(state: &State) -> LiveSubject {
+    let here = state.shown().broker.as_ref().and_then(|broker| broker.node_id);
+    let of_partition = |partition: TopicPartition| LiveSubject {
+        topic: Some(partition.topic.clone()),
+        partition: Some(partition),
+        broker: here,
+        moves: None,
+    };
+    match state.view.pane {
+        PaneId::Volumes if let Some(volume) = cluster_volumes::rows::selected(state) => {
+            LiveSubject { broker: Some(volume.broker), ..LiveSubject::default() }
+        }
+        PaneId::Replicas => {
+            let facts = state.shown().cluster.facts.as_ref();
+            let row = facts.and_then(|facts| {
+                let (_, index) = state.view.replicas.cursor(facts)?;
+                facts.rows.get(index)
+            });
+            row.map_or_else(LiveSubject::default, |row| LiveSubject {
+                broker: Some(row.broker),
+                moves: Some(row.moving.is_some()),
+                ..of_partition(row.partition.clone())
+            })
+        }
+        _ if let Some(topic) = selection::selected_topic(state) => {
+            LiveSubject { topic: Some(topic), broker: here, ..LiveSubject::default() }
+        }
+        PaneId::Segments => {
+            let facts = state.shown().retention.as_ref();
+            let log = facts.and_then(|facts| state.view.segments.selected_log(facts));
+            log.map_or_else(LiveSubject::default, |it| of_partition(it.facts.topic_partition.clone()))
+        }
+        _ => selection::selected_partition(state)
+            .and_then(|row| parse_partition(&row.dir_name).ok())
+            .map_or_else(LiveSubject::default, of_partition),
+    }
+}
+
+/// Parses a command for the running cluster. Returns `None` for any other command.
+pub(crate) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<AdminRequest, String>> {
+    let subject = subject(state);
+    Some(match name {
+        "retention" => retention(words, subject),
+        "delete-records" => delete_records(words, subject),
+        "move" => move_replica(words, subject),
+        "quota" => quota(words),
+        "cordon" => cordon(words, &subject),
+        _ => return None,
+    })
+}
+
+/// Parses a command that keeps a temporary change. Returns `None` for any other command.
+pub(crate) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<ClusterRequest> {
+    let words: Vec<&str> = words.iter().map(String::as_str).filter(|it| *it != "--apply").collect();
+    Some(match (name, words.as_slice()) {
+        ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.in_force {
+            [only] => only.topic().cloned().or(subject(state).topic)?,
+            all if let [parts] = state.view.dialogs.combined.as_slice()
+                && parts.len() == all.len() =>
+            {
+                return ClusterRequest::keeping(parts);
+            }
+            _ => subject(state).topic?,
+        }),
+        ("retention", [topics @ .., "keep" | "--keep"]) if !topics.is_empty() => {
+            ClusterRequest::keep_topics(topics.iter().map(|it| (*it).to_owned()).collect())
+        }
+        ("quota", ["keep" | "--keep"]) => ClusterRequest::KeepQuota(None),
+        ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => ClusterRequest::KeepQuota(Some((*id).to_owned())),
+        _ => return None,
+    })
+}
+
+fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
+    const VERBS: [&str; 4] = ["set", "reset", "restore", "keep"];
+    let (topic, words) = match words {
+        [verb, ..] if VERBS.contains(verb) => (subject.topic, words),
+        [topic, rest @ ..] => (Some((*topic).to_owned()), rest),
+        [] => (None, words),
+    };
+    let topic = topic.ok_or("No topic is selected. Type its name after the command.")?;
+    match words {
+        ["restore"] => Ok(AdminRequest::Restore { topic }),
+        ["set", pairs @ ..] if !pairs.is_empty() => Ok(AdminRequest::Configs {
+            topic,
+            set: pairs.iter().map(|pair| parse_topic_setting(pair)).collect::<Result<_, _>>()?,
+            reset: Vec::new(),
+        }),
+        ["reset", keys @ ..] if !keys.is_empty() => Ok(AdminRequest::Configs {
+            topic,
+            set: Vec::new(),
+            reset: keys.iter().map(|key| (*key).to_owned()).collect(),
+        }),
+        _ => Err("Expected set KEY=VALUE.., reset KEY.., restore or keep.".to_owned()),
+    }
+}
+
+fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
+    let (partition, words) =
+        named(words, &["delete-before", "delete-before-time", "to-offset", "to-time", "free"], subject)?;
+    let to = match words {
+        ["delete-before" | "to-offset", offset] => {
+            let offset = offset.replace(',', "").parse().ok().filter(|offset| *offset >= 0);
+            RecordsTo::Offset(Offset(offset.ok_or("The offset must be a whole number, 0 or more.")?))
+        }
+        ["delete-before-time" | "to-time", time] => RecordsTo::Time(parse_time(time)?),
+        ["free", size] => RecordsTo::Free(parse_size(size)?),
+        _ => {
+            return Err("Expected delete-before N, delete-before-time TIME or free SIZE.".to_owned());
+        }
+    };
+    Ok(AdminRequest::DeleteRecords { partition, to })
+}
+
+fn move_replica(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
+    let broker = subject.broker;
+    let (partition, words) = named(words, &["to", "cancel"], subject)?;
+    let broker = broker.ok_or("No replica is selected. Select one in the Replicas pane.")?;
+    let to = match words {
+        ["to", dir] => Some((*dir).to_owned()),
+        ["cancel"] => None,
+        _ => return Err("Expected to DIR, or cancel.".to_owned()),
+    };
+    Ok(AdminRequest::Move { partition, broker, to })
+}
+
+fn quota(words: &[&str]) -> Result<AdminRequest, String> {
+    let (cap, client) = match words {
+        ["none", client @ ..] => (QuotaLimit::None, client),
+        ["restore", client @ ..] => (QuotaLimit::Restore, client),
+        [rate, client @ ..] => (QuotaLimit::Rate(parse_rate(rate)?), client),
+        [] => return Err("Expected a rate such as 10MiB, none, restore or keep.".to_owned()),
+    };
+    let client_id = match client {
+        [] => None,
+        [client] => Some((*client).to_owned()),
+        _ => return Err("Name only one client.".to_owned()),
+    };
+    Ok(AdminRequest::Quota { client_id, cap })
+}
+
+fn cordon(words: &[&str], subject: &LiveSubject) -> Result<AdminRequest, String> {
+    let broker = subject.broker.ok_or("No broker is selected. Select one of its replicas or log dirs.")?;
+    let (dir, on) = match words {
+        [dir] => (*dir, true),
+        [dir, "lift"] => (*dir, false),
+        _ => return Err("Expected DIR, or DIR lift.".to_owned()),
+    };
+    Ok(AdminRequest::Cordon { broker, dir: dir.to_owned(), on })
+}
+
+/// Returns the partition that is named before one of `verbs`, else the selected one.
+fn named<'a>(
+    words: &'a [&'a str],
+    verbs: &[&str],
+    subject: LiveSubject,
+) -> Result<(TopicPartition, &'a [&'a str]), String> {
+    match words {
+        [name, rest @ ..] if !verbs.contains(name) => {
+            let partition = parse_partition(name);
+            Ok((partition.map_err(|_| format!("{name} is not a partition name such as orders-0."))?, rest))
+        }
+        words => {
+            let none = "No partition is selected. Type its name after the command.";
+            Ok((subject.partition.ok_or(none)?, words))
+        }
+    }
+}
+
+/// Returns the menu rows for the selection.
+pub(crate) fn items(state: &State) -> Vec<MenuItem> {
+    let mut subject = subject(state);
+    if state.view.pane == PaneId::Replicas && state.view.replicas.page() == ReplicaPage::Brokers {
+        (subject.topic, subject.partition) = (None, None);
+    }
+    let mut items = Vec::new();
+    let mut add = |letter, act: Operation, text: String, class| {
+        items.push(MenuItem { letter, refused: refusal(state, &act), act, text, class });
+    };
+    let ask = |line: String| Operation::AskLive(line);
+    if let Some(topic) = &subject.topic {
+        if let Some(tried) = previewed_configs(state) {
+            let request = AdminRequest::Configs { topic: topic.clone(), set: tried, reset: Vec::new() };
+            let text = format!("Set the previewed retention on {topic}");
+            add('P', Operation::Live(request), text, RISK_IN_PLAN);
+        }
+        let line = format!("retention {topic} set retention.ms=");
+        add('i', ask(line), format!("Change the retention of {topic}"), RISK_IN_PLAN);
+        let request = AdminRequest::Restore { topic: topic.clone() };
+        let text = format!("Restore the old retention of {topic}");
+        add('O', Operation::Live(request), text, RISK_IN_PLAN);
+    }
+    if let Some(partition) = &subject.partition {
+        let line = format!("delete-records {partition} delete-before ");
+        add('z', ask(line), format!("Delete the oldest records of {partition}"), class_word(Some(Class::C)));
+        if let Some(broker) = subject.broker {
+            let line = format!("move {partition} to ");
+            let text = format!("Move {partition} to another dir of broker {broker}");
+            add('m', ask(line), text, class_word(Some(Class::A)));
+            let request = AdminRequest::Move { partition: partition.clone(), broker, to: None };
+            let text = format!("Cancel the move of {partition} on broker {broker}");
+            add('N', Operation::Live(request), text, class_word(Some(Class::A)));
+        }
+    }
+    if let Some(partition) = leaderless(state) {
+        let text = format!("Elect the best replica of {partition}");
+        add('E', ask(format!("elect {partition}")), text, RISK_IN_PLAN);
+    }
+    if let Some(request) = abort_request(state) {
+        let text = "Abort the open transaction, if it hangs".to_owned();
+        add('A', Operation::Live(request), text, class_word(Some(Class::C)));
+    }
+    if let Some(broker) = subject.broker.filter(|_| subject.topic.is_none()) {
+        let text = "Limit the producers with a quota".to_owned();
+        add('Q', ask("quota ".to_owned()), text, class_word(Some(Class::A)));
+        let text = format!("Cordon a log dir of broker {broker}");
+        add('C', ask("cordon ".to_owned()), text, class_word(Some(Class::A)));
+    }
+    items
+}
+
+/// Returns the partition that is selected in the Replicas pane, if it has no leader.
+fn leaderless(state: &State) -> Option<TopicPartition> {
+    let view = &state.view.replicas;
+    let is_listed = state.view.pane == PaneId::Replicas && view.page() != ReplicaPage::Brokers;
+    let row = view.selected(&state.shown().cluster)?;
+    (is_listed && row.leader.is_none()).then(|| row.partition.clone())
+}
+
+/// Returns the request to abort the oldest open transaction of the partition that the Segments pane shows.
+fn abort_request(state: &State) -> Option<AdminRequest> {
+    let facts = state.shown().retention.as_ref();
+    let facts = facts.filter(|_| state.view.pane == PaneId::Segments)?;
+    let (_, log) = state.view.segments.open_log(facts)?;
+    Some(AdminRequest::AbortTransaction {
+        partition: log.facts.topic_partition.clone(),
+        start_offset: log.facts.open_transaction?.first_offset,
+    })
+}
+
+/// Returns the limits that the Segments pane previews, as topic configs.
+fn previewed_configs(state: &State) -> Option<Vec<(String, String)>> {
+    if state.view.pane != PaneId::Segments {
+        return None;
+    }
+    let (request, error) = state.view.segments.what_if.wish();
+    let ms = request.retention_ms.map(|ms| ("retention.ms".to_owned(), ms.to_string()));
+    let bytes = request.retention_bytes;
+    let bytes = bytes.map(|bytes| ("retention.bytes".to_owned(), bytes.to_string()));
+    let all: Vec<_> = ms.into_iter().chain(bytes).collect();
+    (error.is_none() && !all.is_empty()).then_some(all)
+}
+
+/// Returns the changes to the running cluster that are in effect, as rows of the undo list.
+pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
+    let changes = &state.world.in_force;
+    let row = |(index, change): (usize, &TemporaryChange)| {
+        let request = change.plan.restore_request();
+        let mut newer = changes.iter().skip(index + 1);
+        let why_not = if request.is_none() {
+            restoring(&change.plan).map(|command| format!("it belongs to a failover. Run {command}"))
+        } else if state.world.is_of_another_cluster(change) {
+            Some("it was made to another cluster".to_owned())
+        } else {
+            let is_covered = newer.any(|it| {
+                state.made_with(&change.plan).iter().any(|part| part.restore_request() == it.plan.restore_request())
+            });
+            is_covered.then(|| "restore the newer change first".to_owned())
+        };
+        BackupFacts {
+            plan: change.plan.hash(),
+            at: change.since,
+            who: String::new(),
+            partitions: Vec::new(),
+            bytes: 0,
+            why_not,
+        }
+    };
+    // A plan for several topics has one row.
+    changes.iter().enumerate().filter(|(_, it)| state.made_with(&it.plan).last() == Some(&it.plan)).map(row).collect()
+}
+
+/// Returns the change to the running cluster that a row of the undo list stands for, if any.
+pub(crate) fn change_of<'a>(state: &'a State, row: &BackupFacts) -> Option<&'a TemporaryChange> {
+    state.world.in_force.iter().find(|change| change.plan.hash() == row.plan)
+}
+
+/// Returns a refusal while another request to the cluster is in progress.
+pub(crate) fn busy(state: &State) -> Option<String> {
+    let work = state.world.live_work.as_ref()?;
+    Some(format!("Wait for the brokers to answer ({}).", work.what))
+}
+
+/// Checks whether the retention form asks for the values of a command. It works on this host's segments, and needs no broker.
+pub(crate) fn opens_retention_form(state: &State, line: &str) -> bool {
+    line.split_whitespace().next() == Some("retention")
+        && line.ends_with('=')
+        && matches!(state.view.pane, PaneId::Segments | PaneId::Volumes)
+}
+
+/// Returns why an action on the running cluster is not available now.
+pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
+    let world = &state.world;
+    if matches!(act, Operation::AskLive(line) if opens_retention_form(state, line)) {
+        return None;
+    }
+    if state.setup.subject == Subject::Recording && matches!(act, Operation::Live(_)) {
+        return Some("Preview only: a recorded broker cannot be changed.".to_owned());
+    }
+    if let Some(why) = busy(state) {
+        return Some(why);
+    }
+    if let Some((_, cause)) = &world.cluster.lost {
+        return Some(with_period(&format!("No broker answers: {cause}")));
+    }
+    match act {
+        Operation::Live(AdminRequest::Restore { topic }) => {
+            let known = world.in_force.iter().any(|kept| kept.topic() == Some(topic));
+            (!known).then(|| format!("krescue has no saved retention of {topic} to restore."))
+        }
+        Operation::Live(AdminRequest::Move { to: None, .. }) if subject(state).moves == Some(false) => {
+            Some("The replica is not being moved.".to_owned())
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn subject() -> LiveSubject {
+        LiveSubject {
+            topic: Some("orders".to_owned()),
+            partition: Some(TopicPartition::new("orders", 7)),
+            broker: Some(3),
+            moves: Some(false),
+        }
+    }
+
+    #[test]
+    fn a_command_defaults_to_the_selection() {
+        let set = |words: &[&str]| retention(words, subject()).map(|request| request.command_text());
+        let line = "retention orders --set retention.ms=3600000".to_owned();
+        assert_eq!(set(&["set", "retention.ms=1h"]), Ok(line));
+        let line = "retention clicks --reset retention.ms".to_owned();
+        assert_eq!(set(&["clicks", "reset", "retention.ms"]), Ok(line));
+        assert_eq!(set(&["restore"]), Ok("retention orders --restore".to_owned()));
+        for words in [&["set"][..], &["clicks"], &[], &["set", "retention.ms=soon"]] {
+            assert!(set(words).is_err(), "{words:?}");
+        }
+        let delete = |words: &[&str]| delete_records(words, subject()).map(|request| request.command_text());
+        let line = "delete-records orders-7 --free 1073741824".to_owned();
+        assert_eq!(delete(&["free", "1GiB"]), Ok(line));
+        let line = "delete-records a-b-1 --delete-before 12000".to_owned();
+        assert_eq!(delete(&["a-b-1", "to-offset", "12,000"]), Ok(line));
+        assert!(delete(&["to-offset", "-1"]).is_err());
+        let move_it = |words: &[&str]| move_replica(words, subject()).map(|request| request.command_text());
+        assert_eq!(move_it(&["to", "/d2"]), Ok("move orders-7 --to /d2 --broker 3".to_owned()));
+        assert_eq!(move_it(&["cancel"]), Ok("move orders-7 --cancel --broker 3".to_owned()));
+        assert!(retention(&["set", "a.ms=1"], LiveSubject::default()).is_err());
+    }
+}

@@ -1,0 +1,5 @@
+//! The operations that the dashboard offers, and why one is not available.
+
+pub(crate) mod admin;
+pub(crate) mod failover;
+pub(crate) mod rules;

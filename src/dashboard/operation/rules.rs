@@ -1,0 +1,252 @@
+//! Describes an operation, and decides whether it is available now.
+
+use super::{admin, failover};
+use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, PaneId, RISK_IN_PLAN, Target};
+use crate::dashboard::selection::selected_volume;
+use crate::dashboard::state::logs::row::{LogId, LogRow};
+use crate::dashboard::state::plan_request::Scope;
+use crate::dashboard::state::{State, Subject};
+use crate::plan::retention::WhatIfScope;
+use crate::plan::{AdminRequest, Class, OnLoss, Verdict};
+use crate::present::cleanup::request::{CleanupAsk, Copies, Shorten};
+use crate::present::confirm::class_word;
+use crate::present::facts::Presence;
+use crate::present::offline::compare::OPTIONS;
+use crate::present::offline::options::option_label;
+use crate::present::review::PlanReview;
+use crate::present::text::{self, with_period};
+
+/// Returns the retention limits that the Segments pane previews, with their scope.
+pub fn tried(state: &State, copies: Copies) -> Option<Shorten> {
+    if state.view.pane != PaneId::Segments {
+        return None;
+    }
+    let view = &state.view.segments;
+    let (limits, error) = view.what_if.wish();
+    let facts = state.shown().retention.as_ref()?;
+    let names = match view.scope(facts) {
+        WhatIfScope::Partition(partition) => vec![partition.to_string()],
+        WhatIfScope::Topic(topic) => [&[topic], view.more_topics()].concat(),
+        WhatIfScope::Host => Vec::new(),
+    };
+    (error.is_none() && !limits.is_empty()).then_some(Shorten { names, limits, copies })
+}
+
+/// Returns the repair options of a partition, each with the reason why it is not available.
+///
+/// The check compares them. Until it has, all are listed, and the plan shows whether one works.
+pub(crate) fn repair_choices(state: &State, row: &LogRow) -> Vec<(OnLoss, Option<String>)> {
+    let advice = state.shown().logs.advice().into_iter();
+    let mut compared = advice.flat_map(|it| &it.repairs);
+    if let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name) {
+        let options = repairs.options.iter().filter(|it| it.decision != OnLoss::Ask);
+        return options.map(|it| (it.decision, it.outcome.clone().err())).collect();
+    }
+    let Some(ask) = row.open_ask() else {
+        let is_refused = matches!(row.verdict, Some(Verdict::Refused { .. }));
+        return Vec::from_iter(is_refused.then_some((OnLoss::SetAside, None)));
+    };
+    let why_not = |option| ask.no_set_aside.as_deref().filter(|_| option == OnLoss::SetAside);
+    OPTIONS.map(|it| (it, why_not(it).map(text::sentence))).to_vec()
+}
+
+pub(crate) fn item(state: &State, letter: char, act: Operation) -> MenuItem {
+    MenuItem { letter, text: describe(state, &act), class: risk(state, &act), refused: refusal(state, &act), act }
+}
+
+fn describe(state: &State, act: &Operation) -> String {
+    let world = &state.world;
+    let name = |id: &LogId| world.logs.row(*id).map_or("", |row| &row.dir_name);
+    let object = |target: &Target| match target {
+        Target::All => "all log dirs".to_owned(),
+        Target::Dir(dir) => {
+            let dir = world.logs.dirs.get(*dir);
+            dir.map_or_else(String::new, |dir| dir.label.clone())
+        }
+        Target::Marked => {
+            let marked = state.view.table.marks.len() as u64;
+            text::plural(marked, "marked partition", "marked partitions")
+        }
+        Target::Log(id) => name(id).to_owned(),
+    };
+    match act {
+        Operation::Scan => "Scan what Kafka checks at startup".to_owned(),
+        Operation::Verify(target) => format!("Verify every segment of {}", object(target)),
+        Operation::Preflight => "Check for startup problems".to_owned(),
+        Operation::Mend => "Fix startup problems".to_owned(),
+        Operation::RepairMetadata => "Repair the metadata log".to_owned(),
+        Operation::Recover(target) => format!("Recover {}", object(target)),
+        Operation::Decide(id, option) => format!("{}: {}", name(id), option_label(*option)),
+        Operation::Leave(id) => format!("{}: {}", name(id), option_label(OnLoss::Ask)),
+        Operation::AskTruncate(id) | Operation::Truncate(id, _) => format!("Truncate {}", name(id)),
+        Operation::Balance => "Even out the log dirs".to_owned(),
+        Operation::AskFree => "Free disk space".to_owned(),
+        Operation::CleanUp(ask) => describe_cleanup(state, ask),
+        Operation::ListKept | Operation::Undo(_) => "Undo an applied plan".to_owned(),
+        Operation::Live(AdminRequest::Cordon { broker, dir, on, .. }) => {
+            let verb = if *on { "Cordon" } else { "Uncordon" };
+            format!("{verb} {dir} on broker {broker}")
+        }
+        Operation::Live(request) => request.command_text(),
+        Operation::Failover(request) => request.label(),
+        Operation::AskLive(line) => line.clone(),
+        Operation::ShowPlan => "Show the newest plan".to_owned(),
+        Operation::Stop => match world.running() {
+            Some(work) if work.is_apply() => "Stop the job after this step".to_owned(),
+            Some(_) => "Stop the scan".to_owned(),
+            None => "Stop a scan or a job".to_owned(),
+        },
+        Operation::Arm => "Enable changes".to_owned(),
+        Operation::Disarm => "Return to read-only".to_owned(),
+        Operation::ReadOnly => "Stay read-only until krescue ends".to_owned(),
+    }
+}
+
+fn describe_cleanup(state: &State, ask: &CleanupAsk) -> String {
+    let what = match ask {
+        CleanupAsk::Shorten(of) if of.names.is_empty() => {
+            return format!("Delete from all topics by {}", of.limits);
+        }
+        CleanupAsk::Shorten(of) => {
+            return format!("Delete from {} by {}", of.names.join(", "), of.limits);
+        }
+        CleanupAsk::Leftovers => "stale files",
+        CleanupAsk::Strays => "stray partitions",
+        CleanupAsk::PastRetention(_) => "expired segments",
+        CleanupAsk::Free(_) | CleanupAsk::Marked(_) => "the marked items",
+    };
+    let logs = &state.world.logs;
+    let dir = selected_volume(state).and_then(|path| logs.dirs.get(logs.dir_at(&path)?));
+    let place = dir.map_or_else(String::new, |dir| format!(" on {}", dir.label));
+    format!("Delete {what}{place}")
+}
+
+fn risk(state: &State, act: &Operation) -> &'static str {
+    match act {
+        Operation::Scan | Operation::Verify(_) | Operation::Preflight | Operation::Leave(_) => CHANGES_NOTHING,
+        Operation::AskTruncate(_)
+        | Operation::Truncate(..)
+        | Operation::CleanUp(CleanupAsk::Strays | CleanupAsk::Shorten(_)) => class_word(Some(Class::C)),
+        Operation::CleanUp(CleanupAsk::Leftovers) => class_word(Some(Class::A)),
+        Operation::CleanUp(CleanupAsk::PastRetention(_)) => class_word(Some(Class::B)),
+        Operation::AskFree
+        | Operation::Recover(_)
+        | Operation::Decide(..)
+        | Operation::Balance
+        | Operation::CleanUp(_)
+        | Operation::Failover(_)
+        | Operation::Mend
+        | Operation::ListKept => RISK_IN_PLAN,
+        Operation::ShowPlan => {
+            let plan = state.world.plan.as_ref();
+            plan.map_or("", |it| {
+                PlanReview::of_offline(&it.plan, &it.hash, &state.view.dialogs.facts_of(it).loss).risk().label
+            })
+        }
+        _ => "",
+    }
+}
+
+/// Returns why `act` is not available now.
+pub fn refusal(state: &State, act: &Operation) -> Option<String> {
+    let world = &state.world;
+    let offline = || busy(state).or_else(|| broker_refusal(world.presence()?));
+    match act {
+        Operation::Scan
+        | Operation::Verify(_)
+        | Operation::Preflight
+        | Operation::ListKept
+        | Operation::AskFree
+        | Operation::Balance
+        | Operation::CleanUp(_) => busy(state),
+        Operation::Recover(Target::Log(id)) => offline().or_else(|| cannot_recover(world.logs.row(*id)?)),
+        Operation::Decide(id, option) => offline().or_else(|| {
+            let mut choices = repair_choices(state, world.logs.row(*id)?).into_iter();
+            choices.find(|(it, _)| it == option)?.1
+        }),
+        Operation::Mend
+        | Operation::RepairMetadata
+        | Operation::Recover(_)
+        | Operation::AskTruncate(_)
+        | Operation::Truncate(..)
+        | Operation::Undo(_) => offline(),
+        Operation::AskLive(line) => match line.split_whitespace().next().unwrap_or_default() {
+            "mouse" => None,
+            "salvage" | "evacuate" => offline(),
+            "records" | "export" | "audit" | "jobs" | "quarantine" | "preflight" | "explain" | "groups"
+            | "transactions" => {
+                (state.setup.subject == Subject::Recording).then(|| "A recording does not hold this.".to_owned())
+            }
+            _ => admin::refusal(state, act),
+        },
+        Operation::Live(_) => admin::refusal(state, act),
+        Operation::Failover(request) => failover::refusal(state, request),
+        Operation::ShowPlan => {
+            let text = "There is no plan yet. Press R, T, W or F to make one.";
+            world.plan.is_none().then(|| text.to_owned())
+        }
+        Operation::Stop => match world.running() {
+            None => Some("No scan or job is running.".to_owned()),
+            Some(work) => work.stopping.then(|| "It is already stopping.".to_owned()),
+        },
+        Operation::Arm | Operation::ReadOnly => state.session.refusal(),
+        Operation::Leave(_) | Operation::Disarm => None,
+    }
+}
+
+/// Returns why the log dirs cannot be read for a plan now.
+fn busy(state: &State) -> Option<String> {
+    let text = match state.world.busy() {
+        _ if state.world.broker.is_none() => "No broker is open.",
+        _ if state.world.logs.is_at_gate() => "A plan is about to be applied. Wait for it.",
+        Some(work) if work.is_apply() => "A plan is being applied. Wait for it, or type :stop to stop it.",
+        Some(_) => "A scan is running. Wait for it, or type :stop to stop it.",
+        None => return None,
+    };
+    Some(text.to_owned())
+}
+
+/// Returns why the broker's files cannot be changed.
+fn broker_refusal(presence: &Presence) -> Option<String> {
+    let cause = match presence {
+        Presence::Down => return None,
+        Presence::Running { pid: Some(pid) } => format!("The broker is running (pid {pid})."),
+        Presence::Running { pid: None } => "The broker is running.".to_owned(),
+        Presence::Unknown { why } => with_period(&format!("It is unknown whether the broker is running: {why}")),
+    };
+    Some(format!("{cause} krescue changes its files only while it is stopped."))
+}
+
+/// Returns why no cleanup can be planned now. A cleanup can be planned while the broker is running.
+pub fn cleanup_refusal(state: &State) -> Option<String> {
+    refusal(state, &Operation::AskFree)
+}
+
+fn cannot_recover(row: &LogRow) -> Option<String> {
+    let name = &row.dir_name;
+    let text = match row.verdict.as_ref()? {
+        Verdict::Refused { cause } => format!("Kafka cannot load {name}: {cause}"),
+        Verdict::Unreadable { cause } => format!("{name} cannot be read: {cause}"),
+        Verdict::Skipped { why } => format!("{name} is skipped: {why}"),
+        Verdict::Ask(_) => {
+            format!("{name} needs a decision, because Kafka would delete valid records. Press R to compare the repairs")
+        }
+        _ => return None,
+    };
+    Some(with_period(&text))
+}
+
+/// Returns the partitions of `target`.
+pub fn scope(state: &State, target: &Target) -> Scope {
+    let logs = &state.world.logs;
+    let name = |row: &LogRow| Some((logs.dir_of(row)?.path.clone(), row.dir_name.clone()));
+    let named = |wanted: &dyn Fn(&LogRow) -> bool| {
+        Scope::Logs(logs.rows().filter(|row| wanted(row)).filter_map(name).collect())
+    };
+    match target {
+        Target::All => Scope::All,
+        Target::Dir(dir) => named(&|row| row.dir == *dir),
+        Target::Marked => named(&|row| state.view.table.marks.contains(&row.id)),
+        Target::Log(id) => named(&|row| row.id == *id),
+    }
+}

@@ -1,0 +1,4 @@
+//! Pane 7: the events.
+
+#[cfg(feature = "tui")]
+pub(crate) mod view;

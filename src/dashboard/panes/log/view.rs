@@ -1,0 +1,243 @@
+//! Pane 7: the events of krescue and its jobs, drawn by tui-logger.
+
+use std::cell::Cell;
+
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use jiff::tz::TimeZone;
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::text::{Line, Span};
+use ratatui::widgets::Widget;
+use tui_logger::{
+    ExtLogRecord, LevelFilter, LogFormatter, TuiLoggerTargetWidget, TuiLoggerWidget, TuiWidgetEvent, TuiWidgetState,
+};
+
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::kit::view::canvas::{cut, width};
+use crate::dashboard::kit::view::{KeyHint, PaneFrame, Prose, Theme, cells};
+use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::pane::Pane;
+use crate::dashboard::state::State;
+use crate::dashboard::state::event_clock::EventClock;
+use crate::present::text;
+use crate::terms::Timestamp;
+
+/// The keys for the help. The pane passes them on to tui-logger, so they have no action.
+static KEYS: [Binding; 4] = [
+    key("v", "Show or hide the sources and their levels"),
+    key("↑ ↓", "Scroll, or select a source"),
+    key("- +", "Show fewer or more levels of the selected source"),
+    key("PgUp PgDn End", "Scroll back, forward, or to the end"),
+];
+
+const fn key(shown: &'static str, words: &'static str) -> Binding {
+    Binding { keys: &[], shown, words, does: KeyEffect::Act(Action::Nothing) }
+}
+
+/// The log pane.
+pub struct LogPane {
+    widget: TuiWidgetState,
+    /// Whether lines begin with their time.
+    times: bool,
+    position: Cell<Position>,
+}
+
+/// What the keys of the pane have changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Position {
+    targets: Targets,
+    place: LogPlace,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Targets {
+    Shown,
+    Hidden,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LogPlace {
+    End,
+    /// The log is scrolled back, so Esc returns to its end.
+    Back,
+}
+
+impl std::fmt::Debug for LogPane {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("LogPane").finish_non_exhaustive()
+    }
+}
+
+impl LogPane {
+    /// Returns a pane at the log's end; `times` decides whether lines begin with their time.
+    pub fn new(times: bool) -> Self {
+        Self {
+            widget: TuiWidgetState::new().set_default_display_level(LevelFilter::Info),
+            times,
+            position: Cell::new(Position { targets: Targets::Hidden, place: LogPlace::End }),
+        }
+    }
+
+    /// Draws the newest events, one line each. The pane shows them in full, and the audit too.
+    pub(crate) fn tail(times: bool, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let format = EventFormat::new(times, Length::OneLine, state, theme);
+        let levels = TuiWidgetState::new()
+            .set_default_display_level(LevelFilter::Info)
+            .set_level_for_target("audit", LevelFilter::Warn);
+        render_clipped(format.widget().state(&levels), area, buf);
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Length {
+    OneLine,
+    Whole,
+}
+
+/// Formats an event as its time, its level and its text.
+struct EventFormat {
+    clock: Option<(EventClock, TimeZone)>,
+    length: Length,
+    theme: Theme,
+}
+
+impl EventFormat {
+    fn new(times: bool, length: Length, state: &State, theme: &Theme) -> Self {
+        Self {
+            clock: times.then(|| (state.view.event_clock.clone(), state.setup.zone.clone())),
+            length,
+            theme: theme.clone(),
+        }
+    }
+
+    fn widget(self) -> TuiLoggerWidget<'static> {
+        TuiLoggerWidget::default().formatter(Box::new(self))
+    }
+}
+
+impl LogFormatter for EventFormat {
+    fn min_width(&self) -> u16 {
+        1
+    }
+
+    fn format(&self, width: usize, event: &ExtLogRecord) -> Vec<Line<'_>> {
+        let theme = &self.theme;
+        let style = match event.level.to_level_filter() {
+            LevelFilter::Error => theme.danger,
+            LevelFilter::Warn => theme.warn,
+            LevelFilter::Info => theme.good,
+            _ => theme.dim,
+        };
+        let mut prefix = Vec::new();
+        if let Some((clock, zone)) = &self.clock {
+            let at = clock.shown_at(Timestamp(event.timestamp.timestamp().as_millisecond()));
+            prefix.push(Span::styled(format!("{}  ", text::clock(at, zone)), theme.dim));
+        }
+        prefix.push(Span::styled(format!("{:<5}  ", event.level), style));
+        let message = event.msg().trim();
+        let message = match self.length {
+            Length::Whole => message.to_owned(),
+            Length::OneLine => {
+                let indent: usize = prefix.iter().map(Span::width).sum();
+                first_sentences(message, cells(width.saturating_sub(indent)))
+            }
+        };
+        let mut text = Prose::default();
+        text.hanging(prefix, vec![Span::styled(message, theme.text)]);
+        text.lines(cells(width))
+    }
+}
+
+/// Returns as many whole sentences of `message` as fit into `room` columns, else its beginning.
+fn first_sentences(message: &str, room: u16) -> String {
+    let ends = message.match_indices(". ").map(|(at, _)| at + 1);
+    let candidates = ends.chain([message.len()]).map(|end| message.split_at(end).0);
+    let fitting = candidates.take_while(|text| width(text) <= room).last();
+    fitting.map_or_else(|| cut(message, room), str::to_owned)
+}
+
+/// Draws a widget of tui-logger, which writes long names past the end of its area.
+fn render_clipped(widget: impl Widget, area: Rect, buf: &mut Buffer) {
+    let area = area.intersection(buf.area);
+    if !area.is_empty() {
+        let mut clipped = Buffer::empty(area);
+        widget.render(area, &mut clipped);
+        for cell in area.positions() {
+            if let (Some(to), Some(from)) = (buf.cell_mut(cell), clipped.cell(cell)) {
+                to.clone_from(from);
+            }
+        }
+    }
+}
+
+impl Pane for LogPane {
+    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let sources_width = match self.position.get().targets {
+            Targets::Shown if area.width >= 60 => 24,
+            _ => 0,
+        };
+        let widths = [Constraint::Fill(1), Constraint::Length(sources_width)];
+        let [events, sources] = Layout::horizontal(widths).areas(area);
+        let events = PaneFrame::of(PaneId::Log).border(theme.key).render(theme, events, buf);
+        let format = EventFormat::new(self.times, Length::Whole, state, theme);
+        render_clipped(format.widget().state(&self.widget), events, buf);
+        let sources = PaneFrame::titled("Levels by source").render(theme, sources, buf);
+        let levels = TuiLoggerTargetWidget::default()
+            .highlight_style(theme.selected)
+            .style(theme.text)
+            .style_show(theme.text)
+            .style_hide(theme.dim)
+            .style_off(theme.dim);
+        render_clipped(levels.state(&self.widget), sources, buf);
+    }
+
+    fn on_key(&self, _state: &State, key: KeyEvent) -> Option<Action> {
+        if key.modifiers.contains(KeyModifiers::CONTROL) {
+            return None;
+        }
+        let mut position = self.position.get();
+        let has_sources = position.targets == Targets::Shown;
+        let event = match key.code {
+            KeyCode::Char('v') => {
+                position.targets = match position.targets {
+                    Targets::Shown => Targets::Hidden,
+                    Targets::Hidden => Targets::Shown,
+                };
+                self.position.set(position);
+                return Some(Action::Nothing);
+            }
+            KeyCode::Char('+') if has_sources => TuiWidgetEvent::RightKey,
+            KeyCode::Char('-') if has_sources => TuiWidgetEvent::LeftKey,
+            KeyCode::Up | KeyCode::Char('k') if has_sources => TuiWidgetEvent::UpKey,
+            KeyCode::Down | KeyCode::Char('j') if has_sources => TuiWidgetEvent::DownKey,
+            KeyCode::PageUp | KeyCode::Up | KeyCode::Char('k') => {
+                position.place = LogPlace::Back;
+                TuiWidgetEvent::PrevPageKey
+            }
+            KeyCode::PageDown | KeyCode::Down | KeyCode::Char('j') => TuiWidgetEvent::NextPageKey,
+            KeyCode::Esc | KeyCode::End | KeyCode::Char('G') if position.place == LogPlace::Back => {
+                position.place = LogPlace::End;
+                TuiWidgetEvent::EscapeKey
+            }
+            _ => return None,
+        };
+        self.position.set(position);
+        self.widget.transition(event);
+        Some(Action::Nothing)
+    }
+
+    fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
+        KEYS.iter().collect()
+    }
+
+    fn key_hints(&self, _state: &State) -> Vec<KeyHint> {
+        let mut hints = match self.position.get().targets {
+            Targets::Hidden => vec![KeyHint::new("PgUp PgDn", "Scroll"), KeyHint::new("v", "Levels")],
+            Targets::Shown => {
+                vec![KeyHint::new("↑↓", "Source"), KeyHint::new("- +", "Levels"), KeyHint::new("v", "Hide sources")]
+            }
+        };
+        hints.push(KeyHint::new("Esc", "Back"));
+        hints
+    }
+}

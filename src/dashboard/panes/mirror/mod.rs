@@ -1,0 +1,8 @@
+//! Pane 6: the flows of MirrorMaker 2.
+
+pub(crate) mod columns;
+pub(crate) mod state;
+mod text;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

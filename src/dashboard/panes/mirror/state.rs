@@ -1,0 +1,435 @@
+//! The view of the Mirror pane: its page, the order of its rows and its cursor.
+
+use std::cmp::Ordering;
+
+use super::columns::{MirrorColumn, MirrorPage};
+use super::text::title;
+use crate::dashboard::kit::{Direction, Filter, cursor, sort_beside};
+use crate::mirror::{FlowName, FlowState};
+use crate::present::mirror::{FlowFigures, MirrorFlow, MirrorRead, MirrorState};
+use crate::terms::Order;
+
+/// The identity of a row.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum MirrorRow {
+    /// A flow.
+    Flow(FlowName),
+    /// A finding: its rule, its flow and its place.
+    Lint(&'static str, Option<FlowName>, Option<String>),
+    /// A partition of the source.
+    Partition(String, i32),
+    /// A group, and the topic and partition of the source that it reads.
+    Group(String, String, i32),
+}
+
+/// The order of a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MirrorSort {
+    /// The column that decides the order.
+    pub column: MirrorColumn,
+    /// The direction of the order.
+    pub direction: Direction,
+}
+
+/// A row by its indexes in the [`MirrorState`]. Where there are two, the first is that of the flow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Item {
+    Flow(usize),
+    Partition(usize, usize),
+    Group(usize, usize),
+    Lint(usize),
+}
+
+/// One of the tables, in the order in which the cursor passes through them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Section {
+    Flows,
+    Partitions,
+    Groups,
+    Findings,
+}
+
+impl Item {
+    pub(crate) fn section(self) -> Section {
+        match self {
+            Self::Flow(_) => Section::Flows,
+            Self::Partition(..) => Section::Partitions,
+            Self::Group(..) => Section::Groups,
+            Self::Lint(_) => Section::Findings,
+        }
+    }
+
+    pub(crate) fn flow(self, world: &MirrorState) -> Option<&MirrorFlow> {
+        match self {
+            Self::Flow(of) | Self::Partition(of, _) | Self::Group(of, _) => world.flows.get(of),
+            Self::Lint(index) => world.flow(world.lints.get(index)?.flow.as_ref()?),
+        }
+    }
+
+    fn row(self, world: &MirrorState) -> Option<MirrorRow> {
+        Some(match self {
+            Self::Flow(_) => MirrorRow::Flow(self.flow(world)?.name.clone()),
+            Self::Partition(_, index) => {
+                let lag = self.flow(world)?.status.partitions.get(index)?;
+                MirrorRow::Partition(lag.topic.clone(), lag.partition)
+            }
+            Self::Group(_, index) => {
+                let it = self.flow(world)?.positions.get(index)?;
+                MirrorRow::Group(it.group.clone(), it.topic.clone(), it.partition)
+            }
+            Self::Lint(index) => {
+                let lint = world.lints.get(index)?;
+                MirrorRow::Lint(lint.code, lint.flow.clone(), lint.place.clone())
+            }
+        })
+    }
+
+    /// Returns the names that a filter is matched against.
+    fn names(self, world: &MirrorState) -> Vec<String> {
+        let position = match self {
+            Self::Group(_, index) => self.flow(world).and_then(|it| it.positions.get(index)),
+            _ => None,
+        };
+        match (self.row(world), position) {
+            (_, Some(it)) => vec![it.group.clone(), format!("{}-{}", it.remote_topic, it.partition)],
+            (Some(MirrorRow::Flow(name)), _) => vec![name.to_string()],
+            (Some(MirrorRow::Partition(topic, number)), _) => vec![format!("{topic}-{number}")],
+            (Some(MirrorRow::Lint(code, flow, place)), _) => {
+                let lint = match self {
+                    Self::Lint(index) => world.lints.get(index),
+                    _ => None,
+                };
+                let (title, flow) = (lint.map(title), flow.map(|it| it.to_string()));
+                let names = [Some(code.to_owned()), title, flow, place];
+                names.into_iter().flatten().collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
+impl Section {
+    /// Returns the columns that the table can be sorted by.
+    pub(crate) fn columns(self) -> &'static [MirrorColumn] {
+        match self {
+            Self::Flows | Self::Findings => &MirrorColumn::FLOWS,
+            Self::Partitions => &MirrorColumn::PARTITIONS,
+            Self::Groups => &MirrorColumn::GROUPS_WITH_LOSS,
+        }
+    }
+
+    fn sort_slot(self) -> usize {
+        match self {
+            Self::Flows | Self::Findings => 0,
+            Self::Partitions => 1,
+            Self::Groups => 2,
+        }
+    }
+}
+
+impl MirrorPage {
+    fn section(&self) -> Section {
+        match self {
+            Self::Flows => Section::Flows,
+            Self::Partitions(_) => Section::Partitions,
+            Self::Groups(..) => Section::Groups,
+        }
+    }
+
+    /// Returns the columns of the page's first table, from left to right.
+    pub fn columns(&self) -> &'static [MirrorColumn] {
+        self.section().columns()
+    }
+
+    /// Returns the flow that is open.
+    pub(crate) fn flow(&self) -> Option<&FlowName> {
+        match self {
+            Self::Flows => None,
+            Self::Partitions(name) | Self::Groups(name, _) => Some(name),
+        }
+    }
+
+    /// Returns the rows of the page before the filter, each with its index for [`MirrorView::order`].
+    fn items(&self, world: &MirrorState) -> Vec<(Item, usize)> {
+        let flows = world.flows.iter().enumerate();
+        let open = flows.clone().find(|(_, it)| Some(&it.name) == self.flow());
+        match (self, open) {
+            (Self::Flows, _) => {
+                let active = flows.filter(|(_, flow)| flow.state == FlowState::Active);
+                let groups =
+                    active.flat_map(|(of, flow)| (0..flow.positions.len()).map(move |index| Item::Group(of, index)));
+                let lints = (0..world.lints.len()).map(Item::Lint);
+                let all = (0..world.flows.len()).map(Item::Flow).chain(lints).chain(groups);
+                all.zip(0..).collect()
+            }
+            (Self::Partitions(_), Some((of, flow))) => {
+                let indexes = 0..flow.status.partitions.len();
+                indexes.map(|it| (Item::Partition(of, it), it)).collect()
+            }
+            (Self::Groups(_, topic), Some((of, flow))) => {
+                let all = flow.positions.iter().enumerate();
+                let shown = all.filter(|(_, it)| topic.as_ref().is_none_or(|name| it.topic == *name));
+                shown.map(|(it, _)| (Item::Group(of, it), it)).collect()
+            }
+            (_, None) => Vec::new(),
+        }
+    }
+}
+
+/// The view of the Mirror pane.
+#[derive(Debug, Clone, PartialEq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
+pub struct MirrorView {
+    /// The page.
+    pub page: MirrorPage,
+    /// The filter on the names in a row.
+    pub filter: Filter,
+    /// Whether the facts are being read.
+    pub reading: bool,
+    /// The flow whose offset files were written last.
+    pub(crate) exported: Option<FlowName>,
+    /// The orders that the user chose for flows, partitions and groups.
+    sorts: [Option<MirrorSort>; 3],
+    selected: Option<MirrorRow>,
+    /// The flow of the selected row. Two flows may have a group and a partition of the same names.
+    selected_flow: Option<FlowName>,
+    /// The shown rows, table by table.
+    items: Vec<Item>,
+    order: Vec<usize>,
+    /// The cursor's place in `items`.
+    place: usize,
+    figures: Vec<FlowFigures>,
+    lint_counts: (usize, usize),
+    is_fresh: bool,
+}
+
+impl MirrorView {
+    /// Marks the order as stale. The next [`MirrorView::refresh`] rebuilds it.
+    pub fn touch(&mut self) {
+        self.is_fresh = false;
+    }
+
+    /// Returns the indexes of the shown rows, in order. On the first page they count through flows, findings and groups.
+    pub fn order(&self) -> &[usize] {
+        &self.order
+    }
+
+    /// Returns the cursor's place in the order, or `None` if there is no row.
+    pub fn cursor(&self) -> Option<usize> {
+        (!self.order.is_empty()).then_some(self.place)
+    }
+
+    /// Returns the row under the cursor.
+    pub fn selected(&self) -> Option<&MirrorRow> {
+        self.selected.as_ref()
+    }
+
+    pub(crate) fn selected_item(&self) -> Option<Item> {
+        self.items.get(self.place).copied()
+    }
+
+    /// Returns the sums of each flow.
+    pub(crate) fn figures(&self) -> &[FlowFigures] {
+        &self.figures
+    }
+
+    /// Returns the numbers of errors and of warnings.
+    pub(crate) fn lint_counts(&self) -> (usize, usize) {
+        self.lint_counts
+    }
+
+    /// Returns the rows of one table, and the cursor's place if it is in that table.
+    pub(crate) fn rows(&self, section: Section) -> (&[Item], Option<usize>) {
+        let start = self.items.partition_point(|it| it.section() < section);
+        let end = self.items.partition_point(|it| it.section() <= section);
+        let cursor = (start..end).contains(&self.place).then(|| self.place - start);
+        (self.items.get(start..end).unwrap_or_default(), cursor)
+    }
+
+    /// Returns the table that has the cursor.
+    pub(crate) fn section(&self) -> Section {
+        let selected = self.selected_item().filter(|_| self.page == MirrorPage::Flows);
+        selected.map_or_else(|| self.page.section(), Item::section)
+    }
+
+    /// Returns the order of the table that has the cursor.
+    pub fn sort(&self) -> MirrorSort {
+        self.sort_of(self.section())
+    }
+
+    /// Returns the order of a table. By default, the partitions and groups that lose the most come first.
+    pub(crate) fn sort_of(&self, section: Section) -> MirrorSort {
+        let chosen = self.sorts.get(section.sort_slot()).copied().flatten();
+        chosen.unwrap_or(MirrorSort {
+            column: match section {
+                Section::Flows | Section::Findings => MirrorColumn::Flow,
+                Section::Partitions | Section::Groups => MirrorColumn::Behind,
+            },
+            direction: Direction::Natural,
+        })
+    }
+
+    /// Sorts the table that has the column. A column that the page lacks changes nothing.
+    pub fn sort_by(&mut self, sort: MirrorSort) {
+        let groups = (self.page == MirrorPage::Flows).then_some(Section::Groups);
+        let mut sections = [self.section(), self.page.section()].into_iter().chain(groups);
+        if let Some(section) = sections.find(|it| it.columns().contains(&sort.column))
+            && let Some(chosen) = self.sorts.get_mut(section.sort_slot())
+        {
+            *chosen = Some(sort);
+            self.touch();
+        }
+    }
+
+    /// Sorts by the column `step` places to the right, and wraps around.
+    pub fn sort_beside(&mut self, step: isize) {
+        let (column, direction) = sort_beside(self.section().columns(), self.sort().column, step);
+        self.sort_by(MirrorSort { column, direction });
+    }
+
+    /// Reverses the order.
+    pub fn turn(&mut self) {
+        let sort = self.sort();
+        let direction = sort.direction.turned();
+        self.sort_by(MirrorSort { direction, ..sort });
+    }
+
+    /// Rebuilds the figures and the order if they are stale. The cursor stays on its row while that is shown.
+    pub fn refresh(&mut self, read: Option<&MirrorRead>) {
+        if std::mem::replace(&mut self.is_fresh, true) {
+            return;
+        }
+        let Some(Ok(world)) = read else {
+            self.order.clear();
+            self.items.clear();
+            return;
+        };
+        self.figures = world.flows.iter().map(FlowFigures::new).collect();
+        self.lint_counts = world.lint_counts();
+        let mut shown = self.page.items(world);
+        if self.filter.is_active() {
+            let filter = &self.filter;
+            shown.retain(|(it, _)| filter.lets_pass(it.names(world).iter().map(String::as_str)));
+        }
+        shown.order_by(|(a, _), (b, _)| self.compare(world, *a, *b).then(a.cmp(b)));
+        (self.items, self.order) = shown.into_iter().unzip();
+        let is_selected = |it: &Item| {
+            it.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref() && it.row(world) == self.selected
+        };
+        let found = self.selected.as_ref().and_then(|_| self.items.iter().position(is_selected));
+        self.select(world, found.unwrap_or(0));
+    }
+
+    /// Compares two rows of one table. Findings keep their order, which is worst first.
+    fn compare(&self, world: &MirrorState, a: Item, b: Item) -> Ordering {
+        let MirrorSort { column, direction } = self.sort_of(a.section());
+        let loss = |of: usize, index: usize| Some(self.figures.get(of)?.groups.get(index)?.rank());
+        let order = || {
+            let (flow_a, flow_b) = (a.flow(world)?, b.flow(world)?);
+            Some(match (a, b) {
+                (Item::Flow(_), Item::Flow(_)) => column.compare_flows(flow_a, flow_b),
+                (Item::Partition(_, i), Item::Partition(_, j)) => {
+                    let lags = &flow_a.status.partitions;
+                    column.compare_partitions(lags.get(i)?, lags.get(j)?)
+                }
+                (Item::Group(of_a, i), Item::Group(of_b, j)) if column == MirrorColumn::Behind => {
+                    let (a, b) = (flow_a.positions.get(i)?, flow_b.positions.get(j)?);
+                    let by_name = || MirrorColumn::Group.compare_groups(a, b);
+                    loss(of_b, j).cmp(&loss(of_a, i)).then_with(by_name)
+                }
+                (Item::Group(_, i), Item::Group(_, j)) => {
+                    column.compare_groups(flow_a.positions.get(i)?, flow_b.positions.get(j)?)
+                }
+                _ => return None,
+            })
+        };
+        direction.apply(order().unwrap_or(Ordering::Equal))
+    }
+
+    fn select(&mut self, world: &MirrorState, place: usize) {
+        self.place = place;
+        let item = self.selected_item();
+        self.selected = item.and_then(|it| it.row(world));
+        self.selected_flow = item.and_then(|it| Some(it.flow(world)?.name.clone()));
+    }
+
+    /// Moves the cursor by `rows`, and stops at both ends.
+    pub fn move_by(&mut self, world: &MirrorState, rows: isize) {
+        self.select(world, cursor::moved(self.place, rows, self.items.len()));
+    }
+
+    /// Moves the cursor to the first finding, or from the findings back to the top.
+    pub(crate) fn toggle_findings(&mut self, world: &MirrorState) {
+        let first = self.items.partition_point(|it| it.section() < Section::Findings);
+        let has_target = self.place < first && first < self.items.len();
+        self.select(world, if has_target { first } else { 0 });
+    }
+
+    /// Opens the row under the cursor: the partitions of its flow, or the groups that read its topic.
+    pub fn enter(&mut self) {
+        let Some(name) = self.selected_flow.clone() else {
+            return;
+        };
+        match (&self.page, self.selected.clone()) {
+            (MirrorPage::Flows, Some(MirrorRow::Group(_, topic, number))) => {
+                self.open(MirrorPage::Partitions(name), Some(MirrorRow::Partition(topic, number)));
+            }
+            (MirrorPage::Flows, _) => self.open(MirrorPage::Partitions(name), None),
+            (MirrorPage::Partitions(_), Some(MirrorRow::Partition(topic, _))) => {
+                self.open(MirrorPage::Groups(name, Some(topic)), None);
+            }
+            _ => {}
+        }
+    }
+
+    /// Clears the filter, or else leaves the page. Returns `false` if there is nothing to go back from.
+    pub fn back(&mut self) -> bool {
+        if self.filter.clear() {
+            self.touch();
+            return true;
+        }
+        match (self.page.clone(), self.selected.clone()) {
+            (MirrorPage::Flows, _) => return false,
+            (MirrorPage::Partitions(name) | MirrorPage::Groups(name, None), _) => {
+                self.open(MirrorPage::Flows, Some(MirrorRow::Flow(name)));
+            }
+            (MirrorPage::Groups(name, _), Some(MirrorRow::Group(_, topic, number))) => {
+                self.open(MirrorPage::Partitions(name), Some(MirrorRow::Partition(topic, number)));
+            }
+            (MirrorPage::Groups(name, _), _) => self.open(MirrorPage::Partitions(name), None),
+        }
+        true
+    }
+
+    /// Shows where all groups of the [active flow](Self::active_flow) resume.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if there is no such flow.
+    pub fn failover(&mut self, world: &MirrorState) -> Result<(), String> {
+        let name = self.active_flow(world)?;
+        self.open(MirrorPage::Groups(name, None), None);
+        Ok(())
+    }
+
+    /// Returns the flow that is open or selected, or else the first one that copies records.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if that flow copies no records, or if none does.
+    pub fn active_flow(&self, world: &MirrorState) -> Result<FlowName, String> {
+        let chosen = self.page.flow().or(self.selected_flow.as_ref());
+        let mut active = world.flows.iter().filter(|it| it.state == FlowState::Active);
+        match (active.find(|it| chosen.is_none_or(|name| it.name == *name)), chosen) {
+            (Some(flow), _) => Ok(flow.name.clone()),
+            (None, Some(name)) => Err(format!("{name} copies no records, so it has no failover")),
+            (None, None) => Err("no flow copies records, so there is no failover".to_owned()),
+        }
+    }
+
+    fn open(&mut self, page: MirrorPage, selected: Option<MirrorRow>) {
+        self.selected_flow = page.flow().or(self.page.flow()).cloned();
+        (self.page, self.selected, self.place) = (page, selected, 0);
+        self.touch();
+    }
+}

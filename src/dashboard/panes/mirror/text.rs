@@ -1,0 +1,277 @@
+//! The labels and sentences of the Mirror pane.
+
+use super::columns::MirrorPage;
+use super::state::{Item, MirrorView};
+use crate::dashboard::panes::replicas::text::{Note, Tone};
+use crate::dashboard::state::State;
+use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
+use crate::present::explain;
+use crate::present::mirror::summary::version_text;
+use crate::present::mirror::text::{partition, position};
+use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
+use crate::present::text::{age, count, offset, plural, recent_age, sentence};
+use crate::terms::command_line::Word;
+use crate::terms::{CommandLine, Offset, Placeholder};
+
+pub(crate) const UNKNOWN: &str = "unknown";
+
+pub(crate) fn offset_label(known: Option<Offset>) -> String {
+    known.map_or_else(|| UNKNOWN.to_owned(), offset)
+}
+
+pub(crate) fn loss_label(loss: Loss) -> Note {
+    match loss {
+        Loss::Exactly(0) => Tone::Good.note("0"),
+        Loss::Exactly(records) => Tone::Danger.note(count(records)),
+        Loss::AtLeast(records) => Tone::Danger.note(format!("{}+", count(records))),
+        Loss::Unknown => Tone::Warn.note(UNKNOWN),
+    }
+}
+
+pub(crate) fn severity_label(lint: &Lint) -> Note {
+    match lint.severity() {
+        LintSeverity::Error => Tone::Danger.note("error"),
+        LintSeverity::Warning => Tone::Warn.note("warning"),
+        LintSeverity::Info => Tone::Plain.note("note"),
+    }
+}
+
+/// Returns a finding in a few words.
+pub(crate) fn title(lint: &Lint) -> String {
+    let mut entries = explain::entries().map(|(_, entry)| entry);
+    let entry = entries.find(|entry| entry.code == lint.code);
+    entry.map_or_else(|| lint.text.clone(), |entry| entry.title.clone())
+}
+
+/// Returns what a failover of `flow` loses, without a final period.
+fn loss_phrase(flow: &MirrorFlow, loss: Loss) -> Note {
+    let records = |number| plural(number, "record", "records");
+    let amount = match loss {
+        Loss::Exactly(0) => "no records".to_owned(),
+        Loss::Exactly(number) => records(number),
+        Loss::AtLeast(number) => format!("at least {}", records(number)),
+        Loss::Unknown => "an unknown number of records".to_owned(),
+    };
+    let target = &flow.name.target;
+    loss_label(loss).tone.note(format!("failover to {target} loses {amount}"))
+}
+
+/// Returns the loss of the open flow, or else of the flow that loses the most.
+pub(crate) fn headline(world: &MirrorState, view: &MirrorView) -> Option<Note> {
+    let open = view.page.flow();
+    let flows = world.flows.iter().zip(view.figures());
+    let active =
+        flows.filter(|(flow, _)| flow.state == FlowState::Active && open.is_none_or(|name| flow.name == *name));
+    let (flow, figures) = active.rev().max_by_key(|(_, figures)| figures.loss.rank())?;
+    Some(loss_phrase(flow, figures.loss))
+}
+
+/// Returns the age of the facts.
+pub(crate) fn freshness(state: &State, world: &MirrorState) -> String {
+    match world.read_at.map(|at| recent_age(at, world.clock.unwrap_or(state.now))) {
+        _ if state.view.mirror.reading => "reading again".to_owned(),
+        Some(age) => format!("read {age}"),
+        None => "from the configuration only".to_owned(),
+    }
+}
+
+/// Describes a flow. `stalled` is the age of its last heartbeat, if it has stalled.
+fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>) -> Vec<Note> {
+    let name = &flow.name;
+    let mut notes = Vec::new();
+    if flow.state == FlowState::Active {
+        let loss = loss_phrase(flow, figures.loss);
+        let purged = match figures.purged {
+            0 => String::new(),
+            number => format!(" Retention deleted {} more before they were copied.", count(number)),
+        };
+        let (source, result) = (&name.source, &loss.text);
+        let text = match stalled {
+            Some(age) => {
+                format!("The last heartbeat from {source} arrived {age}. A {result}.{purged}")
+            }
+            None => format!("If {source} fails, a {result}.{purged}"),
+        };
+        notes.push(loss.tone.note(text));
+        if figures.loss.rank().0 > 0 {
+            notes.push(Tone::Next.note(format!(
+                "These records exist only on {source}, so keep its disks. Press f to see where each consumer group resumes."
+            )));
+        }
+        if !matches!(figures.loss, Loss::Exactly(_)) {
+            notes.push(Tone::Next.note(format!(
+                    "Some partitions could not be counted. Name both clusters: {}",
+                    CommandLine::mirror()
+                        .cluster(Word::pair(&name.source, Placeholder::Dir))
+                        .cluster(Word::pair(&name.target, Placeholder::Address))
+                )));
+        }
+    }
+    if flow.state != FlowState::Active {
+        notes.push(Tone::Plain.note(format!("The flow {}.", flow.state_text())));
+    }
+    let failure = flow.status.task_state().and_then(|task| task.cause.as_ref());
+    notes.extend(failure.map(|cause| Tone::Danger.note(format!("A task failed: {cause}"))));
+    notes
+}
+
+fn group_notes(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
+    let records = |number| plural(number, "record", "records");
+    let replayed = match it.read_again {
+        Some(0) => "Replays no records".to_owned(),
+        Some(number) => format!("Replays up to {}", records(number)),
+        None => "Replays an unknown number of records".to_owned(),
+    };
+    let amount = match loss {
+        Loss::Exactly(0) => "loses none".to_owned(),
+        Loss::Exactly(number) => format!("never sees {}", count(number)),
+        Loss::AtLeast(number) => format!("never sees at least {}", count(number)),
+        Loss::Unknown => "may lose an unknown number".to_owned(),
+    };
+    let mut notes = vec![Tone::Plain.note(format!("{} {replayed} and {amount}.", position(it)))];
+    notes.extend(it.notes.iter().map(|note| Tone::Warn.note(format!("Note: {note}."))));
+    let known = [
+        ("Commit on the source", it.upstream),
+        ("Commit on the target", it.target_commit),
+        ("Checkpoint", it.checkpoint),
+    ];
+    let known = known.map(|(label, at)| at.map(|at| format!("{label}: {}.", offset(at))));
+    let known: Vec<_> = known.into_iter().flatten().collect();
+    notes.extend((!known.is_empty()).then(|| Tone::Plain.note(known.join(" "))));
+    notes
+}
+
+/// Checks whether the cluster `alias` was named by an address, so that krescue can set offsets on it.
+pub(crate) fn is_running(state: &State, alias: &str) -> bool {
+    matches!(&state.shown().mirror, Some(Ok(world)) if world.living.iter().any(|it| it == alias))
+}
+
+/// Returns the keys that finish a failover.
+fn finish_note(state: &State, flow: &MirrorFlow) -> Note {
+    let target = &flow.name.target;
+    Tone::Next.note(if is_running(state, target) {
+        format!("Press C for the checklist, then press f to set the offsets on {target}.")
+    } else if state.view.mirror.exported.as_ref() == Some(&flow.name) {
+        "Done here: the offset files are written. Finish with the checklist's commands, outside krescue.".to_owned()
+    } else {
+        "Press f to write the offset files and open the checklist.".to_owned()
+    })
+}
+
+fn lint_notes(lint: &Lint) -> Vec<Note> {
+    let next = (!lint.next.is_empty()).then(|| Tone::Next.note(&lint.next));
+    let text = severity_label(lint).tone.note(&lint.text);
+    [text].into_iter().chain(next).collect()
+}
+
+/// Returns the place of a finding, or its flow if it has none.
+pub(crate) fn place(lint: &Lint) -> String {
+    let flow = || lint.flow.as_ref().map(ToString::to_string);
+    lint.place.clone().or_else(flow).unwrap_or_default()
+}
+
+/// Returns the name of the selected row and the full text about it.
+pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, Vec<Note>)> {
+    let view = &state.view.mirror;
+    let flow = |index: usize| world.flows.get(index).zip(view.figures().get(index));
+    Some(match view.selected_item()? {
+        Item::Flow(index) => {
+            let (flow, figures) = flow(index)?;
+            let now = world.clock.unwrap_or(state.now);
+            let stalled = world.stalled_since(flow).map(|since| age(since, now));
+            let mut notes = flow_notes(flow, figures, stalled);
+            let unreached = world.unreached();
+            notes.extend(unreached.map(|it| Tone::Warn.note(format!("Cluster {it}."))));
+            (flow.name.to_string(), notes)
+        }
+        Item::Lint(index) => {
+            let lint = world.lints.get(index)?;
+            let flow = lint.flow.as_ref().map(ToString::to_string);
+            let names: Vec<_> = [lint.place.clone(), flow].into_iter().flatten().collect();
+            let name = format!("{} [{}]", names.join(", "), lint.code);
+            (name.trim_start().to_owned(), lint_notes(lint))
+        }
+        Item::Partition(of, index) => {
+            let lag = flow(of)?.0.status.partitions.get(index)?;
+            let text = partition(lag, world.clock.unwrap_or(state.now));
+            let name = format!("{}-{}", lag.topic, lag.partition);
+            (name, vec![Tone::Plain.note(text)])
+        }
+        Item::Group(of, index) => {
+            let (flow, figures) = flow(of)?;
+            let it = flow.positions.get(index)?;
+            let name = format!("{} on {}-{}", it.group, it.topic, it.partition);
+            let mut notes = group_notes(it, *figures.groups.get(index)?);
+            if figures.loss.rank().0 > 0 && it.read_again > Some(0) {
+                let text = "Records that are not copied yet replay only if MirrorMaker 2 still copies them.";
+                notes.push(Tone::Plain.note(text));
+            }
+            if matches!(view.page, MirrorPage::Groups(_, None)) {
+                notes.insert(1, finish_note(state, flow));
+            }
+            (name, notes)
+        }
+    })
+}
+
+/// Returns why there are no facts to show, and which key reads them.
+pub(crate) fn why_unread(state: &State) -> Vec<Note> {
+    match &state.shown().mirror {
+        _ if state.view.mirror.reading => {
+            vec![Tone::Busy.note("Reading MirrorMaker 2's topics and the consumer groups.")]
+        }
+        Some(Err(cause)) => vec![
+            Tone::Warn.note(format!("The mirror could not be read: {cause}")),
+            Tone::Next.note("Press r to try again."),
+        ],
+        _ => vec![
+            Tone::Plain.note("The state of MirrorMaker 2 has not been read yet."),
+            Tone::Next.note(
+                "Press r to read its offset syncs, checkpoints and heartbeats and the groups' commits from this broker's log dirs. While the broker is running, krescue reads at most 50 MiB/s.",
+            ),
+            Tone::Next.note(both_clusters()),
+        ],
+    }
+}
+
+fn both_clusters() -> String {
+    format!(
+        "To compare both clusters, run {}",
+        CommandLine::mirror()
+            .cluster(Word::pair(Placeholder::Alias, Placeholder::Dir))
+            .cluster(Word::pair(Placeholder::Alias, Placeholder::Address))
+    )
+}
+
+/// Returns why the page has no rows, and what fills it.
+pub(crate) fn why_empty(view: &MirrorView) -> Vec<Note> {
+    const BACK: &str = "Press Esc to go back.";
+    let (reason, next) = match &view.page {
+        _ if view.filter.is_active() => ("no row matches the filter", "Press Esc to clear it."),
+        MirrorPage::Flows => {
+            return vec![
+                Tone::Plain.note("No MirrorMaker 2 flow was found."),
+                Tone::Next.note("Press r to read again."),
+                Tone::Next.note(both_clusters()),
+            ];
+        }
+        MirrorPage::Partitions(_) => ("this flow copies no known partition", BACK),
+        MirrorPage::Groups(..) => ("no consumer group has a commit or a checkpoint here", BACK),
+    };
+    vec![Tone::Plain.note(sentence(reason)), Tone::Next.note(next)]
+}
+
+/// Returns everything that the pane says about the selection, for the details dialog.
+pub(crate) fn details(state: &State) -> Vec<Note> {
+    let Some(Ok(world)) = &state.shown().mirror else {
+        return why_unread(state);
+    };
+    let Some((name, notes)) = selection(state, world) else {
+        return why_empty(&state.view.mirror);
+    };
+    let flow = state.view.mirror.selected_item().and_then(|it| it.flow(world));
+    let version = flow.map(|flow| format!("MirrorMaker 2 version: {}", version_text(flow.version.0, flow.version.1)));
+    let sources = world.sources.iter().map(|it| format!("Source {it}"));
+    let background = version.into_iter().chain(sources).map(|it| Tone::Plain.note(it));
+    [Tone::Plain.note(name)].into_iter().chain(notes).chain(background).collect()
+}

@@ -1,0 +1,102 @@
+//! The keys and the facts of the Mirror pane.
+
+use super::columns::MirrorPage;
+use super::text::{details, is_running};
+use crate::dashboard::action::{Action, Operation, PaneId};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::operation;
+use crate::dashboard::panes::replicas;
+use crate::dashboard::state::State;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::update::common::notify;
+use crate::present::mirror::MirrorRead;
+use crate::present::mirror::failover::{ChecklistRequest, OffsetFiles};
+
+/// Requests the state of MirrorMaker 2, unless it is being read.
+pub(crate) fn read(state: &mut State, effects: &mut Effects) {
+    if !std::mem::replace(&mut state.view.mirror.reading, true) {
+        effects.push(AppEffect::ReadMirror);
+    }
+}
+
+/// Takes the result of a read.
+pub(crate) fn on_read(state: &mut State, read: MirrorRead) {
+    state.view.mirror.reading = false;
+    state.world.mirror = Some(read);
+    state.view.mirror.touch();
+}
+
+/// Shows where the groups of a flow resume, or reads the flows first.
+pub(crate) fn failover(state: &mut State, effects: &mut Effects) {
+    state.view.pane = PaneId::Mirror;
+    match state.shown().mirror.clone() {
+        Some(Ok(world)) => {
+            if let Err(reason) = state.view.mirror.failover(&world) {
+                notify(state, effects, Level::Warn, &reason);
+            }
+        }
+        _ => read(state, effects),
+    }
+}
+
+/// Requests the checklist of the selected flow.
+fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Effects) {
+    let Some(Ok(world)) = &state.shown().mirror else {
+        return read(state, effects);
+    };
+    match state.view.mirror.active_flow(world) {
+        Ok(flow) => {
+            let text = "Reading the offsets again for the checklist…";
+            state.view.tell(Level::Note, text, state.now);
+            effects.push(AppEffect::MakeChecklist(ChecklistRequest { flow, files }));
+        }
+        Err(reason) => notify(state, effects, Level::Warn, &reason),
+    }
+}
+
+/// Shows a checklist, unless the user has moved on.
+pub(crate) fn show_checklist(state: &mut State, request: &ChecklistRequest, lines: Vec<String>) {
+    let flow = &request.flow;
+    if request.files == OffsetFiles::Write {
+        state.view.mirror.exported = Some(flow.clone());
+        state.view.hint = None;
+    }
+    if state.view.pane == PaneId::Mirror && state.view.overlays.is_empty() {
+        state.view.overlays.push(Overlay::Lines {
+            title: format!("Checklist: fail over to {}", flow.target),
+            lines,
+            scroll: 0,
+        });
+    }
+}
+
+pub(crate) fn move_by(state: &mut State, rows: isize) {
+    if let Some(Ok(world)) = state.shown().mirror.clone() {
+        state.view.mirror.move_by(&world, rows);
+    }
+}
+
+/// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
+pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
+    match (action, &state.view.mirror.page) {
+        (Action::Choose('d'), _) => replicas::update::show_details(state, &details(state)),
+        (Action::Choose('C'), _) => request_checklist(state, OffsetFiles::Skip, effects),
+        (Action::Choose('E'), _) => request_checklist(state, OffsetFiles::Write, effects),
+        (Action::Choose('f'), MirrorPage::Groups(flow, None)) if !is_running(state, &flow.target) => {
+            request_checklist(state, OffsetFiles::Write, effects);
+        }
+        (Action::Choose('f'), MirrorPage::Groups(_, None)) => match operation::failover::parse(&["set"], state) {
+            Ok(request) => state.follow_with(Action::Do(Operation::Failover(request))),
+            Err(reason) => notify(state, effects, Level::Warn, &reason),
+        },
+        (Action::Choose('f'), _) => failover(state, effects),
+        (Action::Choose('n'), MirrorPage::Flows) => {
+            if let Some(Ok(world)) = state.shown().mirror.clone() {
+                state.view.mirror.toggle_findings(&world);
+            }
+        }
+        _ => return false,
+    }
+    true
+}

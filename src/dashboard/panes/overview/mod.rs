@@ -1,0 +1,5 @@
+//! Pane 1: the summaries of the other panes.
+
+pub(crate) mod state;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,50 @@
+//! Finds the loss that a record belongs to.
+
+use super::state::Viewer;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::state::State;
+use crate::plan::LiveAction;
+use crate::plan::loss::{LossAccount, LossEntry};
+use crate::present::records::{Batch, Entry};
+
+impl Viewer {
+    /// Returns the account whose records are marked.
+    pub(crate) fn account<'a>(&'a self, state: &'a State) -> Option<&'a LossAccount> {
+        self.plan_loss.as_ref().or(state.world.logs.start_loss())
+    }
+
+    /// Returns the loss that includes a row.
+    pub(crate) fn loss_of<'a>(&'a self, state: &'a State, entry: &Entry) -> Option<&'a LossEntry> {
+        let producer = entry.batch().and_then(Batch::transaction);
+        if self.aborted_producer().is_some_and(|it| Some(it) != producer) {
+            return None;
+        }
+        // A plan's account need not repeat the damage that the verdict has counted.
+        let of_start = state.world.logs.start_loss().filter(|_| entry.batch().is_none());
+        let accounts = self.account(state).into_iter().chain(of_start);
+        let mut losses = accounts.flat_map(|it| &it.entries);
+        losses.find(|it| it.partition == self.partition.name && entry.is_in(it))
+    }
+
+    /// Returns the producer whose transaction the plan aborts. The records of other producers in its range stay.
+    fn aborted_producer(&self) -> Option<i64> {
+        match self.covered.last()? {
+            Overlay::Live(dialog) if let LiveAction::AbortTransaction(abort) = &dialog.plan.act => {
+                Some(abort.producer_id.0)
+            }
+            _ => None,
+        }
+    }
+}
+
+impl State {
+    /// Returns the loss account of the plan on screen.
+    pub(crate) fn plan_loss(&self) -> Option<LossAccount> {
+        match (self.view.top()?, &self.world.plan) {
+            (Overlay::Plan(dialog), Some(shown)) if shown.hash == dialog.hash => {
+                Some(self.view.dialogs.facts_of(shown).loss.clone())
+            }
+            _ => Some(self.shown_change()?.plan.loss.clone()),
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! The record viewer, which takes the place of any pane.
+
+pub(crate) mod keys;
+mod loss;
+pub(crate) mod state;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,113 @@
+//! The record viewer: a window of one partition, and the cursor in it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::dashboard::action::PaneId;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::kit::Field;
+use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::plan::loss::LossAccount;
+use crate::present::records::{Entry, Grain, Window};
+use crate::present::text;
+use crate::terms::Offset;
+
+/// The viewer takes the place of the pane from which it was opened.
+#[derive(Debug, Clone)]
+pub(crate) struct Viewer {
+    pub(crate) partition: PartitionDir,
+    pub(crate) pane: PaneId,
+    /// The dialogs from which it was opened. They return when it closes.
+    pub(crate) covered: Vec<Overlay>,
+    /// The loss of the plan among them. Without one, the viewer marks the loss of a start.
+    pub(crate) plan_loss: Option<LossAccount>,
+    /// The index of the loss that the viewer went to last.
+    pub(crate) loss_index: usize,
+    /// The rows at which Esc closes the viewer.
+    pub(crate) top: Grain,
+    pub(crate) page: Option<Page>,
+    pub(crate) cursor: usize,
+    /// The first line of the full record, while that is open.
+    pub(crate) record: Option<usize>,
+    /// The id and the purpose of the read that is in progress.
+    pub(crate) reading: Option<(u64, Purpose)>,
+    /// The offset to go to, until its window arrives.
+    pub(crate) sought: Option<Sought>,
+    pub(crate) input: Option<(InputKind, Field)>,
+    pub(crate) search: String,
+    /// An error or the result of a search. It is not logged, because it can quote a record.
+    pub(crate) message: Option<String>,
+    /// The next offset of each consumer group.
+    pub(crate) commits: BTreeMap<String, Offset>,
+}
+
+/// An offset to go to, and where it comes from.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Sought {
+    Typed(Offset),
+    Loss(Offset),
+}
+
+impl Sought {
+    /// Returns a message if the row that was `found` is not the one.
+    pub(crate) fn miss_text(self, found: &Entry) -> Option<String> {
+        match self {
+            Self::Typed(offset) if !(found.first..=found.last).contains(&offset) => Some(format!(
+                "The log has no offset {}. To go to a time, type one such as 09:41.",
+                text::offset(offset)
+            )),
+            Self::Loss(offset) if offset > found.last.max(found.first) => Some(format!(
+                "The loss from offset {} on is not shown: this broker's files end before it.",
+                text::offset(offset)
+            )),
+            _ => None,
+        }
+    }
+}
+
+/// A window that was read.
+#[derive(Debug, Clone)]
+pub(crate) struct Page {
+    pub(crate) id: u64,
+    pub(crate) purpose: Purpose,
+    pub(crate) window: Arc<Window>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The cursor nears the edge of the window, or its record is opened.
+    Scroll(Grain),
+    Jump(Grain),
+    Search,
+}
+
+impl Purpose {
+    pub(crate) fn grain(self) -> Grain {
+        match self {
+            Self::Scroll(grain) | Self::Jump(grain) => grain,
+            Self::Search => Grain::Records,
+        }
+    }
+}
+
+/// What the input line asks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum InputKind {
+    GoTo,
+    Search,
+    Export,
+}
+
+impl Viewer {
+    pub(crate) fn entries(&self) -> &[Entry] {
+        self.page.as_ref().map_or(&[], |it| &it.window.entries)
+    }
+
+    pub(crate) fn selected(&self) -> Option<&Entry> {
+        self.entries().get(self.cursor)
+    }
+
+    pub(crate) fn grain(&self) -> Grain {
+        self.page.as_ref().map_or(self.top, |it| it.purpose.grain())
+    }
+}

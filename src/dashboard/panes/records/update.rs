@@ -1,0 +1,255 @@
+//! Opens the record viewer, and reads its windows.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::civil::{DateTime, Time};
+use jiff::tz::TimeZone;
+
+use super::state::{InputKind, Page, Purpose, Sought, Viewer};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::Effects;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::kit::Field;
+use crate::dashboard::panes::recovery::state::detail::{Detail, DetailItem};
+use crate::dashboard::query::Question;
+use crate::dashboard::selection;
+use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::{State, Subject};
+use crate::dashboard::update::common::ask;
+use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
+use crate::plan::parse_time;
+use crate::present::records::{Anchor, Grain, Window};
+use crate::terms::{Offset, Order, Timestamp};
+
+/// Opens the viewer in place of the pane and its dialogs.
+fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (Anchor, Grain), effects: &mut Effects) {
+    if state.setup.subject == Subject::Recording {
+        return state.view.tell(Level::Warn, "A recording holds no records.", state.now);
+    }
+    let view = &mut state.view;
+    let (mut covered, plan_loss) = match view.dialogs.viewer.take() {
+        Some(earlier) if view.overlays.is_empty() => (earlier.covered, earlier.plan_loss),
+        _ => (Vec::new(), None),
+    };
+    covered.append(&mut view.overlays);
+    view.notice = None;
+    view.dialogs.viewer = Some(Viewer {
+        partition: partition.clone(),
+        pane: view.pane,
+        covered,
+        plan_loss,
+        loss_index: 0,
+        top: grain,
+        page: None,
+        cursor: 0,
+        record: None,
+        reading: None,
+        sought: None,
+        input: None,
+        search: String::new(),
+        message: None,
+        commits: BTreeMap::new(),
+    });
+    read(state, anchor, Purpose::Jump(grain), effects);
+    ask(Question::Commits(partition), effects);
+}
+
+/// Opens the viewer at a typed offset or time. Without one, it opens at the partition's loss, or else at its start.
+pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, effects: &mut Effects) {
+    let losses = state.world.logs.start_loss().map(ranked).unwrap_or_default();
+    let loss = losses.iter().position(|it| it.partition == partition.name && it.state != RecordState::Expired);
+    let first = loss.and_then(|it| losses.get(it)?.first_offset);
+    let anchor = match place {
+        "" => Ok(Anchor::Offset(first.unwrap_or(Offset::ZERO))),
+        place => parse_place(place, state.now, &state.setup.zone),
+    };
+    match anchor {
+        Ok(anchor) => open(state, partition, (anchor, Grain::Records), effects),
+        Err(why) => state.view.tell(Level::Warn, why, state.now),
+    }
+    if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.loss_index = loss.unwrap_or(0);
+    }
+}
+
+/// Opens the viewer at an offset, and asks for the file to export to.
+pub(crate) fn open_export(state: &mut State, partition: PartitionDir, from: Offset, effects: &mut Effects) {
+    let file = Field::proposed(format!("{}.jsonl", partition.name));
+    open(state, partition, (Anchor::Offset(from), Grain::Records), effects);
+    if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.sought = (from > Offset::ZERO).then_some(Sought::Typed(from));
+        viewer.input = Some((InputKind::Export, file));
+    }
+}
+
+/// Opens the records of the selected row. On the overview, they are the first ones that a start would lose.
+pub(crate) fn open_selected(state: &mut State, effects: &mut Effects) {
+    if open_row(state, Grain::Records, effects) {
+        return;
+    }
+    let row = selection::selected_partition(state);
+    if let Some(partition) = row.and_then(|row| PartitionDir::of_row(&state.shown().logs, row)) {
+        return open_at(state, partition, "", effects);
+    }
+    let loss = state.world.logs.start_loss().filter(|_| state.view.pane == PaneId::Overview);
+    if !loss.cloned().is_some_and(|it| open_loss(state, &it, 0, effects)) {
+        let text = "Select a partition of this broker first, or type :records PARTITION.";
+        state.view.tell(Level::Note, text, state.now);
+    }
+}
+
+/// Opens the selected finding at its records, or the selected segment at its `rows`. Returns `false` on any other row.
+pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) -> bool {
+    let (view, world) = (&state.view, state.shown());
+    let place = || {
+        let row = selection::selected_partition(state)?;
+        let (offset, grain) = match (view.pane, &view.detail) {
+            (PaneId::Recovery, Some(detail)) => match *Detail::items(world, row).get(detail.cursor)? {
+                DetailItem::Finding(index) => {
+                    let finding = row.findings.get(index)?;
+                    let base = || finding.file.as_ref()?.split('.').next()?.parse().ok().map(Offset);
+                    (finding.offset.or_else(base).unwrap_or_default(), Grain::Records)
+                }
+                DetailItem::Segment(_) => (selection::selected_offset(state)?, rows),
+            },
+            (PaneId::Volumes, _) => (selection::selected_offset(state)?, Grain::Records),
+            _ => (selection::selected_offset(state)?, rows),
+        };
+        Some((PartitionDir::of_row(&world.logs, row)?, (Anchor::Offset(offset), grain)))
+    };
+    let place = place();
+    place.map(|(partition, place)| open(state, partition, place, effects)).is_some()
+}
+
+/// Returns the losses whose offsets are known: the plan's own first, and larger ones before smaller ones.
+fn ranked(account: &LossAccount) -> Vec<&LossEntry> {
+    let is_shown = |it: &&LossEntry| it.first_offset.is_some() && it.cause != Cause::OtherBrokers;
+    let mut losses: Vec<_> = account.entries.iter().filter(is_shown).collect();
+    losses.order_by_key(|it| {
+        let is_expired = it.state == RecordState::Expired;
+        (it.cause != Cause::Plan, is_expired, Reverse(it.count.number()))
+    });
+    losses
+}
+
+/// Opens the viewer at a loss on this host, from the one with the index `from` on. Returns `false` if there is none.
+pub(super) fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mut Effects) -> bool {
+    let (losses, logs) = (ranked(account), &state.world.logs);
+    let mut all = losses.iter().enumerate().cycle().skip(from).take(losses.len());
+    let found = all.find_map(|(index, loss)| {
+        let row = logs.row(selection::find_log(&loss.partition, state)?)?;
+        Some((index, PartitionDir::of_row(logs, row)?, loss.first_offset?))
+    });
+    let Some((index, partition, first)) = found else {
+        return false;
+    };
+    open(state, partition, (Anchor::Offset(first), Grain::Records), effects);
+    if let Some(viewer) = &mut state.view.dialogs.viewer {
+        (viewer.loss_index, viewer.sought) = (index, Some(Sought::Loss(first)));
+    }
+    true
+}
+
+/// Opens the records that the plan on screen loses.
+pub(crate) fn open_plan(state: &mut State, effects: &mut Effects) {
+    let Some(loss) = state.plan_loss() else {
+        return;
+    };
+    if !open_loss(state, &loss, 0, effects) {
+        let text = "This plan names no lost records that are on this host.";
+        state.view.tell(Level::Note, text, state.now);
+    } else if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.plan_loss = Some(loss);
+    }
+}
+
+pub(super) fn read(state: &mut State, anchor: Anchor, purpose: Purpose, effects: &mut Effects) {
+    let dialogs = &mut state.view.dialogs;
+    let Some(viewer) = &mut dialogs.viewer else {
+        return;
+    };
+    dialogs.last_read += 1;
+    viewer.reading = Some((dialogs.last_read, purpose));
+    let question = Question::Records {
+        id: dialogs.last_read,
+        partition: viewer.partition.clone(),
+        anchor,
+        grain: purpose.grain(),
+    };
+    ask(question, effects);
+}
+
+pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Window>>, String>) {
+    let Some(viewer) = &mut state.view.dialogs.viewer else {
+        return;
+    };
+    let Some((_, purpose)) = viewer.reading.take_if(|it| it.0 == id) else {
+        return;
+    };
+    let sought = viewer.sought.take();
+    match window {
+        Ok(Some(window)) => {
+            // The cursor may have moved on while the window was read.
+            let stays = viewer.selected().filter(|_| matches!(purpose, Purpose::Scroll(_)));
+            let cursor = stays.and_then(|row| {
+                let mut entries = window.entries.iter();
+                entries.position(|it| it.first == row.first && it.batch().is_some() == row.batch().is_some())
+            });
+            viewer.cursor = cursor.unwrap_or(window.at);
+            let missed = sought.zip(window.entries.get(window.at));
+            if let Some(message) = missed.and_then(|(sought, found)| sought.miss_text(found)) {
+                viewer.message = Some(message);
+            }
+            viewer.page = Some(Page { id, purpose, window });
+        }
+        Ok(None) if purpose == Purpose::Search => {
+            viewer.message = Some(format!(
+                "No later record contains {} (case matters). Press Home to search from the start.",
+                viewer.search
+            ));
+        }
+        Ok(None) => viewer.message = Some("No record has this time or a later one.".to_owned()),
+        Err(cause) => viewer.message = Some(cause),
+    }
+}
+
+/// Closes the viewer, and returns the dialogs that it covered.
+pub(crate) fn close(state: &mut State, effects: &mut Effects) -> Vec<Overlay> {
+    let Some(viewer) = state.view.dialogs.viewer.take() else {
+        return Vec::new();
+    };
+    if viewer.reading.is_some() {
+        ask(Question::StopReading, effects);
+    }
+    viewer.covered
+}
+
+/// Closes the viewer once another pane is in front.
+pub(crate) fn after_event(state: &mut State, effects: &mut Effects) {
+    let viewer = state.view.dialogs.viewer.as_ref();
+    if viewer.is_some_and(|it| it.pane != state.view.pane) {
+        close(state, effects);
+    }
+}
+
+/// Parses an offset or a time. A time without a zone is in `zone`, and one without a date is on the date of `day`.
+pub(super) fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result<Anchor, String> {
+    if let Ok(offset @ 0..) = text.replace([',', '_'], "").parse::<i64>() {
+        return Ok(Anchor::Offset(Offset(offset)));
+    }
+    let of_day = || {
+        let time: Time = text.parse().ok().filter(|_| text.contains(':'))?;
+        let day = jiff::Timestamp::from_millisecond(day.0).ok()?;
+        Some(day.to_zoned(zone.clone()).date().to_datetime(time))
+    };
+    let local = || {
+        let civil = text.parse::<DateTime>().ok().or_else(of_day)?;
+        Some(Timestamp(civil.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()))
+    };
+    let time = parse_time(text).ok().or_else(local);
+    let error = "Type an offset such as 1660, or a time such as 09:41 or 2026-11-30 09:41:07.";
+    time.map(Anchor::Time).ok_or_else(|| error.to_owned())
+}

@@ -1,0 +1,63 @@
+//! The columns by which the partition table can be sorted.
+
+use crate::dashboard::kit::{column_named, cursor};
+
+/// A column of the partition table, from left to right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum LogColumn {
+    /// The name of the partition dir.
+    Partition,
+    /// The log dir.
+    Dir,
+    /// The status of the partition.
+    State,
+    /// The number of segments.
+    Segments,
+    /// The size of the `.log` files.
+    Bytes,
+    /// The records that are lost or would be lost.
+    Offsets,
+    /// The worst finding.
+    Finding,
+}
+
+impl LogColumn {
+    /// All columns, from left to right.
+    pub const ALL: [Self; 7] =
+        [Self::Partition, Self::Dir, Self::State, Self::Segments, Self::Bytes, Self::Offsets, Self::Finding];
+
+    /// Returns the column's name for `:sort`.
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::Partition => "PARTITION",
+            Self::Dir => "DIR",
+            Self::State => "STATE",
+            Self::Segments => "SEGMENTS",
+            Self::Bytes => "BYTES",
+            Self::Offsets => "OFFSETS",
+            Self::Finding => "FINDING",
+        }
+    }
+
+    /// Checks whether the natural order is descending: large numbers and severe findings come first.
+    pub fn descends(self) -> bool {
+        matches!(self, Self::Segments | Self::Bytes | Self::Offsets | Self::Finding)
+    }
+
+    /// Returns the column whose name or title on screen starts with `name`, ignoring case.
+    pub fn parse(name: &str) -> Option<Self> {
+        let name = name.to_ascii_uppercase();
+        let name = match name.as_str() {
+            "SIZE" => "BYTES",
+            "LOSS" => "OFFSETS",
+            other => other,
+        };
+        column_named(Self::ALL, name, Self::title)
+    }
+
+    /// Returns the column `step` places to the right, wrapping around.
+    #[must_use]
+    pub fn beside(self, step: isize) -> Self {
+        cursor::neighbor(&Self::ALL, self, step)
+    }
+}

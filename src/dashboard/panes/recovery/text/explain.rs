@@ -1,0 +1,343 @@
+//! The whole text about a row of the Recovery pane: what was found, what Kafka would do, and the options.
+
+use super::{Note, severity_urgency};
+use crate::dashboard::panes::recovery::state::digest::Tally;
+use crate::dashboard::panes::recovery::state::progress;
+use crate::dashboard::state::State;
+use crate::dashboard::state::boot::Boot;
+use crate::dashboard::state::logs::row::{DirRow, LogRow};
+use crate::dashboard::state::logs::status::Status;
+use crate::dashboard::state::world::World;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::loss::Count;
+use crate::plan::{LossDecision, OnLoss, SegmentSummary, Step, Verdict};
+use crate::present::recovery::{ask_reason, kept, offset, severity_label, step};
+use crate::present::text::{self, sentence};
+use crate::present::urgency::Urgency;
+
+/// A partition can have a finding and a file operation for each of thousands of segments.
+const MAX_LISTED: usize = 40;
+/// The longest label of a repair option.
+const OPTION_WIDTH: usize = 33;
+/// The label of a finding that [`is_refetched`].
+pub(crate) const REFETCHED: &str = "Damage";
+
+/// Returns what a finding of a log dir is about.
+pub(crate) fn subject(dir: &DirRow, finding: &Finding) -> String {
+    match finding.code {
+        FindingCode::ConfigInvalid | FindingCode::TopicConfigUnused => "Config".to_owned(),
+        FindingCode::MetadataLog | FindingCode::MetadataDamaged | FindingCode::MetadataIncompatible => {
+            "Metadata log".to_owned()
+        }
+        FindingCode::OpenFilesLimit
+        | FindingCode::MapCountLimit
+        | FindingCode::HeapLimit
+        | FindingCode::PortInUse
+        | FindingCode::HostAdvice
+        | FindingCode::ControllerAway
+        | FindingCode::StopTooSlow
+        | FindingCode::ControlledShutdown => "Host".to_owned(),
+        _ => partition_of(finding).map_or_else(|| format!("Log dir {}", dir.label), str::to_owned),
+    }
+}
+
+/// Returns the partition dir that the file of a preflight finding is in.
+fn partition_of(finding: &Finding) -> Option<&str> {
+    let name = finding.file.as_deref()?.split('/').next()?;
+    let (_, number) = name.rsplit_once('-')?;
+    number.parse::<u32>().is_ok().then_some(name)
+}
+
+/// Returns the text, the remedy and the place of a finding.
+pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
+    let label = match finding.severity {
+        Severity::Fatal => "Fatal",
+        severity => severity_label(severity),
+    };
+    let text = Note::new(label, finding.text.clone());
+    let mut notes = vec![text.with(severity_urgency(finding.severity))];
+    if !finding.next.is_empty() {
+        notes.push(Note::new("Fix", finding.next.clone()));
+    }
+    if let Some(file) = &finding.file {
+        let at = finding.position.map(|it| format!(", byte {}", text::count(it.0)));
+        notes.push(Note::new("File", format!("{file}{}", at.unwrap_or_default())));
+    }
+    // The message of any other damage names the offset itself.
+    let damage = finding.damage.filter(|it| finding.code == FindingCode::BaseOffsetCorrupt && !it.survives_startup);
+    if let Some(resume) = damage.and_then(|it| it.resume_offset) {
+        let text = format!("Consumers can resume at offset {resume}.");
+        notes.push(Note::new("Resume", text));
+    }
+    notes
+}
+
+/// Checks whether a finding is about records that Kafka deletes and then fetches from the leader.
+pub(crate) fn is_refetched(world: &World, row: &LogRow, finding: &Finding) -> bool {
+    finding.severity == Severity::Loss && !finding.survives_startup() && world.logs.is_refetched(row)
+}
+
+/// Does the same as [`finding`], but calls nothing a loss that Kafka refetches.
+pub(crate) fn partition_finding(world: &World, row: &LogRow, found: &Finding) -> Vec<Note> {
+    let mut notes = finding(found);
+    if let Some(first) = notes.first_mut().filter(|_| is_refetched(world, row, found)) {
+        (first.label, first.urgency) = (REFETCHED, Some(Urgency::Work));
+    }
+    notes
+}
+
+/// Describes the healthy partitions together.
+pub(crate) fn healthy(world: &World, tally: &Tally) -> Vec<Note> {
+    let result = match super::current_startup(world) {
+        Some(_) => "Kafka reported no problem",
+        None => "No damage was found",
+    };
+    let text = format!(
+        "{result} in {} ({} in {}).",
+        text::plural(tally.partitions, "partition", "partitions"),
+        text::bytes(tally.bytes),
+        text::plural(tally.segments, "segment", "segments"),
+    );
+    vec![Note::new("", text).with(Urgency::Fine)]
+}
+
+/// Returns everything about a partition but its file operations, most important first.
+pub(crate) fn partition(state: &State, row: &LogRow) -> Vec<Note> {
+    let world = state.shown();
+    let mut notes = outcome(state, row);
+    let is_current = |it: &&Finding| row.boot.is_none() || it.survives_startup();
+    let findings = row.findings.iter().filter(is_current);
+    let findings = findings.filter(|it| it.severity > Severity::Routine);
+    let describe = |it| partition_finding(world, row, it);
+    for note in findings.clone().take(MAX_LISTED).flat_map(describe) {
+        // The findings of one damage share their remedy.
+        if !notes.contains(&note) {
+            notes.push(note);
+        }
+    }
+    notes.extend(more(findings.count(), "more finding", "more findings"));
+    notes.extend(sizes(world, row));
+    notes
+}
+
+fn more(count: usize, one: &str, many: &str) -> Option<Note> {
+    let more = count.checked_sub(MAX_LISTED).filter(|&it| it > 0)?;
+    Some(Note::new("", format!("And {}.", text::plural(more as u64, one, many))))
+}
+
+/// Says what Kafka does or would do with a partition, and what krescue can do.
+pub(crate) fn outcome(state: &State, row: &LogRow) -> Vec<Note> {
+    let world = state.shown();
+    let mut notes = startup_events(world, row);
+    let (text, urgency) = match (row.status(), &row.verdict) {
+        (Status::NeedsDecision | Status::Postponed, Some(Verdict::Ask(ask))) => {
+            return decision(state, row, ask);
+        }
+        (Status::CannotLoad, Some(Verdict::Refused { cause })) => (
+            format!("Kafka cannot load this partition. {} krescue leaves it unchanged.", sentence(cause)),
+            Some(Urgency::Danger),
+        ),
+        (Status::Unreadable, Some(Verdict::Unreadable { cause })) => {
+            (format!("krescue could not read this partition. {}", sentence(cause)), Some(Urgency::Danger))
+        }
+        (Status::Skipped, Some(Verdict::Skipped { why })) => {
+            (format!("The scan skipped this partition. {}", sentence(why)), None)
+        }
+        (Status::InProgress, _) => (in_progress(world, row), Some(Urgency::Busy)),
+        _ => match plain_outcome(row) {
+            Some(text) => (text.to_owned(), super::status_urgency(row.status())),
+            None => return notes,
+        },
+    };
+    notes.insert(0, Note::new("", text).with(urgency));
+    if let (Status::ToTrim, Some(count)) = (row.status(), row.corrupt_records()) {
+        let records = text::plural(count, "corrupt record", "corrupt records");
+        let size = text::bytes(row.loss().bytes);
+        let text = format!("At least {records} in {size}, and no valid ones.");
+        let label = if world.logs.is_refetched(row) { "Refetches" } else { "Loses" };
+        notes.push(Note::new(label, text).with(Urgency::Work));
+    }
+    notes
+}
+
+fn plain_outcome(row: &LogRow) -> Option<&'static str> {
+    let is_startup = row.boot.is_some();
+    Some(match (row.status(), &row.verdict) {
+        (Status::MetadataLog, _) => {
+            "This is the KRaft metadata log. Preflight checks it, and Kafka reads all of it at every startup."
+        }
+        (Status::NotScanned, _) => "This partition was not scanned yet. Press S to scan.",
+        (Status::Waiting, _) if is_startup => "Kafka has not loaded this partition yet.",
+        (Status::Waiting, _) => "This partition is waiting for its turn.",
+        (Status::Damaged, _) if row.findings.iter().any(Finding::survives_startup) => {
+            "Kafka starts without repairing this damage."
+        }
+        (Status::Ok, _) if is_startup => "Kafka loaded this partition and reported no problem.",
+        (Status::ToTrim, _) => {
+            "Kafka will trim the end of this partition at startup. Press R to do that now, with a backup."
+        }
+        (Status::Trimmed, _) if !is_startup => "krescue trimmed the end of this partition.",
+        (Status::ToChange, Some(Verdict::TakeBack)) => "The plan restores this partition to its earlier state.",
+        (Status::Ok, Some(Verdict::Recover)) => {
+            "No damage was found. Recovery only rewrites files that Kafka derives from the records, such as indexes."
+        }
+        (Status::Ok, _) => "No damage was found.",
+        _ => return None,
+    })
+}
+
+fn in_progress(world: &World, row: &LogRow) -> String {
+    let Some(meter) = progress::of_partition(world, row) else {
+        return "krescue is changing the files of this partition.".to_owned();
+    };
+    let read = meter.bytes.map(|it| format!(" {} are read.", text::bytes_of(it.done, it.total)));
+    let mut works = world.booting().into_iter().flat_map(Boot::works);
+    let who = match works.find(|(_, work)| work.name == row.dir_name) {
+        Some((_, work)) => {
+            format!("Kafka's recovery thread {} is reading {:020}.log.", work.thread, work.base_offset.0)
+        }
+        None if row.boot.is_some() => "Kafka is recovering this partition.".to_owned(),
+        None => "krescue is checking the batches of this partition.".to_owned(),
+    };
+    format!("{who}{}", read.unwrap_or_default())
+}
+
+fn startup_events(world: &World, row: &LogRow) -> Vec<Note> {
+    let events = world.boot.iter().flat_map(|boot| &boot.troubles);
+    let events = events.filter(|it| row.boot.is_some() && it.log == Some(row.id));
+    let mut notes = Vec::new();
+    for event in events.take(MAX_LISTED) {
+        let text = Note::new("Startup", sentence(&event.told.text));
+        notes.push(text.with(severity_urgency(event.severity)));
+        if !event.told.next.is_empty() {
+            notes.push(Note::new("Fix", sentence(event.told.next)));
+        }
+    }
+    notes
+}
+
+fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
+    let cut = state.shown().logs.loss_of(row);
+    let bytes = text::bytes(cut.bytes);
+    let amount = match cut.records {
+        Some(count) => format!("{} ({bytes})", text::plural(count, "record", "records")),
+        None => format!("{bytes} of records"),
+    };
+    let logs = &state.shown().logs;
+    let verb = if logs.is_refetched(row) { "delete and refetch" } else { "delete" };
+    let text = format!("Kafka would {verb} {amount} at startup.");
+    let mut notes = vec![Note::new("", text).with(super::loss_urgency(logs, row))];
+    notes.extend(options(state.shown(), row));
+    // An undamaged replica can be set aside too.
+    if (ask.decided, ask.reason) != (OnLoss::SetAside, crate::plan::LossReason::NotLoaded) {
+        notes.push(Note::new("Reason", sentence(ask_reason(ask.reason))));
+    }
+    if let Some(why) = &ask.no_set_aside {
+        notes.push(Note::new("Refetch", format!("Not available. {}", sentence(why))));
+    }
+    if let Some(replicas) = &ask.replicas {
+        notes.push(Note::new("Replicas", sentence(&replicas.elsewhere(state.now))));
+    }
+    notes
+}
+
+/// Lists the repairs that the check has compared. The repair dialog shows the same values.
+fn options(world: &World, row: &LogRow) -> Vec<Note> {
+    let dir = world.logs.dir_of(row).map(|it| &it.path);
+    let mut compared = world.logs.advice().into_iter().flat_map(|it| &it.repairs);
+    let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name && Some(&it.log_dir) == dir) else {
+        return vec![Note::new("Options", "Not compared yet.")];
+    };
+    let mut label = "Options";
+    let options = (repairs.options.iter()).filter(|it| it.decision != OnLoss::Ask);
+    let notes = options.map(|option| {
+        let (loss, urgency) = match option.lost() {
+            _ if option.outcome.is_err() => ("not available".to_owned(), None),
+            Count::Exact(0) => ("loses nothing".to_owned(), None),
+            Count::Unknown => ("loss unknown".to_owned(), Some(Urgency::Work)),
+            _ => (format!("loses {}", option.lost_text()), Some(Urgency::Work)),
+        };
+        let text = format!("{:<OPTION_WIDTH$}  {loss}", option.label());
+        Note::new(std::mem::replace(&mut label, " "), text).with(urgency)
+    });
+    notes.collect()
+}
+
+/// Returns the size and the offsets of a partition, each with its label.
+pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
+    let mut notes = Vec::new();
+    if let Some((bytes, segments)) = row.bytes.zip(row.segments) {
+        let reads = row.boot_reads.filter(|&it| it > 0);
+        let reads = reads.map(|it| format!(" Recovery reads {}.", text::bytes(it)));
+        let segments = text::plural(segments, "segment", "segments");
+        let text = format!("{} in {segments}.{}", text::bytes(bytes), reads.unwrap_or_default());
+        notes.push(Note::new("Size", text));
+    }
+    let Some(plan) = world.planned(row).filter(|_| row.boot.is_none()) else {
+        return notes;
+    };
+    let end = match &plan.verdict {
+        Verdict::Ask(ask) if !ask.accepted => "log end after Kafka's truncation",
+        _ if row.cuts => "log end after recovery",
+        _ => "log end",
+    };
+    let offsets = [
+        ("log start", plan.log_start_offset),
+        (end, plan.log_end_offset),
+        ("recovery point", plan.recovery_point),
+        ("checkpointed high watermark", plan.high_watermark),
+    ];
+    let known = offsets.into_iter().filter_map(|(label, it)| Some(format!("{label} {}", offset(it?))));
+    let known: Vec<String> = known.collect();
+    if !known.is_empty() {
+        notes.push(Note::new("Offsets", sentence(&known.join(", "))));
+    }
+    notes
+}
+
+/// Describes a segment of the open partition.
+pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
+    let mut notes = Vec::new();
+    if let Some(valid) = segment.valid_bytes.filter(|&it| it < segment.bytes) {
+        let (valid, size) = (text::count(valid), text::count(segment.bytes));
+        let text = format!("The batches are valid up to byte {valid} of {size}.");
+        notes.push(Note::new("Damage", text).with(Urgency::Work));
+    }
+    let text = match segment.next_offset.filter(|_| segment.scanned) {
+        Some(next) => format!(
+            "{} in {}. The next offset is {}.",
+            text::plural(segment.records, "valid record", "valid records"),
+            text::plural(segment.batches, "batch", "batches"),
+            offset(next)
+        ),
+        None => "Not read, because Kafka does not read this segment at startup.".to_owned(),
+    };
+    notes.push(Note::new("Segment", text));
+    let newest = segment.largest_timestamp.map(|at| text::date_time(at, &state.setup.zone));
+    notes.extend(newest.map(|it| Note::new("Newest", format!("{it} (largest timestamp)"))));
+    notes
+}
+
+/// Lists the file operations of a partition. Those on the segment of `file` come first.
+pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec<Note> {
+    let Some(plan) = world.planned(row).filter(|_| row.boot.is_none()) else {
+        return Vec::new();
+    };
+    let (mut label, is_ours) = match &plan.verdict {
+        Verdict::Ask(ask) if !ask.accepted => ("Kafka", false),
+        verdict if verdict.is_applied() => ("Plan", true),
+        _ => return Vec::new(),
+    };
+    let stem = file.and_then(|file| file.split('.').next());
+    let is_related = |it: &&Step| stem.is_some_and(|stem| it.file.starts_with(stem));
+    let related = plan.steps.iter().filter(is_related);
+    let steps = related.chain(plan.steps.iter().filter(|it| !is_related(it)));
+    let describe = |it: &Step| {
+        let backup = if is_ours { kept(it) } else { "" };
+        let text = format!("{}{backup}: {}", step(it), it.reason);
+        Note::new(std::mem::replace(&mut label, " "), sentence(&text))
+    };
+    let mut notes: Vec<Note> = steps.take(MAX_LISTED).map(describe).collect();
+    notes.extend(more(plan.steps.len(), "more file operation", "more file operations"));
+    notes
+}

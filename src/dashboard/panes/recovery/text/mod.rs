@@ -1,0 +1,163 @@
+//! Short texts for findings, plan steps and the Recovery pane.
+
+pub(crate) mod broker;
+pub(crate) mod explain;
+pub(crate) mod progress;
+
+use crate::dashboard::state::boot::Boot;
+use crate::dashboard::state::logs::Logs;
+use crate::dashboard::state::logs::row::LogRow;
+use crate::dashboard::state::logs::status::{Loss, Status};
+use crate::dashboard::state::work::WorkKind;
+use crate::dashboard::state::world::World;
+use crate::log::{Finding, Severity};
+use crate::plan::{PartitionPlan, Verdict};
+use crate::present::recovery::{finding, finding_label, offset};
+use crate::present::text::{self, capitalized};
+use crate::present::urgency::Urgency;
+use crate::terms::Timestamp;
+
+/// A paragraph with an optional label before it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Note {
+    pub(crate) label: &'static str,
+    pub(crate) text: String,
+    /// `None` for neutral text.
+    pub(crate) urgency: Option<Urgency>,
+}
+
+impl Note {
+    pub(crate) fn new(label: &'static str, text: impl Into<String>) -> Self {
+        Self { label, text: text.into(), urgency: None }
+    }
+
+    pub(crate) fn with(mut self, urgency: impl Into<Option<Urgency>>) -> Self {
+        self.urgency = urgency.into();
+        self
+    }
+}
+
+pub(crate) fn severity_urgency(severity: Severity) -> Option<Urgency> {
+    match severity {
+        Severity::Routine => None,
+        Severity::Warning => Some(Urgency::Work),
+        Severity::Loss | Severity::Fatal => Some(Urgency::Danger),
+    }
+}
+
+pub(crate) fn status_urgency(status: Status) -> Option<Urgency> {
+    match status {
+        Status::Postponed | Status::ToTrim | Status::ToChange | Status::Trimmed | Status::Changed | Status::Warning => {
+            Some(Urgency::Work)
+        }
+        _ if status.is_problem() => Some(Urgency::Danger),
+        Status::InProgress => Some(Urgency::Busy),
+        Status::Ok => Some(Urgency::Fine),
+        _ => None,
+    }
+}
+
+/// Returns the urgency of what a partition loses. Records that Kafka refetches are no loss.
+pub(crate) fn loss_urgency(logs: &Logs, row: &LogRow) -> Option<Urgency> {
+    if logs.is_refetched(row) { Some(Urgency::Work) } else { status_urgency(row.status()) }
+}
+
+/// Returns why a partition is refused or skipped, what startup did to it, or else its worst finding.
+pub fn row_finding(row: &LogRow) -> String {
+    match (&row.verdict, row.boot.as_ref().and_then(|it| it.worst.as_ref())) {
+        (Some(Verdict::Refused { cause } | Verdict::Unreadable { cause }), _) => cause.clone(),
+        (Some(Verdict::Skipped { why }), _) => why.clone(),
+        (_, Some((_, text))) => text.clone(),
+        _ => row.worst().map(finding).unwrap_or_default(),
+    }
+}
+
+/// Returns a label for the worst finding of a partition that always fits a table cell.
+pub(crate) fn row_finding_label(row: &LogRow) -> String {
+    row_label(row, |it| capitalized(&finding(it)))
+}
+
+/// Returns [`row_finding_label`] without the place of the finding.
+pub(crate) fn row_finding_kind(row: &LogRow) -> String {
+    row_label(row, finding_label)
+}
+
+fn row_label(row: &LogRow, describe: fn(&Finding) -> String) -> String {
+    match (row.boot.as_ref().map(|boot| boot.word), row.status()) {
+        (_, Status::MetadataLog) => "Not part of a scan".to_owned(),
+        (Some(Some("cut")), _) => "Truncated by Kafka".to_owned(),
+        (Some(Some("EMPTIED")), _) => "Segment emptied".to_owned(),
+        (Some(Some("LOST")), _) => "Segments deleted".to_owned(),
+        (Some(_), status) if status != Status::Damaged => String::new(),
+        (_, Status::Waiting) => String::new(),
+        _ => row.worst().map(describe).unwrap_or_default(),
+    }
+}
+
+/// Returns what a partition loses, or else the range of its offsets.
+pub fn row_offsets(row: &LogRow, plan: Option<&PartitionPlan>) -> String {
+    let range = plan.and_then(|plan| plan.log_start_offset.zip(plan.log_end_offset));
+    let range = range.map(|(start, end)| format!("{} to {}", offset(start), offset(end)));
+    loss_label(row.loss()).or(range).unwrap_or_default()
+}
+
+/// Returns a loss in records, or in bytes if it has no valid records or they were not counted. `None` if nothing is lost.
+pub(crate) fn loss_label(loss: Loss) -> Option<String> {
+    match (loss.records, loss.bytes) {
+        (Some(records @ 1..), _) => Some(text::plural(records, "record", "records")),
+        (_, 0) => None,
+        (_, bytes) => Some(text::bytes(bytes)),
+    }
+}
+
+/// Returns the startup that the rows describe: one in progress, or one that no scan has followed.
+pub(crate) fn current_startup(world: &World) -> Option<&Boot> {
+    let boot = world.boot.as_ref()?;
+    let work = world.work.as_ref();
+    let is_replaced = work.is_some_and(|it| it.kind != WorkKind::Preflight && it.started > boot.seen);
+    (boot.goes_on() || !is_replaced).then_some(boot)
+}
+
+/// Formats a measured time.
+fn elapsed(ms: i64) -> String {
+    match u64::try_from(ms).unwrap_or(0) {
+        0..100 => "under 0.1 s".to_owned(),
+        ms @ 100..10_000 => format!("{}.{} s", ms / 1000, ms % 1000 / 100),
+        ms => text::duration(ms / 1000),
+    }
+}
+
+/// Returns an age that can end a sentence.
+fn age(then: Timestamp, now: Timestamp) -> String {
+    if now.0.saturating_sub(then.0) < 1000 { "just now".to_owned() } else { text::age(then, now) }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use crate::plan::{Quarantine, Step, StepAction};
+    use crate::present::recovery::step;
+    use crate::present::text::sentence;
+
+    #[test]
+    fn a_sentence_keeps_the_spelling_of_names() {
+        assert_eq!(sentence("the disk is full"), "The disk is full.");
+        assert_eq!(sentence("krescue stops."), "krescue stops.");
+        assert_eq!(sentence("orders-1 is empty"), "orders-1 is empty.");
+        assert_eq!(sentence("日本"), "日本.");
+        assert_eq!(sentence(""), "");
+    }
+
+    #[test]
+    fn trimming_an_index_is_not_shown_as_lost_bytes() {
+        let trim = |file: &str| Step {
+            file: file.to_owned(),
+            action: StepAction::SetLen { from: 10 << 20, to: 192 },
+            quarantine: Quarantine::Regenerable,
+            after_sync: false,
+            reason: String::new(),
+        };
+        assert_eq!(step(&trim("0.timeindex")), "trim 0.timeindex to 192 B");
+        assert_eq!(step(&trim("0.log")), "truncate 0.log at byte 192 (−9.99 MiB)");
+    }
+}

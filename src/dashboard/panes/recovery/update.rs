@@ -1,0 +1,97 @@
+//! The keys of the Recovery pane.
+
+use super::state::Page;
+use super::state::detail::Detail;
+use super::state::digest::Entry;
+use crate::dashboard::action::Action;
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::state::State;
+
+/// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
+pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
+    if state.view.detail.is_some() {
+        return on_detail(state, action);
+    }
+    let table = &mut state.view.table;
+    match (action, table.page) {
+        (Action::Back, Some(_)) | (Action::Choose('b'), Some(Page::Broker)) => table.page = None,
+        (Action::MoveBy(lines), Some(_)) => {
+            table.scroll = table.scroll.saturating_add_signed(*lines);
+        }
+        (Action::First, Some(_)) => table.scroll = 0,
+        (Action::Enter | Action::Last | Action::ToggleMark, Some(_)) => {}
+        (Action::Choose('b'), _) => table.open(Page::Broker),
+        (Action::Choose('z'), None) => table.toggle_fold(),
+        (Action::Choose('d'), None) => open_selected(state, effects),
+        (Action::Enter, None) => {
+            if table.selected_entry() == Some(Entry::Healthy) {
+                table.toggle_fold();
+            } else {
+                open_selected(state, effects);
+            }
+        }
+        (Action::SortBeside(_) | Action::SortBy { .. } | Action::TurnOrder, _) => {
+            table.page = None;
+            table.move_by(0);
+            return false;
+        }
+        (Action::OpenFilter | Action::SetFilter(_), _) => {
+            table.page = None;
+            return false;
+        }
+        _ => return false,
+    }
+    true
+}
+
+/// Handles an action while a partition is open.
+fn on_detail(state: &mut State, action: &Action) -> bool {
+    let scroll = &mut state.view.table.scroll;
+    match action {
+        Action::Choose('J') => *scroll += 1,
+        Action::Choose('K') => *scroll = scroll.saturating_sub(1),
+        Action::MoveBy(_) | Action::First | Action::Last => {
+            *scroll = 0;
+            return false;
+        }
+        _ => return false,
+    }
+    true
+}
+
+/// Opens the detail of the selected partition, or the whole text of any other row.
+fn open_selected(state: &mut State, effects: &mut Effects) {
+    let table = &mut state.view.table;
+    match table.selected_entry() {
+        Some(Entry::Partition(id)) => {
+            table.select(id);
+            state.view.detail = Some(Detail::new(id));
+            read_bytes(state, effects);
+        }
+        Some(Entry::Finding { .. } | Entry::Healthy) => table.open(Page::Selected),
+        None => {}
+    }
+}
+
+/// Returns the dir name of the selected partition.
+pub(crate) fn selected_partition(state: &State) -> Option<String> {
+    let row = state.selected_log().filter(|row| !row.is_metadata_log())?;
+    Some(row.dir_name.clone())
+}
+
+/// Requests the bytes of the selected line if its position changed, which a cursor move or a scan can cause.
+pub(crate) fn read_bytes(state: &mut State, effects: &mut Effects) {
+    let detail = state.view.detail.as_ref();
+    let place = detail.and_then(|detail| detail.place(state.shown()));
+    let Some(detail) = &mut state.view.detail else {
+        return;
+    };
+    if detail.asked == place {
+        return;
+    }
+    detail.asked.clone_from(&place);
+    detail.bytes = None;
+    if let Some((file, position)) = place {
+        effects.push(AppEffect::ReadBytes { log: detail.log, file, position });
+    }
+}

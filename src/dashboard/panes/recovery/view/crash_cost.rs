@@ -1,0 +1,63 @@
+//! The table of what a crash of the running broker would cost, by log dir.
+
+use ratatui::text::Span;
+
+use super::notes::TextBox;
+use crate::dashboard::kit::view::canvas::{cut_middle, width};
+use crate::dashboard::kit::view::{PaneFrame, Prose, Theme};
+use crate::dashboard::state::State;
+use crate::plan::preflight::ASSUMED_RATES;
+use crate::present::crash_cost::{CrashCost, remedies};
+use crate::present::text;
+
+const TITLES: [&str; 4] = ["LOG DIR", "KAFKA ALONE", "WITH SAVED SCAN", "SCAN AGE"];
+const MAX_NAME_WIDTH: u16 = 14;
+const GAP: u16 = 2;
+
+pub(super) const TITLE: &str = "Recovery after a crash";
+
+/// Returns the box, if the cost is known. The Broker page has the rows that do not fit.
+pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
+    let costs = state.shown().logs.crash_costs();
+    if costs.is_empty() {
+        return None;
+    }
+    let mut rows = vec![(TITLES.map(str::to_owned), theme.heading())];
+    rows.extend(costs.iter().map(|it| (cells(state, it), theme.text)));
+    let mut widths = TITLES.map(width);
+    for (row, _) in &rows {
+        for (widest, cell) in widths.iter_mut().zip(row) {
+            *widest = width(cell).max(*widest);
+        }
+    }
+    let mut prose = Prose::default();
+    if let Some(text) = remedies(costs, state.now) {
+        prose.text(text, theme.text);
+    }
+    for (row, style) in rows {
+        let mut line = String::new();
+        for (cell, widest) in row.iter().zip(widths) {
+            line.push_str(cell);
+            line.push_str(&" ".repeat(usize::from(widest + GAP - width(cell))));
+        }
+        prose.text(line.trim_end(), style);
+    }
+    let basis = format!("estimated at {} MB/s", ASSUMED_RATES.disk / 1e6);
+    Some(TextBox {
+        frame: PaneFrame::titled(TITLE).headline(Some(Span::styled(basis, theme.text))),
+        prose,
+        key: 'b',
+        on_click: None,
+    })
+}
+
+fn cells(state: &State, cost: &CrashCost) -> [String; 4] {
+    let dir = state.shown().logs.dirs.iter().find(|it| it.path == cost.dir);
+    let name = dir.map_or_else(|| cost.dir.display().to_string(), |it| it.label.clone());
+    [
+        cut_middle(&name, MAX_NAME_WIDTH),
+        cost.kafka_alone.text(),
+        cost.saved.map_or_else(|| "no saved scan".to_owned(), |it| it.rest.text()),
+        cost.saved.map_or_else(String::new, |it| text::duration(it.age_seconds(state.now))),
+    ]
+}

@@ -1,0 +1,178 @@
+//! An open partition: its findings and segments, and the explanation and the bytes of the selected one.
+
+use crossterm::event::KeyCode;
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Layout, Rect, Spacing};
+use ratatui::text::{Line, Span};
+
+use super::notes::Viewport;
+use super::{hex, notes};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Row, Rows, Theme};
+use crate::dashboard::panes;
+use crate::dashboard::panes::recovery::state::detail::{Detail, DetailItem};
+use crate::dashboard::panes::recovery::text::{Note, explain};
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::LogRow;
+use crate::dashboard::state::world::World;
+use crate::log::Finding;
+use crate::plan::SegmentSummary;
+use crate::present::{recovery, text};
+
+/// From this width on, the bytes stand beside the explanation.
+const WIDE: u16 = 156;
+/// The width of the frame around the bytes.
+const BYTES_WIDTH: u16 = 82;
+/// The header and the rows that the list gets on a low screen.
+const MIN_LIST_LINES: u16 = 4;
+
+/// The scroll positions of an open partition.
+#[derive(Debug, Default)]
+pub(super) struct DetailView {
+    list: DataTable,
+    text: Viewport,
+}
+
+impl DetailView {
+    /// Returns how many rows of the list fit.
+    pub(crate) fn page(&self) -> u16 {
+        self.list.page()
+    }
+
+    /// Returns the largest scroll position of the text.
+    pub(super) fn scroll_end(&self) -> usize {
+        self.text.end
+    }
+
+    pub(crate) fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let world = state.shown();
+        let Some((detail, row)) = state.view.detail.as_ref().zip(state.selected_log()) else {
+            let frame = PaneFrame::of_sizes(PaneId::Recovery, state).border(theme.key);
+            let note = Note::new("", "This partition no longer exists. Press Esc to go back.");
+            notes::prose(&[note], theme).render(frame.render(theme, area, buf), buf);
+            return;
+        };
+        let items = Detail::items(world, row);
+        let sizes = notes::prose(&explain::sizes(world, row), theme);
+        let sizes_height = sizes.height(PaneFrame::inner_width(area.width));
+        let rows = u16::try_from(items.len()).unwrap_or(u16::MAX);
+        let list_height = rows.saturating_add(rows.min(1)).min((area.height / 4).max(MIN_LIST_LINES));
+        let heights = [Constraint::Length(sizes_height + list_height + 2), Constraint::Fill(1)];
+        let [top, bottom] = Layout::vertical(heights).spacing(Spacing::Overlap(1)).areas(area);
+
+        let dir = world.logs.dir_of(row).map(|dir| format!(" on {}", dir.label));
+        let status = notes::style(panes::recovery::text::loss_urgency(&world.logs, row), theme);
+        let inner = PaneFrame::of_sizes(PaneId::Recovery, state)
+            .inside(&format!("{}{}", row.dir_name, dir.unwrap_or_default()))
+            .headline(Span::styled(row.label(), status))
+            .border(theme.key)
+            .render(theme, top, buf);
+        let list = sizes.render(inner, buf);
+        let columns = [
+            Column::text("KIND"),
+            Column::name("FILE").optional(1),
+            Column::number("SIZE").optional(2),
+            Column::text("RESULT"),
+        ];
+        let content = Rows {
+            columns: &columns,
+            len: items.len(),
+            cursor: Some(detail.cursor.min(items.len().saturating_sub(1))),
+            row: |index: usize| Row::new(cells(world, row, items.get(index).copied(), theme)),
+        };
+        self.list.render(&content, theme, list, buf);
+        let explanation = Explanation::of(state, row, items.get(detail.cursor).copied());
+        self.render_text(state, &explanation, theme, bottom, buf);
+    }
+
+    fn render_text(&mut self, state: &State, text: &Explanation, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let detail = state.view.detail.as_ref().filter(|it| it.place(state.shown()).is_some());
+        let (mut left, mut right) = (area, None);
+        if detail.is_some() && area.width >= WIDE {
+            let widths = [Constraint::Fill(1), Constraint::Length(BYTES_WIDTH)];
+            let [text, bytes] = Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(area);
+            (left, right) = (text, Some(PaneFrame::titled("Bytes").render(theme, bytes, buf)));
+        }
+        let inner = PaneFrame::titled(text.title).render(theme, left, buf);
+        let bytes = |width| detail.map(|it| hex::lines(it.bytes.as_ref(), theme, width));
+        let parts = [
+            Some(notes::prose(&text.notes, theme).lines(inner.width)),
+            bytes(inner.width).filter(|_| right.is_none()),
+            Some(notes::prose(&text.operations, theme).lines(inner.width)),
+        ];
+        let parts: Vec<_> = parts.into_iter().flatten().filter(|it| !it.is_empty()).collect();
+        let scroll = state.view.table.scroll;
+        self.text = Viewport::render(parts.join(&Line::default()), scroll, inner, buf);
+        if let Some(area) = right {
+            let beside = Viewport::render(bytes(area.width).unwrap_or_default(), scroll, area, buf);
+            self.text.end = self.text.end.max(beside.end);
+        }
+        self.text.render_hint(("J/K", KeyCode::Char('J')), theme, area, buf);
+    }
+}
+
+/// The text about the selected finding or segment.
+struct Explanation {
+    title: &'static str,
+    notes: Vec<Note>,
+    operations: Vec<Note>,
+}
+
+impl Explanation {
+    fn of(state: &State, row: &LogRow, item: Option<DetailItem>) -> Self {
+        let world = state.shown();
+        let (title, mut notes, file) = match (finding(row, item), segment(world, row, item)) {
+            (Some(it), _) => ("Finding", explain::partition_finding(world, row, it), it.file.clone()),
+            (_, Some(it)) => ("Segment", explain::segment(state, it), Some(file_name(it))),
+            (None, None) => ("Result", Vec::new(), None),
+        };
+        notes.extend(explain::outcome(state, row));
+        Self { title, notes, operations: explain::operations(world, row, file.as_deref()) }
+    }
+}
+
+fn finding(row: &LogRow, item: Option<DetailItem>) -> Option<&Finding> {
+    match item? {
+        DetailItem::Finding(index) => row.findings.get(index),
+        DetailItem::Segment(_) => None,
+    }
+}
+
+fn segment<'a>(world: &'a World, row: &LogRow, item: Option<DetailItem>) -> Option<&'a SegmentSummary> {
+    match item? {
+        DetailItem::Segment(index) => world.planned(row)?.segments.get(index),
+        DetailItem::Finding(_) => None,
+    }
+}
+
+fn file_name(segment: &SegmentSummary) -> String {
+    format!("{:020}.log", segment.base_offset.0)
+}
+
+fn cells(world: &World, row: &LogRow, item: Option<DetailItem>, theme: &Theme) -> Vec<Cell<'static>> {
+    let plain = |text: String| Cell::text(text, theme.text);
+    if let Some(finding) = finding(row, item) {
+        let (label, style) = if explain::is_refetched(world, row, finding) {
+            (explain::REFETCHED, theme.warn)
+        } else {
+            let urgency = panes::recovery::text::severity_urgency(finding.severity);
+            (recovery::severity_label(finding.severity), notes::style(urgency, theme))
+        };
+        let lost = (finding.lost_bytes > 0).then(|| format!("−{}", text::bytes(finding.lost_bytes)));
+        return vec![
+            Cell::text(label, style),
+            plain(finding.file.clone().unwrap_or_default()),
+            Cell::text(lost.unwrap_or_default(), style),
+            Cell::text(text::capitalized(&recovery::finding(finding)), style),
+        ];
+    }
+    let Some(segment) = segment(world, row, item) else {
+        return Vec::new();
+    };
+    let result = match segment.valid_bytes.filter(|&valid| valid < segment.bytes) {
+        Some(valid) => Cell::text(format!("Valid up to byte {}", text::count(valid)), theme.warn),
+        None if segment.scanned => plain(text::plural(segment.records, "record", "records")),
+        None => plain("Not read".to_owned()),
+    };
+    vec![plain("Segment".to_owned()), plain(file_name(segment)), plain(text::bytes(segment.bytes)), result]
+}

@@ -1,0 +1,128 @@
+//! Draws labelled paragraphs: in a box that shows their beginning, or on a page that scrolls.
+
+use crossterm::event::KeyCode;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Paragraph, Widget as _};
+
+use crate::dashboard::kit::view::canvas::put_right;
+use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::{PaneFrame, Prose, Theme, with_keys};
+use crate::dashboard::panes::recovery::text::Note;
+use crate::present::urgency::Urgency;
+
+/// The width of the label column, gap included.
+const LABEL_WIDTH: usize = 11;
+/// A longer text is hard to read in color, so its label carries the color instead.
+const MAX_COLORED: usize = 64;
+
+pub(super) fn style(urgency: Option<Urgency>, theme: &Theme) -> Style {
+    urgency.map_or(theme.text, |it| theme.urgency(it))
+}
+
+/// Returns the text of a note with the key after each "Press" highlighted.
+pub(super) fn spans(note: &Note, theme: &Theme) -> Vec<Span<'static>> {
+    let style = style(note.urgency, theme);
+    let spans = with_keys(&note.text, theme).into_iter();
+    let styled = |span: Span<'static>| {
+        if span.style == theme.text { span.style(style) } else { span }
+    };
+    spans.map(styled).collect()
+}
+
+pub(super) fn prose(notes: &[Note], theme: &Theme) -> Prose {
+    let mut prose = Prose::default();
+    for note in notes {
+        if note.label.is_empty() {
+            prose.line(spans(note, theme));
+            continue;
+        }
+        let label = format!("{:<LABEL_WIDTH$}", note.label);
+        let (label_style, text) = match note.urgency {
+            Some(urgency) if note.text.len() > MAX_COLORED => (theme.urgency(urgency), with_keys(&note.text, theme)),
+            _ => (theme.heading(), spans(note, theme)),
+        };
+        prose.hanging(vec![Span::styled(label, label_style)], text);
+    }
+    prose
+}
+
+/// A framed box with the beginning of a text.
+pub(super) struct TextBox {
+    pub(crate) frame: PaneFrame,
+    pub(crate) prose: Prose,
+    /// The key that opens the whole text.
+    pub(crate) key: char,
+    /// The key that a click on the text presses.
+    pub(crate) on_click: Option<char>,
+}
+
+impl TextBox {
+    /// Returns the lines that the whole text needs in a frame of `width` columns.
+    pub(crate) fn height(&self, width: u16) -> u16 {
+        self.prose.height(PaneFrame::inner_width(width))
+    }
+
+    /// Draws the paragraphs that fit. If some do not, the border names the key that shows them.
+    pub(crate) fn render(self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let inner = self.frame.render(theme, area, buf);
+        if let Some(key) = self.on_click {
+            clickable(area, Target::Key(KeyCode::Char(key)));
+        }
+        let height = usize::from(inner.height);
+        let mut lines: Vec<Line<'static>> = Vec::new();
+        for paragraph in self.prose.paragraphs(0, inner.width) {
+            let free = height - lines.len();
+            if paragraph.len() <= free {
+                lines.extend(paragraph);
+                continue;
+            }
+            if free > 2 {
+                lines.extend(paragraph.into_iter().take(free - 1));
+                let rest = Note::new("", format!("Press {} to read the rest.", self.key));
+                lines.push(spans(&rest, theme).into());
+            }
+            let hint = format!(" {} More ▼ ", self.key);
+            border_hint(&hint, KeyCode::Char(self.key), theme, area, buf);
+            break;
+        }
+        Paragraph::new(lines).render(inner, buf);
+    }
+}
+
+/// Writes a hint on the bottom border of the frame at `area`. A click on that border presses `key`.
+fn border_hint(hint: &str, key: KeyCode, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    if let Some(bottom) = area.rows().next_back() {
+        clickable(bottom, Target::Key(key));
+    }
+    let border = Rect { width: area.width.saturating_sub(1), ..area };
+    put_right(buf, border, (1, area.height.saturating_sub(1)), hint, theme.key);
+}
+
+/// The geometry of a scrolling text at the last frame, which limits the scroll keys.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Viewport {
+    pub(crate) height: u16,
+    /// The largest scroll position.
+    pub(crate) end: usize,
+}
+
+impl Viewport {
+    /// Draws `lines` from line `scroll` on.
+    pub(crate) fn render(lines: Vec<Line<'static>>, scroll: usize, area: Rect, buf: &mut Buffer) -> Self {
+        let end = lines.len().saturating_sub(area.height.into());
+        let shown = lines.into_iter().skip(scroll.min(end));
+        Paragraph::new(shown.take(area.height.into()).collect::<Vec<_>>()).render(area, buf);
+        let height = area.height;
+        Self { height, end }
+    }
+
+    /// Names `keys` on the border of the frame at `area` if the text continues. A click there presses `down`.
+    pub(crate) fn render_hint(self, (keys, down): (&str, KeyCode), theme: &Theme, area: Rect, buf: &mut Buffer) {
+        if self.end > 0 {
+            border_hint(&format!(" {keys} Scroll "), down, theme, area, buf);
+        }
+    }
+}

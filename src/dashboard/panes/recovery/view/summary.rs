@@ -1,0 +1,167 @@
+//! The Recovery pane as the overview shows it.
+
+use std::sync::LazyLock;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Paragraph, Widget as _};
+
+use super::head::{Head, Trend, lines};
+use super::rows::{Grid, Listing};
+use super::{bars, head, notes};
+use crate::dashboard::kit::view::{DataTable, Theme};
+use crate::dashboard::panes::recovery::text::{Note, progress};
+use crate::dashboard::screen::pane::{Height, Summary};
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::status::Status;
+use crate::present::urgency::Urgency;
+
+/// From this height on, the summary has a table.
+const MIN_TABLE_HEIGHT: u16 = 5;
+/// The lines of the throughput chart, title included.
+const MIN_CHART: u16 = 4;
+const MAX_CHART: u16 = 6;
+/// The summary asks for no more lines than this for its rows and for its grid.
+const MAX_WANTED_ROWS: u16 = 12;
+const MAX_WANTED_GRID: u16 = 6;
+
+/// Colors do not change the height of a text, so any theme can measure it.
+static UNSTYLED: LazyLock<Theme> = LazyLock::new(|| Theme::built_in(false));
+
+#[derive(Debug, Default)]
+pub(crate) struct RecoverySummary;
+
+impl Summary for RecoverySummary {
+    fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>> {
+        head::headline(state, theme)
+    }
+
+    fn height(&self, state: &State, width: u16) -> Height {
+        let theme = &*UNSTYLED;
+        let head = Head::new(state, theme, width, u16::MAX, Trend::Inline);
+        let rest = if state.shown().logs.rates.has_trend() {
+            MAX_CHART
+        } else {
+            grid(state).height(width).min(MAX_WANTED_GRID)
+        };
+        let wanted = head.height().saturating_add(table_height(state).min(MAX_WANTED_ROWS) + rest);
+        Height { min: 2, wanted: wanted.max(3) }
+    }
+
+    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let (world, digest) = (state.shown(), state.view.table.digest());
+        if let Some(note) = progress::empty(world, digest).filter(|_| digest.notable.is_empty()) {
+            notes::prose(&[note], theme).render(area, buf);
+        } else if area.height < MIN_TABLE_HEIGHT {
+            render_compact(state, theme, area, buf);
+        } else {
+            render_tall(state, theme, area, buf);
+        }
+    }
+}
+
+/// Returns the lines of the table, header included.
+fn table_height(state: &State) -> u16 {
+    let rows = lines(state.view.table.digest().notable.len());
+    rows.saturating_add(rows.min(1))
+}
+
+fn grid(state: &State) -> Grid<'_> {
+    let digest = state.view.table.digest();
+    let quiet = [Status::Ok, Status::Waiting, Status::NotScanned, Status::Skipped];
+    let total: u64 = quiet.into_iter().map(|it| digest.total.count(it)).sum();
+    Grid { world: state.shown(), ids: &digest.quiet, total: usize::try_from(total).unwrap_or(usize::MAX) }
+}
+
+fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let (world, digest) = (state.shown(), state.view.table.digest());
+    let wanted = table_height(state);
+    let budget = area.height - wanted.min(area.height * 2 / 5);
+    let mut head = Head::new(state, theme, area.width, budget, Trend::Inline);
+    let table = wanted.min(area.height - head.height());
+    let free = area.height - head.height() - table;
+    let mut chart = 0;
+    if world.logs.rates.has_trend() && free >= MIN_CHART {
+        head = Head::new(state, theme, area.width, budget, Trend::Separate);
+        chart = free.min(MAX_CHART);
+    }
+    let grid = grid(state);
+    // A single line of names out of many says less than a gap does.
+    let names = match (grid.height(area.width), free - chart) {
+        (2.., 1) => 0,
+        (wanted, free) => wanted.min(free),
+    };
+    // Lines that remain become gaps between the parts.
+    let mut spare = free - chart - names;
+    let mut gap = |part: u16| {
+        let gap = spare.min(part).min(1);
+        spare -= gap;
+        gap
+    };
+    let [before_table, before_names, before_chart] = [gap(table), gap(names), gap(chart)];
+    let [top, _, table, _, names, _, chart, _, bottom] = Layout::vertical([
+        Constraint::Length(head.top_height()),
+        Constraint::Length(before_table),
+        Constraint::Length(table),
+        Constraint::Length(before_names),
+        Constraint::Length(names),
+        Constraint::Length(before_chart),
+        Constraint::Length(chart),
+        Constraint::Fill(1),
+        Constraint::Length(head.bottom_height()),
+    ])
+    .areas(area);
+    head.render(state, theme, [top, bottom], buf);
+    let listing = Listing { world, digest, entries: &digest.notable, view: None, theme };
+    if !digest.notable.is_empty() {
+        listing.render(&mut DataTable::default(), table, buf);
+    }
+    grid.render(theme, names, buf);
+    head::render_chart(world, theme, chart, buf);
+}
+
+/// Draws the bars, the most important sentence and the counts in up to four lines.
+fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let (world, digest) = (state.shown(), state.view.table.digest());
+    let fits = |line: &Line<'_>| line.width() <= usize::from(area.width);
+    let counts = Line::from(head::counts(state, theme));
+    let sentences = sentences(state).into_iter();
+    let lead = sentences.map(|it| Line::from(notes::spans(&it, theme))).find(fits);
+    let dirs = lines(world.logs.dirs.len());
+    let mut text = Vec::new();
+    match lead {
+        Some(lead) => {
+            let mut joined = lead.clone();
+            joined.push_span("  ");
+            joined.extend(counts.iter().cloned());
+            if fits(&joined) && area.height <= dirs + 1 {
+                text.push(joined);
+            } else {
+                text.push(lead);
+                text.extend(Some(counts).filter(fits));
+            }
+        }
+        None => text.push(counts),
+    }
+    text.truncate(usize::from(area.height.saturating_sub(1).max(1)));
+    let free = area.height.saturating_sub(lines(text.len()));
+    let bar_lines = if dirs <= free { dirs } else { free.min(1) };
+    let [top, bottom] = Layout::vertical([Constraint::Length(bar_lines), Constraint::Fill(1)]).areas(area);
+    bars::render(world, digest, theme, top, buf);
+    Paragraph::new(text).render(bottom, buf);
+}
+
+/// Returns the candidates for the one sentence of a compact summary, best first.
+fn sentences(state: &State) -> Vec<Note> {
+    let (world, digest) = (state.shown(), state.view.table.digest());
+    let slowest = progress::slowest_text(world, digest).map(|it| Note::new("", it));
+    let mut status = progress::status(world, digest, state.now);
+    // The header shows what is going on, and a notice the result of a job until it is dismissed.
+    let is_unscanned = digest.total.count(Status::NotScanned) > 0 && world.running().is_none();
+    status.retain(|it| {
+        is_unscanned
+            || it.urgency.is_some_and(|it| it != Urgency::Busy && (it != Urgency::Fine || state.view.notice.is_none()))
+    });
+    slowest.into_iter().chain(status).collect()
+}

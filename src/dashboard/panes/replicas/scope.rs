@@ -1,0 +1,27 @@
+//! Which brokers the screen shows.
+
+use super::state::summary::BrokerSummary;
+use super::state::table::{ReplicaPage, ReplicaScope};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::panes::cluster_volumes;
+use crate::dashboard::state::State;
+
+/// Returns what the cluster reports about this host's broker, or `None` while no broker answers.
+pub(crate) fn local_broker(state: &State) -> Option<&BrokerSummary> {
+    let cluster = &state.shown().cluster;
+    if cluster.facts.is_none() || cluster.lost.is_some() {
+        return None;
+    }
+    let mut brokers = state.view.replicas.summary().brokers.iter();
+    brokers.find(|broker| broker.is_local)
+}
+
+/// Checks whether the view in front shows replicas that do not concern this host's broker.
+pub(crate) fn shows_other_brokers(state: &State) -> bool {
+    let table = &state.view.replicas;
+    let lists_others = || match table.page() {
+        ReplicaPage::Broker(id) => table.summary().brokers.iter().all(|it| it.id != id || !it.is_local),
+        ReplicaPage::Brokers | ReplicaPage::List => table.scope == ReplicaScope::Cluster,
+    };
+    state.view.pane == PaneId::Replicas && lists_others() || cluster_volumes::rows::is_in_front(state)
+}

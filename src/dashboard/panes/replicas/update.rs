@@ -1,0 +1,103 @@
+//! The keys and the facts of the Replicas pane.
+
+use std::sync::Arc;
+
+use super::state::stored::StoredReplicas;
+use super::state::table::ReplicaPage;
+use super::text::{Note, details};
+use crate::dashboard::action::Action;
+use crate::dashboard::effect::Effects;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::plan::request;
+use crate::dashboard::state::{State, Subject};
+use crate::plan::{ClusterRequest, parse_partition};
+use crate::present::replicas::facts::ClusterFacts;
+use crate::terms::Timestamp;
+
+/// The length in bytes up to which a paragraph fits into the details dialog.
+const MAX_PARAGRAPH: usize = 500;
+
+/// Takes a new sample of the running cluster.
+pub(crate) fn on_sample(state: &mut State, mut facts: ClusterFacts) {
+    if state.setup.subject == Subject::Recording {
+        state.view.replicas.replayed.estimate(facts.at, &mut facts.rows, facts.node_id);
+    }
+    state.world.cluster.facts = Some(facts);
+    state.world.cluster.lost = None;
+    // The history needs every sample, and several may arrive between two frames.
+    if state.frozen.is_none() {
+        state.view.replicas.touch();
+        state.view.replicas.refresh(&state.world.cluster);
+    }
+}
+
+/// Notes that no broker answered. The time of the first failure stays.
+pub(crate) fn on_lost(state: &mut State, cause: String, at: Timestamp) {
+    let lost = &mut state.world.cluster.lost;
+    let since = lost.take().map_or(at, |(since, _)| since);
+    *lost = Some((since, cause));
+}
+
+/// Takes the replica state of the metadata log on disk.
+pub(crate) fn on_stored(state: &mut State, stored: Arc<StoredReplicas>) {
+    state.view.replicas.set_stored(stored);
+}
+
+/// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
+pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effects) -> bool {
+    let world = state.frozen.as_ref().map_or(&state.world, |it| &it.world);
+    let view = &mut state.view.replicas;
+    let shows_brokers = view.page() == ReplicaPage::Brokers;
+    match action {
+        Action::Enter => view.enter(),
+        Action::Back => return view.back(),
+        Action::First if !shows_brokers => view.unpin(),
+        Action::Choose('d') => show_details(state, &details(state)),
+        Action::NextScope => {
+            view.open_list();
+            return false;
+        }
+        Action::SortBeside(_) | Action::SortReplicas { .. } | Action::TurnOrder if shows_brokers => {
+            view.open_list();
+            return false;
+        }
+        // A sample must not change the subject of a command while it is typed, and a new order keeps the selection.
+        Action::OpenCommand
+        | Action::OpenActs
+        | Action::SortBeside(_)
+        | Action::SortReplicas { .. }
+        | Action::TurnOrder => {
+            view.pin(&world.cluster);
+            return false;
+        }
+        _ => return false,
+    }
+    true
+}
+
+/// Opens a dialog with the full text about the selection.
+pub(crate) fn show_details(state: &mut State, notes: &[Note]) {
+    // The dialog scrolls by paragraph, so a list of many errors gets one paragraph for each.
+    let paragraphs = notes.iter().flat_map(|note| match note.text.len() {
+        ..MAX_PARAGRAPH => vec![note.text.as_str()],
+        _ => note.text.split_inclusive("; ").collect(),
+    });
+    state.view.overlays.push(Overlay::Lines {
+        title: "Details".to_owned(),
+        lines: paragraphs.map(str::to_owned).collect(),
+        scroll: 0,
+    });
+}
+
+/// Returns the dir name of the selected partition. The page of brokers selects none.
+pub(crate) fn selected_partition(state: &State) -> Option<String> {
+    let view = &state.view.replicas;
+    let row = view.selected(&state.shown().cluster)?;
+    (view.page() != ReplicaPage::Brokers).then(|| row.partition.to_string())
+}
+
+/// Plans the election for the partition with this dir name, or for all that have no leader.
+pub(crate) fn elect(state: &mut State, selected: Option<&str>, effects: &mut Effects) {
+    let partition = selected.and_then(|it| parse_partition(it).ok());
+    request::plan_change(state, ClusterRequest::Elect(Vec::from_iter(partition)), effects);
+}

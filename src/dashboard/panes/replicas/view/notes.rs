@@ -1,0 +1,83 @@
+//! Draws the text that explains a selection, for the Replicas and Mirror panes.
+
+use crossterm::event::KeyCode;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+use crate::dashboard::action::Action;
+use crate::dashboard::kit::view::{Cell, Prose, SortOrder, Theme, with_keys};
+use crate::dashboard::kit::{Direction, Filter};
+use crate::dashboard::panes::replicas::text::{Note, Tone};
+use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+
+pub(crate) const DETAILS: Binding = Binding {
+    keys: &[KeyCode::Char('d')],
+    shown: "d",
+    words: "Show all details of the selection",
+    does: KeyEffect::Act(Action::Choose('d')),
+};
+
+pub(crate) fn style(tone: Tone, theme: &Theme) -> Style {
+    match tone {
+        Tone::Plain | Tone::Next => theme.text,
+        Tone::Good => theme.good,
+        Tone::Busy => theme.busy,
+        Tone::Warn => theme.warn,
+        Tone::Danger => theme.danger,
+    }
+}
+
+pub(crate) fn span(note: Note, theme: &Theme) -> Span<'static> {
+    Span::styled(note.text, style(note.tone, theme))
+}
+
+pub(crate) fn cell<'a>(note: Note, theme: &Theme) -> Cell<'a> {
+    Cell::Text(span(note, theme))
+}
+
+pub(crate) fn prose(notes: &[Note], theme: &Theme) -> Prose {
+    let mut text = Prose::default();
+    for note in notes {
+        match note.tone {
+            Tone::Next => text.hanging(vec![Span::styled("→ ", theme.key)], with_keys(&note.text, theme)),
+            tone => text.text(&note.text, style(tone, theme)),
+        };
+    }
+    text
+}
+
+/// Draws the notes and returns the area below them. Notes that do not fit whole give way to a pointer to the details dialog.
+pub(crate) fn render(notes: &[Note], theme: &Theme, area: Rect, buf: &mut Buffer) -> Rect {
+    let shortened = |len: usize| {
+        let mut text = prose(notes.get(..len).unwrap_or_default(), theme);
+        if len < notes.len() {
+            text.line(with_keys("Press d to read the rest.", theme));
+        }
+        text
+    };
+    // Each note takes at least one line.
+    let lens = (0..=notes.len().min(area.height.into())).rev();
+    let mut texts = lens.map(shortened);
+    let text = texts.find(|text| text.height(area.width) <= area.height);
+    text.unwrap_or_default().render(area, buf)
+}
+
+/// Returns a frame's title with the filter that is in effect.
+pub(crate) fn with_filter(title: String, filter: &Filter) -> String {
+    if filter.is_active() { format!("{title} /{}/", filter.text()) } else { title }
+}
+
+/// Returns the arrow of the sort column. `descends` is the column's default direction.
+pub(crate) fn sort_order(descends: bool, direction: Direction) -> SortOrder {
+    if descends == (direction == Direction::Natural) { SortOrder::Descending } else { SortOrder::Ascending }
+}
+
+/// Divides `area` into two frames that share a border. The upper one is `height` lines high.
+pub(crate) fn split_frames(area: Rect, height: u16) -> [Rect; 2] {
+    let height = height.min(area.height);
+    let shared = height.saturating_sub(1);
+    let lower = Rect::new(area.x, area.y + shared, area.width, area.height - shared);
+    [Rect { height, ..area }, lower]
+}

@@ -1,0 +1,167 @@
+//! The Replicas pane as the overview shows it: the brokers that are behind, or all brokers with the worst partitions and a chart.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::text::Span;
+
+use super::tables::{ReplicaList, Tables, trend_cell};
+use super::{chart, notes};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, Prose, Row, Rows, Theme, cells};
+use crate::dashboard::panes::replicas::text::{Note, Sample, Tone, connection, freshness, lag_size};
+use crate::dashboard::screen::pane::{Height, Summary};
+use crate::dashboard::state::State;
+
+/// The lines that the chart gets if there is space.
+const CHART_HEIGHT: u16 = 8;
+/// From this width on, the chart is beside the worst partitions.
+const SIDE_BY_SIDE: u16 = 88;
+/// The width of the sparkline in the line of a broker.
+const TREND_WIDTH: u16 = 16;
+
+#[derive(Debug, Default)]
+pub(crate) struct ReplicasSummary;
+
+impl Summary for ReplicasSummary {
+    fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>> {
+        freshness(state).map(|note| notes::span(note, theme))
+    }
+
+    fn height(&self, state: &State, width: u16) -> Height {
+        let lines = |notes: &[Note]| {
+            let mut text = Prose::default();
+            for note in notes {
+                text.text(&note.text, ratatui::style::Style::new());
+            }
+            text.height(width)
+        };
+        let wanted = match Sample::of(state) {
+            None => lines(&status(state)),
+            Some(sample) => {
+                let text = lines(&status(state)) + lines(&sentences(sample));
+                let below = match cells(state.view.replicas.worst().len()) {
+                    0 if !sample.is_current() => 0,
+                    0 => 1 + CHART_HEIGHT,
+                    rows if width >= SIDE_BY_SIDE => 1 + (rows + 1).max(CHART_HEIGHT),
+                    rows => 1 + rows + 1,
+                };
+                cells(sample.summary.brokers.len() + 2).saturating_add(text).saturating_add(below)
+            }
+        };
+        Height { min: 2, wanted: wanted.max(2) }
+    }
+
+    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let Some(sample) = Sample::of(state) else {
+            render_whole(&status(state), theme, area, buf);
+            return;
+        };
+        let tables = Tables { sample, theme };
+        let essential = [status(state), vec![sample.health()]].concat();
+        let text_height = notes::prose(&essential, theme).height(area.width);
+        let available = area.height.saturating_sub(text_height);
+        let brokers = cells(sample.summary.brokers.len());
+        // A longer list has its problems first, so its first rows are enough.
+        if available < 1 + brokers.min(4) {
+            return render_compact(tables, area, buf);
+        }
+        let table_height = brokers.saturating_add(1).min(available);
+        let text = [status(state), sentences(sample)].concat();
+        let needed = notes::prose(&text, theme).height(area.width);
+        let gap = u16::from(table_height.saturating_add(needed) < area.height);
+        let heights = [Constraint::Length(table_height), Constraint::Fill(1)];
+        let [table, rest] = Layout::vertical(heights).spacing(gap).areas(area);
+        tables.brokers(&mut DataTable::default(), None, table, buf);
+        let rest = render_whole(&text, theme, rest, buf);
+        let [_, rest] = Layout::vertical([Constraint::Length(1), Constraint::Fill(1)]).areas(rest);
+        render_pictures(tables, rest, buf);
+    }
+}
+
+/// Says why there is no current answer. The pane itself has the cause.
+fn status(state: &State) -> Vec<Note> {
+    if state.shown().cluster.lost.is_some() {
+        return vec![Tone::Warn.note("No broker answers.")];
+    }
+    connection(state)
+}
+
+/// Returns the counts and the dangers. The pane itself has the other notes.
+fn sentences(sample: Sample<'_>) -> Vec<Note> {
+    let dangers = sample.risks().into_iter().filter(|it| it.tone == Tone::Danger);
+    let quorum = sample.quorum().filter(|note| note.tone != Tone::Plain);
+    [sample.health()].into_iter().chain(dangers).chain(quorum).collect()
+}
+
+/// Draws each note that fits whole, and returns the area below them.
+fn render_whole(notes: &[Note], theme: &Theme, mut area: Rect, buf: &mut Buffer) -> Rect {
+    for note in notes {
+        let text = notes::prose(std::slice::from_ref(note), theme);
+        if text.height(area.width) <= area.height {
+            area = text.render(area, buf);
+        }
+    }
+    area
+}
+
+/// Draws a line for each broker that is behind, worst first, and the counts.
+fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Buffer) {
+    let mut troubled = sample.summary.troubled();
+    troubled.retain(|_| sample.is_current());
+    let shown = troubled.len().min(area.height.saturating_sub(1).max(1).into());
+    let row = |index: usize| {
+        let cells = troubled.get(index).map(|broker| {
+            let points = sample.state.view.replicas.history().broker_points(broker.id);
+            let more = match troubled.len() - shown {
+                hidden @ 1.. if index + 1 == shown => format!("+{hidden} more"),
+                _ => String::new(),
+            };
+            vec![
+                Cell::text(format!("broker {}", broker.id), theme.title),
+                notes::cell(sample.broker_label(broker), theme),
+                Cell::text(format!("lag {:>9}", lag_size(broker.lag)), theme.warn),
+                trend_cell(points, sample.summary.peak_lag, theme.warn),
+                Cell::text(sample.eta_label(broker.eta, broker.lag), theme.warn),
+                Cell::text(more, theme.warn),
+            ]
+        });
+        Row::new(cells.unwrap_or_default())
+    };
+    let text = || Column::text("");
+    let trend = Column::flexible("", 4, TREND_WIDTH).optional(2);
+    let columns = [text(), text(), text(), trend, text().optional(1), text()];
+    let [top, rest] = Layout::vertical([Constraint::Length(cells(shown)), Constraint::Fill(1)]).areas(area);
+    let rows = Rows { columns: &columns, len: shown, cursor: None, row };
+    DataTable::default().render(&rows, theme, top, buf);
+    render_whole(&[status(sample.state), sentences(sample)].concat(), theme, rest, buf);
+}
+
+/// Fills the rest with the worst partitions and the chart of the worst broker.
+fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
+    let Tables { sample, theme } = tables;
+    let view = &sample.state.view.replicas;
+    let troubled = sample.summary.troubled();
+    let local = sample.summary.brokers.iter().find(|it| it.is_local);
+    let broker = troubled.first().copied().or(local);
+    let points = broker.map(|it| view.history().broker_points(it.id));
+    let points = points.filter(|it| !it.is_empty() && area.height >= chart::MIN_HEIGHT);
+    let list_height = cells(view.worst().len() + 1);
+    let [list, graph] = match (view.worst(), &points) {
+        ([], _) => [Rect::ZERO, area],
+        (_, Some(_)) if area.width >= SIDE_BY_SIDE => {
+            let widths = [Constraint::Fill(1); 2];
+            Layout::horizontal(widths).spacing(3).areas(area)
+        }
+        (_, Some(_)) if area.height > list_height + chart::MIN_HEIGHT => {
+            let heights = [Constraint::Length(list_height), Constraint::Fill(1)];
+            Layout::vertical(heights).spacing(1).areas(area)
+        }
+        _ => [area, Rect::ZERO],
+    };
+    if list.height >= list_height.min(3) && !view.worst().is_empty() {
+        let worst = ReplicaList { indexes: view.worst(), cursor: None, is_of_one_broker: troubled.len() == 1 };
+        tables.replicas(&mut DataTable::default(), worst, list, buf);
+    }
+    if let (Some(broker), Some(points), false) = (broker, points, graph.is_empty()) {
+        chart::render(&format!("broker {}", broker.id), &points, theme, graph, buf);
+    }
+}

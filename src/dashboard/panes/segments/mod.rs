@@ -1,0 +1,8 @@
+//! Pane 3: what will happen to each segment.
+
+pub(crate) mod reading;
+pub(crate) mod state;
+pub(crate) mod text;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,111 @@
+//! The facts of the Segments pane, and the keys of its rows.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use crate::cluster::SettingsTable;
+use crate::plan::retention::{
+    FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, RetentionVerdict, StaleSegmentKind,
+    TopicRetention,
+};
+use crate::terms::{Offset, Timestamp};
+
+/// The partitions and their retention settings, as they were read at one moment.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RetentionFacts {
+    /// The partitions with their settings.
+    pub host: HostRetention,
+    /// The source of the topic settings.
+    pub settings_source: String,
+    /// Every setting of every topic.
+    pub settings: Arc<SettingsTable>,
+    /// The source and the age of each kind of fact.
+    pub sources: FactSources,
+    /// The findings of the read, one sentence each.
+    pub notes: Vec<String>,
+    /// The time of the read.
+    pub at: Timestamp,
+}
+
+/// Identifies a partition by its log dir and the name of its own dir.
+pub type LogKey = (PathBuf, String);
+
+/// The quantity that the width of a segment on the map follows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum MapScale {
+    /// The size of the segment.
+    #[default]
+    Bytes,
+    /// The time that the segment spans.
+    Time,
+}
+
+/// The content of one column of the map.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MapCell {
+    /// The column is empty, or is the border between two segments.
+    Nothing,
+    /// The column shows a segment with this verdict.
+    Of(RetentionVerdict),
+    /// The column shows a segment that expires within 24 hours.
+    NextDay,
+}
+
+/// A row of the host map.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum HostRow {
+    /// A topic, by its index in [`Judged::topics`].
+    Topic(usize),
+    /// A partition, by its index in [`Judged::logs`].
+    Log(usize),
+}
+
+/// Identifies a row of the host map, whatever the order of the rows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum HostKey {
+    /// A topic, by its name.
+    Topic(String),
+    /// A partition.
+    Log(LogKey),
+}
+
+/// The verdicts on all partitions.
+#[derive(Debug, Clone, Default)]
+pub struct Judged {
+    /// The verdicts on each partition, in the order of the facts.
+    pub logs: Vec<LogRetention>,
+    /// The sums by topic, largest topic first.
+    pub topics: Vec<TopicRetention>,
+    /// The sums of the host.
+    pub totals: RetentionTotals,
+    /// The bytes that will be deleted from partitions that this broker follows.
+    pub followed: u64,
+}
+
+/// Identifies a row in the table of a partition's segments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SegmentKey {
+    /// A segment, by its base offset.
+    Segment(Offset),
+    /// A stale file of a former segment.
+    Leftover(Option<Offset>, StaleSegmentKind),
+}
+
+/// Returns the keys of a partition's rows: its segments, then its stale files.
+pub fn segment_keys(log: &RetainedLog) -> impl Iterator<Item = SegmentKey> + '_ {
+    let segments = log.facts.segments.iter();
+    let stale_files = log.facts.leftovers.iter();
+    segments
+        .map(|segment| SegmentKey::Segment(segment.base_offset))
+        .chain(stale_files.map(|file| SegmentKey::Leftover(file.base_offset, file.kind)))
+}
+
+/// Returns the key of a partition.
+pub fn key(log: &RetainedLog) -> LogKey {
+    (log.facts.log_dir.clone(), log.facts.dir_name.clone())
+}
+
+pub(super) fn find<'a>(facts: &'a RetentionFacts, wanted: &LogKey) -> Option<(usize, &'a RetainedLog)> {
+    let mut logs = facts.host.logs.iter().enumerate();
+    logs.find(|(_, log)| log.facts.dir_name == wanted.1 && log.facts.log_dir == wanted.0)
+}

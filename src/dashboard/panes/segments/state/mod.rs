@@ -1,0 +1,276 @@
+//! The state of the Segments pane: the verdicts on what was read, the selection and the retention form.
+
+pub(crate) mod facts;
+pub(crate) mod impact;
+pub(crate) mod map;
+pub(crate) mod outlook;
+
+use std::sync::Arc;
+
+use self::facts::{
+    HostKey, HostRow, Judged, LogKey, MapCell, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys,
+};
+use self::impact::Impact;
+use self::map::SegmentMap;
+use self::outlook::Outlook;
+use crate::dashboard::forms::retention::state::RetentionForm;
+use crate::dashboard::forms::retention::what_if::{WhatIfEdit, WhatIfExtent};
+use crate::dashboard::kit::Filter;
+use crate::plan::cleanup::BackupPlace;
+use crate::plan::retention::{RetainedLog, WhatIf, WhatIfScope};
+use crate::present::retention::fate::Fate;
+use crate::terms::{Timestamp, TopicPartition};
+
+/// Records the last read of the facts, which decides when the next one is due.
+#[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct LastRead {
+    pub(crate) started: Option<Timestamp>,
+    pub(crate) ended: Option<Timestamp>,
+    /// The end of the newest job at the start of the read.
+    pub(crate) after_job: Option<Timestamp>,
+    pub(crate) broker_was_stopped: bool,
+    /// Whether the log dirs have changed since, in a way that no sample covers.
+    pub(crate) is_outdated: bool,
+}
+
+/// The state of the Segments pane.
+#[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "a running read and stale rows are independent")]
+pub struct SegmentsView {
+    /// The open partition. `None` shows the host map.
+    pub open: Option<LogKey>,
+    /// The topic whose partitions are listed. `None` lists the topics.
+    pub unfolded: Option<String>,
+    /// The selected row of the host map.
+    pub host_selected: Option<HostKey>,
+    /// The selected row of the open partition.
+    pub selected: Option<SegmentKey>,
+    /// The scale of the map.
+    pub scale: MapScale,
+    /// The limits that are tried.
+    pub what_if: WhatIfEdit,
+    /// Whether the facts are being read.
+    pub is_reading: bool,
+    /// The reason why the last read failed.
+    pub error: Option<String>,
+    /// Hides the rows of the host map that do not match.
+    pub(crate) filter: Filter,
+    pub(crate) form: Option<RetentionForm>,
+    /// The form that was closed with Enter. Its limits stay available to `:shorten`, but leave the map.
+    pub(crate) submitted: Option<RetentionForm>,
+    pub(crate) last_read: LastRead,
+    /// Where the backup of a cleanup goes, once that is known.
+    pub(crate) backup_place: Option<BackupPlace>,
+    /// The facts that the outlooks were computed from.
+    facts: Option<Arc<RetentionFacts>>,
+    actual: Outlook,
+    tried: Option<Outlook>,
+    rows: Vec<HostRow>,
+    is_stale: bool,
+}
+
+impl SegmentsView {
+    /// Marks the verdicts and the rows as outdated.
+    pub fn touch(&mut self) {
+        self.is_stale = true;
+    }
+
+    /// Computes the verdicts and the rows again if they are outdated or `facts` are new.
+    pub fn refresh(&mut self, facts: Option<&Arc<RetentionFacts>>) {
+        let are_new = facts.map(Arc::as_ptr) != self.facts.as_ref().map(Arc::as_ptr);
+        if !std::mem::take(&mut self.is_stale) && !are_new {
+            return;
+        }
+        self.facts = facts.cloned();
+        self.tried = None;
+        let Some(facts) = facts else {
+            self.actual = Outlook::default();
+            return self.rows.clear();
+        };
+        if are_new {
+            self.actual = Outlook::new(&facts.host, WhatIf::default(), &|_| true);
+            if let Some(form) = &mut self.form {
+                form.propose(&facts.host);
+            }
+        }
+        let (limits, _) = self.what_if.wish();
+        if self.form.is_some() || (!limits.is_empty() && self.submitted.is_none()) {
+            let scope = self.scope(facts);
+            let more = self.more_topics().to_vec();
+            let covers = |it: &TopicPartition| scope.contains(it) || more.contains(&it.topic);
+            let tried = Outlook::new(&facts.host, limits, &covers);
+            if let Some(form) = &mut self.form {
+                form.impact = Impact::new(&facts.host, &covers, &self.actual, &tried);
+                form.propose_backup(self.backup_place.as_ref());
+            }
+            self.tried = Some(tried);
+        }
+        let topics = &self.actual.judged.topics;
+        self.unfolded.take_if(|name| topics.iter().all(|it| it.topic != *name));
+        self.rows = self.list_rows(facts);
+        if self.form.is_none() && self.host_cursor(facts).is_none() {
+            // The cursor stays with its topic when the level changes.
+            let topic = self.topic(facts);
+            let same = self.rows.iter().find(|it| self.outlook().topic(&facts.host, it) == topic.as_deref());
+            let row = same.or(self.rows.first());
+            self.host_selected = row.and_then(|row| self.key_of(facts, row));
+        }
+    }
+
+    /// Returns the outlook under the current settings, whatever is tried.
+    pub(crate) fn actual(&self) -> &Outlook {
+        &self.actual
+    }
+
+    /// Returns the outlook that the pane shows.
+    pub(crate) fn outlook(&self) -> &Outlook {
+        self.tried.as_ref().unwrap_or(&self.actual)
+    }
+
+    /// Checks whether the pane shows tried limits instead of the current settings.
+    pub(crate) fn is_preview(&self) -> bool {
+        self.tried.is_some() && !self.what_if.wish().0.is_empty()
+    }
+
+    /// Returns the verdicts that the pane shows.
+    pub fn judged(&self) -> &Judged {
+        &self.outlook().judged
+    }
+
+    /// Returns the rows of the host map.
+    pub fn rows(&self) -> &[HostRow] {
+        &self.rows
+    }
+
+    fn list_rows(&self, facts: &RetentionFacts) -> Vec<HostRow> {
+        let outlook = self.outlook();
+        let logs_where = |is_listed: &dyn Fn(&RetainedLog) -> bool| -> Vec<HostRow> {
+            let numbers = outlook.ranked_logs.iter().copied();
+            let listed = numbers.filter(|&it| facts.host.logs.get(it).is_some_and(is_listed));
+            listed.map(HostRow::Log).collect()
+        };
+        let topic = self.listed_topic();
+        let is_of_topic = |log: &RetainedLog| topic.is_none_or(|it| it == log.facts.topic_partition.topic);
+        // A form shows everything in its scope, so the filter must not hide any of it.
+        if self.form.is_none() && self.filter.is_active() {
+            logs_where(&|log| {
+                let names = [&log.facts.dir_name, &log.facts.topic_partition.topic];
+                is_of_topic(log) && self.filter.lets_pass(names.into_iter().map(String::as_str))
+            })
+        } else if topic.is_some() {
+            logs_where(&is_of_topic)
+        } else {
+            outlook.by_topic.clone()
+        }
+    }
+
+    /// Returns the topic whose partitions the pane lists: that of the retention form, or else the open one.
+    pub(crate) fn listed_topic(&self) -> Option<&str> {
+        match self.form.as_ref().map(|form| &form.scope) {
+            Some(WhatIfScope::Host) => None,
+            Some(WhatIfScope::Topic(topic)) => self.more_topics().is_empty().then_some(topic.as_str()),
+            Some(WhatIfScope::Partition(it)) => Some(&it.topic),
+            None => self.unfolded.as_deref(),
+        }
+    }
+
+    /// Puts the cursor on a row, and goes to the level that lists it.
+    pub(crate) fn select(&mut self, facts: &RetentionFacts, key: HostKey) {
+        (self.open, self.host_selected) = (None, Some(key));
+        if !self.filter.is_active() {
+            let name = self.selected_log(facts).map(|it| &it.facts.topic_partition.topic);
+            let mut topics = self.judged().topics.iter();
+            let has_level = topics.any(|it| Some(&it.topic) == name && it.logs.len() > 1);
+            self.unfolded = name.filter(|_| has_level).cloned();
+        }
+        self.touch();
+    }
+
+    /// Returns the partition that is open or selected. A topic's row selects none.
+    pub(crate) fn selected_log<'a>(&self, facts: &'a RetentionFacts) -> Option<&'a RetainedLog> {
+        let selected = || match self.host_selected.as_ref()? {
+            HostKey::Log(key) => find(facts, key),
+            HostKey::Topic(_) => None,
+        };
+        self.open_log(facts).or_else(selected).map(|(_, log)| log)
+    }
+
+    /// Returns the topic that is open or selected.
+    pub fn topic(&self, facts: &RetentionFacts) -> Option<String> {
+        match (self.selected_log(facts), &self.host_selected) {
+            (Some(log), _) => Some(log.facts.topic_partition.topic.clone()),
+            (None, Some(HostKey::Topic(topic))) => Some(topic.clone()),
+            _ => None,
+        }
+    }
+
+    /// Returns the partitions that the tried limits apply to.
+    pub fn scope(&self, facts: &RetentionFacts) -> WhatIfScope {
+        if let Some(form) = self.form.as_ref().or(self.submitted.as_ref()) {
+            return form.scope.clone();
+        }
+        match (self.what_if.reach, self.selected_log(facts), self.topic(facts)) {
+            (WhatIfExtent::Partition, Some(log), _) => WhatIfScope::Partition(log.facts.topic_partition.clone()),
+            (WhatIfExtent::Partition | WhatIfExtent::Topic, _, Some(topic)) => WhatIfScope::Topic(topic),
+            _ => WhatIfScope::Host,
+        }
+    }
+
+    /// Returns the topics that the tried limits apply to beside [`Self::scope`].
+    pub(crate) fn more_topics(&self) -> &[String] {
+        self.form.as_ref().or(self.submitted.as_ref()).map_or(&[], |it| it.more_topics.as_slice())
+    }
+
+    /// Returns the open partition and its index.
+    pub fn open_log<'a>(&self, facts: &'a RetentionFacts) -> Option<(usize, &'a RetainedLog)> {
+        find(facts, self.open.as_ref()?)
+    }
+
+    /// Returns the index of the selected row of the host map.
+    pub fn host_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
+        let row = match self.host_selected.as_ref()? {
+            HostKey::Log(key) => HostRow::Log(find(facts, key)?.0),
+            HostKey::Topic(name) => {
+                let mut topics = self.judged().topics.iter();
+                HostRow::Topic(topics.position(|it| it.topic == *name)?)
+            }
+        };
+        self.rows.iter().position(|it| *it == row)
+    }
+
+    /// Returns the key of a row of the host map.
+    pub fn key_of(&self, facts: &RetentionFacts, row: &HostRow) -> Option<HostKey> {
+        Some(match *row {
+            HostRow::Topic(it) => HostKey::Topic(self.judged().topics.get(it)?.topic.clone()),
+            HostRow::Log(it) => HostKey::Log(key(facts.host.logs.get(it)?)),
+        })
+    }
+
+    /// Returns the index of the selected row of a partition. Without a selection it is the first row.
+    pub fn segment_cursor(&self, log: &RetainedLog) -> Option<usize> {
+        let selected = |wanted| segment_keys(log).position(|key| key == wanted);
+        let first = || segment_keys(log).next().map(|_| 0);
+        self.selected.and_then(selected).or_else(first)
+    }
+
+    /// Returns the map of partition `number` over `width` columns.
+    pub fn map(&self, facts: &RetentionFacts, number: usize, width: u16) -> Vec<MapCell> {
+        let log = facts.host.logs.get(number);
+        let Some((log, judged)) = log.zip(self.judged().logs.get(number)) else {
+            return Vec::new();
+        };
+        let mut cells = Vec::new();
+        for block in SegmentMap::new(&log.facts, judged, self.scale, facts.host.now, width).blocks {
+            let verdict = judged.segments.get(block.segments.start).map(|it| it.verdict);
+            let cell = match block.fate {
+                Fate::Soon => MapCell::NextDay,
+                _ => verdict.map_or(MapCell::Nothing, MapCell::Of),
+            };
+            cells.resize(block.columns.start.into(), MapCell::Nothing);
+            cells.resize(block.columns.end.into(), cell);
+        }
+        cells.resize(width.into(), MapCell::Nothing);
+        cells
+    }
+}

@@ -1,0 +1,121 @@
+//! The verdicts on a whole host under one set of limits, summed and ranked once so that drawing is cheap.
+
+use std::cmp::Reverse;
+
+use super::facts::{HostRow, Judged};
+use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, plan_retention};
+use crate::present::retention::fate::Tally;
+use crate::terms::{Order, TopicPartition};
+
+/// The overview lists a host with more partitions than this by topic.
+const MAX_PARTITION_ROWS: usize = 100;
+
+/// What retention does on a host.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Outlook {
+    pub(crate) judged: Judged,
+    pub(crate) total: Tally,
+    /// The bytes that wait for the log cleaner.
+    pub(crate) compaction_backlog: u64,
+    /// The top level of the pane, most to delete first. A topic with one partition on this host has the row of that partition.
+    pub(super) by_topic: Vec<HostRow>,
+    /// The rows of the overview, most to delete first: partitions, or topics on a large host.
+    pub(crate) ranked: Vec<HostRow>,
+    /// The numbers of all partitions, most to delete first.
+    pub(super) ranked_logs: Vec<usize>,
+    /// The length of the longest partition name.
+    pub(crate) longest_name: usize,
+    /// The limits that each partition was judged by.
+    limits: Vec<RetentionLimits>,
+    logs: Vec<Tally>,
+    topics: Vec<Tally>,
+}
+
+impl Outlook {
+    /// Judges the partitions that `covers` selects by `limits`, and the others by their settings. The former rank first.
+    pub(crate) fn new(host: &HostRetention, limits: WhatIf, covers: &dyn Fn(&TopicPartition) -> bool) -> Self {
+        let mut logs = Vec::new();
+        let mut outlook = Self::default();
+        for log in &host.logs {
+            let own = if covers(&log.facts.topic_partition) { log.limits.what_if(limits) } else { log.limits };
+            let judged = plan_retention(&log.facts, &own, host.now);
+            let tally = Tally::of(log, &judged);
+            outlook.total += &tally;
+            outlook.logs.push(tally);
+            outlook.longest_name = outlook.longest_name.max(log.facts.dir_name.chars().count());
+            outlook.limits.push(own);
+            let dirty = judged.dirty.map_or(0, |dirty| dirty.dirty_bytes);
+            outlook.compaction_backlog = outlook.compaction_backlog.saturating_add(dirty);
+            logs.push(judged);
+        }
+        let judged = &mut outlook.judged;
+        judged.topics = host.topics(&logs);
+        judged.logs = logs;
+        for topic in &judged.topics {
+            judged.totals += topic.totals;
+            judged.followed = judged.followed.saturating_add(topic.followed.bytes);
+            let mut tally = Tally::default();
+            for of_log in topic.logs.iter().filter_map(|&it| outlook.logs.get(it)) {
+                tally += of_log;
+            }
+            outlook.topics.push(tally);
+        }
+        outlook.rank(host, covers);
+        outlook
+    }
+
+    fn rank(&mut self, host: &HostRetention, covers: &dyn Fn(&TopicPartition) -> bool) {
+        let partition = |number: usize| host.logs.get(number).map(|it| &it.facts.topic_partition);
+        let in_scope = |number: usize| partition(number).is_some_and(covers);
+        let mut logs: Vec<usize> = (0..host.logs.len()).collect();
+        logs.order_by_cached_key(|&number| {
+            let urgency = self.tally(&HostRow::Log(number)).urgency();
+            (Reverse((in_scope(number), urgency)), partition(number))
+        });
+        let mut topics: Vec<_> = self.judged.topics.iter().enumerate().collect();
+        topics.order_by_cached_key(|(number, topic)| {
+            let urgency = self.tally(&HostRow::Topic(*number)).urgency();
+            Reverse((topic.logs.iter().copied().any(in_scope), urgency))
+        });
+        self.ranked = if logs.len() <= MAX_PARTITION_ROWS {
+            logs.iter().copied().map(HostRow::Log).collect()
+        } else {
+            topics.iter().map(|it| HostRow::Topic(it.0)).collect()
+        };
+        let rows = topics.iter().map(|(number, topic)| match topic.logs[..] {
+            [only] => HostRow::Log(only),
+            _ => HostRow::Topic(*number),
+        });
+        self.by_topic = rows.collect();
+        self.ranked_logs = logs;
+    }
+
+    /// Checks whether the overview lists topics.
+    pub(crate) fn is_by_topic(&self) -> bool {
+        matches!(self.ranked.first(), Some(HostRow::Topic(_)))
+    }
+
+    /// Returns the topic of a row.
+    pub(crate) fn topic<'a>(&'a self, host: &'a HostRetention, row: &HostRow) -> Option<&'a str> {
+        Some(match *row {
+            HostRow::Topic(number) => self.judged.topics.get(number)?.topic.as_str(),
+            HostRow::Log(number) => host.logs.get(number)?.facts.topic_partition.topic.as_str(),
+        })
+    }
+
+    /// Returns the limits of a row. The partitions of a topic share them.
+    pub(crate) fn limits(&self, row: &HostRow) -> Option<&RetentionLimits> {
+        self.limits.get(match *row {
+            HostRow::Topic(number) => *self.judged.topics.get(number)?.logs.first()?,
+            HostRow::Log(number) => number,
+        })
+    }
+
+    pub(crate) fn tally(&self, row: &HostRow) -> Tally {
+        let tally = match *row {
+            HostRow::Topic(number) => self.topics.get(number),
+            HostRow::Log(number) => self.logs.get(number),
+        };
+        tally.copied().unwrap_or_default()
+    }
+}

@@ -1,0 +1,212 @@
+//! The text of the Segments pane.
+
+use super::state::facts::{HostRow, RetentionFacts};
+use super::state::outlook::Outlook;
+use crate::dashboard::action::{Operation, PaneId};
+use crate::dashboard::operation;
+use crate::dashboard::panes::replicas::text::{Note, Tone};
+use crate::dashboard::panes::volumes;
+use crate::dashboard::state::world::World;
+use crate::dashboard::state::{State, Subject};
+use crate::plan::retention::{RetainedLog, RetentionReason, RetentionVerdict};
+use crate::present::facts::Presence;
+use crate::present::retention::advice::{Advice, Change, Step};
+use crate::present::retention::fate::{Fate, Tally};
+use crate::present::retention::{limits_label, reason};
+use crate::present::text;
+use crate::terms::GlobalOptions;
+
+/// Returns the most important fact about `tally`, and the fate that it is about.
+pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
+    let size = |fate| text::bytes(tally.get(fate).bytes);
+    let has = |fate| tally.get(fate).segments > 0;
+    let is_partly_unknown = tally.unknown_partitions > 0;
+    // The verdict counts the same bytes.
+    let expired = tally.get(Fate::Delete).bytes - tally.before_log_start;
+    if expired > 0 {
+        let verb = if is_preview { "would" } else { "will" };
+        let bound = if is_partly_unknown { "at least " } else { "" };
+        let size = text::bytes(expired);
+        (format!("retention {verb} delete {bound}{size}"), Fate::Delete)
+    } else if has(Fate::Delete) && !is_partly_unknown {
+        (format!("Kafka will delete {}", size(Fate::Delete)), Fate::Delete)
+    } else if is_partly_unknown {
+        ("retention settings are unknown".to_owned(), Fate::Unknown)
+    } else if has(Fate::Blocked) {
+        (format!("{} is blocked", size(Fate::Blocked)), Fate::Blocked)
+    } else if has(Fate::Soon) {
+        (format!("{} expires within 24 h", size(Fate::Soon)), Fate::Soon)
+    } else if is_preview {
+        ("nothing would expire".to_owned(), Fate::Keep)
+    } else {
+        ("nothing has expired".to_owned(), Fate::Keep)
+    }
+}
+
+/// Explains why there is no map, and which key fills it.
+pub(crate) fn no_facts(state: &State) -> String {
+    let view = &state.view.segments;
+    if state.setup.subject == Subject::Recording {
+        "A recording holds no segment data. Run krescue on the broker's host to see the segment map.".to_owned()
+    } else if state.frozen.is_some() {
+        "The screen was paused before the segments were read. Press p to resume.".to_owned()
+    } else if view.is_reading {
+        "Reading the sizes and timestamps of all segments…".to_owned()
+    } else if let Some(cause) = view.error.as_ref().or(state.world.list_error.as_ref()) {
+        format!("Cannot read the segments: {}. Press r to try again.", cause.trim_end_matches('.'))
+    } else if state.world.broker.is_none() {
+        "No broker is open yet.".to_owned()
+    } else if waits_for_pane(state) {
+        "Press 3 to read the timestamps of all segments.".to_owned()
+    } else {
+        "Waiting for the list of partitions…".to_owned()
+    }
+}
+
+/// Checks whether the map is read only on request. It costs a seek for each segment, which would delay the verdict and the
+/// repair of a large stopped broker.
+pub(crate) fn waits_for_pane(state: &State) -> bool {
+    const MAX_UNASKED_SEGMENTS: u64 = 2_000;
+    let segments = state.world.logs.rows().filter_map(|it| it.segments);
+    state.world.retention.is_none()
+        && state.view.pane != PaneId::Segments
+        && state.world.presence() == Some(&Presence::Down)
+        && segments.sum::<u64>() > MAX_UNASKED_SEGMENTS
+}
+
+/// Returns what makes the map incomplete or outdated, one message each.
+pub(crate) fn warnings(state: &State, facts: &RetentionFacts) -> Vec<String> {
+    let failed = state.view.segments.error.iter().map(|cause| {
+        let age = text::age(facts.at, state.now);
+        format!("This map was read {age}. The last refresh failed: {cause}")
+    });
+    let silence = facts.sources.silence.iter();
+    let unasked = silence.map(|cause| format!("Using the files on disk. Could not ask the brokers: {cause}"));
+    let notes = (!facts.notes.is_empty()).then(|| {
+        let warnings = text::plural(facts.notes.len() as u64, "warning", "warnings");
+        format!("Reading the segments gave {warnings}. Press 7 to see the log.")
+    });
+    failed.chain(unasked).chain(notes).collect()
+}
+
+/// Returns the reason that blocks the oldest blocked segment of a partition, or the most bytes of a topic.
+pub(crate) fn blocker(outlook: &Outlook, row: &HostRow) -> Option<&'static str> {
+    if outlook.tally(row).get(Fate::Blocked).segments == 0 {
+        return None;
+    }
+    let is_known = |reason: &RetentionReason| *reason != RetentionReason::RetentionUnknown;
+    match *row {
+        HostRow::Topic(number) => {
+            let reasons = &outlook.judged.topics.get(number)?.held_by;
+            reasons.iter().map(|it| it.0).find(is_known).map(reason)
+        }
+        HostRow::Log(number) => {
+            let segments = outlook.judged.logs.get(number)?.segments.iter();
+            let held = segments.filter(|it| it.verdict == RetentionVerdict::Held);
+            held.map(|it| it.reason).find(is_known).map(reason)
+        }
+    }
+}
+
+/// Returns what the columns of a row do not show: where it is, its limits, and what blocks it.
+pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> String {
+    let tally = outlook.tally(row);
+    let mut sentences = Vec::from_iter(match *row {
+        HostRow::Topic(number) => outlook
+            .judged
+            .topics
+            .get(number)
+            .map(|it| format!("{}.", text::plural(it.logs.len() as u64, "partition", "partitions"))),
+        HostRow::Log(number) => facts.host.logs.get(number).map(|log| {
+            // The metadata on the disk of a stopped broker is out of date.
+            let role = match log.leads.filter(|_| facts.host.is_served) {
+                Some(true) => "Leader, on",
+                Some(false) => "Follower, on",
+                None => "On",
+            };
+            format!("{role} {}.", volumes::text::label(state.shown(), &log.facts.log_dir))
+        }),
+    });
+    sentences.push(match outlook.limits(row).filter(|_| tally.unknown_partitions == 0) {
+        Some(limits) => format!("Retention: {}.", limits_label(limits)),
+        None => "The retention settings are unknown.".to_owned(),
+    });
+    let size = text::bytes(tally.get(Fate::Blocked).bytes);
+    sentences.extend(blocker(outlook, row).map(|cause| format!("{size} is blocked by {cause}.")));
+    sentences.join(" ")
+}
+
+/// Returns the advice on the open or selected partition. For a topic, it is about the first partition that has one.
+pub(crate) fn selected(state: &State) -> Option<(String, Advice)> {
+    let (view, facts) = (&state.view.segments, state.shown().retention.as_ref()?);
+    if view.is_preview() {
+        return None;
+    }
+    let judged = view.judged();
+    let of_log = |number: usize| {
+        let (log, verdicts) = facts.host.logs.get(number).zip(judged.logs.get(number))?;
+        let advice = Advice::of(log, verdicts, &facts.settings, facts.host.now)?;
+        Some((log.facts.dir_name.clone(), advice))
+    };
+    if let Some((number, _)) = view.open_log(facts) {
+        return of_log(number);
+    }
+    match *view.rows().get(view.host_cursor(facts)?)? {
+        HostRow::Log(number) => of_log(number),
+        HostRow::Topic(number) => {
+            let mut logs = judged.topics.get(number)?.logs.iter();
+            let (name, mut advice) = logs.find_map(|it| of_log(*it))?;
+            advice.cause = format!("Partition {name}: {}", advice.cause);
+            Some((name, advice))
+        }
+    }
+}
+
+/// Returns the operation that plans `step`, unless krescue does not plan it or no broker would answer.
+pub(crate) fn operation_of(state: &State, step: &Step) -> Option<Operation> {
+    let Change::Plan(request) = &step.change else {
+        return None;
+    };
+    let world = state.shown();
+    let is_running = world.retention.as_ref().is_some_and(|it| it.host.is_served);
+    let operation = Operation::Live(request.clone());
+    let is_reachable = is_running || world.cluster.facts.is_some();
+    (is_reachable && operation::rules::refusal(state, &operation).is_none()).then_some(operation)
+}
+
+/// Returns the steps with their keys.
+pub(crate) fn steps(state: &State, advice: &Advice) -> Vec<Note> {
+    let note = |step: &Step| {
+        let key = match (operation_of(state, step), &step.change) {
+            (Some(_), _) => " Press f to plan it.",
+            (None, Change::Append) => "",
+            (None, _) => " Press C for the command.",
+        };
+        Tone::Next.note(format!("{}{key}", step.text))
+    };
+    advice.steps.iter().map(note).collect()
+}
+
+/// Returns the cause and the steps with their commands, for a dialog.
+pub(crate) fn details(advice: Advice) -> Vec<String> {
+    let mut lines = vec![advice.cause];
+    for step in advice.steps {
+        let command = step.command(&GlobalOptions::default(), "--bootstrap-server HOST:PORT");
+        lines.extend([String::new(), format!("# {}", step.text)]);
+        lines.extend(command);
+    }
+    lines
+}
+
+/// Returns the bytes after the last whole batch of a crashed broker's partition.
+///
+/// Retention does not count them, because Kafka trims them at startup, but they are part of the size of the `.log` files.
+pub(crate) fn torn_bytes(world: &World, log: &RetainedLog) -> u64 {
+    let (logs, facts) = (&world.logs, &log.facts);
+    if facts.recovered_from.is_none() || world.presence() != Some(&Presence::Down) {
+        return 0;
+    }
+    let id = logs.dir_at(&facts.log_dir).and_then(|dir| logs.id(dir, &facts.dir_name));
+    let listed = id.and_then(|id| logs.row(id)).and_then(|row| row.bytes);
+    listed.map_or(0, |bytes| bytes.saturating_sub(facts.bytes()))
+}

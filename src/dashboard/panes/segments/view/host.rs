@@ -1,0 +1,286 @@
+//! The map of the host's topics, or of the partitions of one topic.
+//!
+//! ```text
+//!   PARTITION     SIZE  OLDEST → NEWEST                 EXPIRED
+//! › clicks-3   310 GiB  ▇▇▇ ▇▇▇ ▇▇▇ ▅▅▅ ▃▃▃ ▃▃▃ ▃▃▃ ▃▶  120 GiB
+//!   audit-0     41 GiB  ▒▒▒▒▒▒▒▒ ▒▒▒▒▒▒▒▒ ▒▒▒▒▒▒▒▒ ▃▃▶  blocked
+//! ```
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+use ratatui::widgets::{Paragraph, Widget as _};
+
+use super::parts::{add_freed, add_steps, headline, render_detail, take_bottom, take_top};
+use super::{legend, map};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells, with_keys};
+use crate::dashboard::panes::segments;
+use crate::dashboard::panes::segments::state::facts::{HostRow, MapScale, RetentionFacts};
+use crate::dashboard::panes::segments::state::map::SegmentMap;
+use crate::dashboard::panes::segments::state::outlook::Outlook;
+use crate::dashboard::panes::segments::text::torn_bytes;
+use crate::dashboard::state::State;
+use crate::present::retention::fate::{Fate, Tally};
+use crate::present::{retention as words, text};
+
+/// From this height on, the pane has a line about the whole host and blank lines between its parts.
+const SPACIOUS: u16 = 20;
+
+/// The rows of the host map and everything that is needed to draw them.
+pub(super) struct HostMap<'a> {
+    state: &'a State,
+    facts: &'a RetentionFacts,
+    theme: &'a Theme,
+    outlook: &'a Outlook,
+    rows: &'a [HostRow],
+    lists_topics: bool,
+}
+
+impl<'a> HostMap<'a> {
+    /// Returns the map of the full pane, which follows the filter and the retention form.
+    pub(super) fn of_pane(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Self {
+        let view = &state.view.segments;
+        Self {
+            outlook: view.outlook(),
+            rows: view.rows(),
+            lists_topics: view.listed_topic().is_none() && (view.form.is_some() || !view.filter.is_active()),
+            ..Self::of_overview(state, facts, theme)
+        }
+    }
+
+    /// Returns the map of the overview, which shows the host as it is.
+    pub(super) fn of_overview(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Self {
+        let outlook = state.view.segments.actual();
+        Self { state, facts, theme, outlook, rows: &outlook.ranked, lists_topics: outlook.is_by_topic() }
+    }
+
+    /// Draws the full pane.
+    pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
+        let (view, theme) = (&self.state.view.segments, self.theme);
+        let mut frame = PaneFrame::of_sizes(PaneId::Segments, self.state).border(theme.key);
+        let mut tally = self.outlook.total;
+        if let Some(topic) = view.listed_topic() {
+            frame = frame.inside(topic);
+            let number = self.outlook.judged.topics.iter().position(|it| it.topic == topic);
+            tally = number.map_or_else(Tally::default, |it| self.outlook.tally(&HostRow::Topic(it)));
+        }
+        if view.filter.is_active() && view.form.is_none() {
+            frame = frame.inside(&format!("/{}", view.filter.text()));
+        }
+        if !self.facts.host.logs.is_empty() {
+            frame = frame.headline(headline(&tally, view.is_preview(), theme));
+        }
+        let mut area = frame.render(theme, area, buf);
+        let legend = legend::with_counts(&tally, area.width, theme);
+        let legend_height = cells(legend.len());
+        if view.form.is_some() {
+            // The form covers the bottom of the pane.
+            Paragraph::new(legend).render(take_top(&mut area, legend_height), buf);
+            if !self.rows.is_empty() {
+                self.render_table(table, None, area, buf);
+            }
+            return;
+        }
+        let is_spacious = area.height >= SPACIOUS;
+        let cursor = view.host_cursor(self.facts);
+        render_detail(&self.detail(cursor), 2, theme, &mut area, buf);
+        if is_spacious && view.listed_topic().is_none() {
+            area = self.totals().render(area, buf);
+            take_top(&mut area, 1);
+        }
+        // The legend follows the last row, also where the rows do not fill the pane.
+        let gap = u16::from(is_spacious);
+        let needed = cells(self.rows.len().max(3)).saturating_add(1 + gap + legend_height);
+        area.height = area.height.min(needed);
+        Paragraph::new(legend).render(take_bottom(&mut area, legend_height), buf);
+        take_bottom(&mut area, gap);
+        self.render_table(table, cursor, area, buf);
+    }
+
+    /// Returns the size of the host and the age of the map.
+    fn totals(&self) -> Prose {
+        let (judged, all) = (&self.outlook.judged, self.outlook.total.all());
+        let mut line = format!(
+            "{} in {} of {} in {}.",
+            text::bytes(all.bytes),
+            text::plural(all.segments, "segment", "segments"),
+            text::plural(judged.logs.len() as u64, "partition", "partitions"),
+            text::plural(judged.topics.len() as u64, "topic", "topics"),
+        );
+        if let bytes @ 1.. = self.outlook.total.before_log_start {
+            let size = text::bytes(bytes);
+            line = format!("{line} Kafka also deletes {size} before a log start.");
+        }
+        if self.outlook.compaction_backlog > 0 {
+            let backlog = text::bytes(self.outlook.compaction_backlog);
+            line = format!("{line} The compaction backlog is {backlog}.");
+        }
+        let age = if self.state.shown().logs.sample.is_some() {
+            format!("Settings read {}.", text::recent_age(self.facts.at, self.state.now))
+        } else if self.state.view.segments.is_reading {
+            "Refreshing…".to_owned()
+        } else {
+            format!("Updated {}.", text::age(self.facts.at, self.state.now))
+        };
+        let mut totals = Prose::default();
+        totals.text(format!("{line} {age}"), self.theme.text);
+        totals
+    }
+
+    /// Returns the full text of the selected row, and the warnings.
+    fn detail(&self, cursor: Option<usize>) -> Prose {
+        let theme = self.theme;
+        let mut detail = Prose::default();
+        if let Some(row) = cursor.and_then(|index| self.rows.get(index)) {
+            let text = segments::text::explain_row(self.state, self.facts, self.outlook, row);
+            detail
+                .line(vec![Span::styled(format!("{}: ", self.name(row)), theme.title), Span::styled(text, theme.text)]);
+        }
+        if let Some((_, advice)) = segments::text::selected(self.state) {
+            detail.text(&advice.cause, theme.warn);
+            add_steps(&mut detail, self.state, &advice, theme);
+        }
+        add_freed(&mut detail, self.state, None, theme);
+        for warning in segments::text::warnings(self.state, self.facts) {
+            detail.hanging(vec![Span::styled("! ", theme.warn)], with_keys(&warning, theme));
+        }
+        detail
+    }
+
+    /// Draws the rows. An area of up to three lines gets no column titles.
+    pub(super) fn render_table(&self, table: &mut DataTable, cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
+        if self.rows.is_empty() {
+            let text = if self.facts.host.logs.is_empty() {
+                "No partitions were found in the log dirs. Press r to look again."
+            } else {
+                "No partition matches the filter. Press Esc to clear it."
+            };
+            Prose::default().line(with_keys(text, self.theme)).render(area, buf);
+            return;
+        }
+        let has_titles = area.height > 3;
+        let rows = Rows {
+            columns: &self.columns(has_titles, area.width),
+            len: self.rows.len(),
+            cursor,
+            row: |index| self.row(index, has_titles),
+        };
+        table.render(&rows, self.theme, area, buf);
+    }
+
+    /// Returns the columns. Titles are padded to the usual content, so that the map keeps its place while the rows scroll.
+    fn columns(&self, has_titles: bool, width: u16) -> Vec<Column> {
+        // On a wide screen the map keeps almost half of the width. At 80 columns it leaves room for all three sizes.
+        let least_map = if width < 90 { (width / 3).min(24) } else { width / 20 * 9 };
+        let map = |title| Column::flexible(title, least_map, u16::MAX);
+        if !has_titles {
+            return vec![Column::name(""), Column::number(""), map(""), Column::number("")];
+        }
+        let (name, map_title) = match (self.lists_topics, self.state.view.segments.scale) {
+            (true, _) => ("TOPIC", "OLDEST → NEWEST"),
+            (false, MapScale::Bytes) => ("PARTITION", "OLDEST → NEWEST"),
+            (false, MapScale::Time) => ("PARTITION", "OLD → NEW, BY TIME"),
+        };
+        let name_width = match width {
+            ..70 => 0,
+            _ => self.outlook.longest_name.min(usize::from(width / 5).max(18)),
+        };
+        let size = |title| Column::number(format!("{title:>8}"));
+        let mut columns = vec![
+            Column::name(format!("{name:name_width$}")),
+            size("SIZE"),
+            map(map_title),
+            size("EXPIRED"),
+            size("IN 24 H").optional(1),
+            Column::number("SEGMENTS").optional(3),
+            Column::text("RETENTION").optional(2),
+        ];
+        if self.outlook.total.get(Fate::Blocked).segments > 0 {
+            columns.push(Column::text(format!("{:22}", "BLOCKED BY")).optional(4));
+        }
+        columns
+    }
+
+    fn row(&self, index: usize, has_titles: bool) -> Row<'a> {
+        let Some(row) = self.rows.get(index) else {
+            return Row::new(Vec::new());
+        };
+        let (theme, tally) = (self.theme, self.outlook.tally(row));
+        let topic = self.outlook.topic(&self.facts.host, row);
+        let name = topic.filter(|_| self.lists_topics).unwrap_or_else(|| self.name(row));
+        let numbers = match row {
+            HostRow::Log(number) => std::slice::from_ref(number),
+            HostRow::Topic(number) => {
+                self.outlook.judged.topics.get(*number).map(|it| it.logs.as_slice()).unwrap_or_default()
+            }
+        };
+        let logs = numbers.iter().filter_map(|it| self.facts.host.logs.get(*it));
+        let torn: u64 = logs.map(|log| torn_bytes(self.state.shown(), log)).sum();
+        let mut cells = vec![
+            Cell::text(name, theme.text),
+            Cell::text(text::bytes(tally.all().bytes.saturating_add(torn)), theme.text),
+            self.map_cell(row),
+            expired_cell(&tally, has_titles, theme),
+        ];
+        if has_titles {
+            let soon = tally.get(Fate::Soon);
+            let blocker = segments::text::blocker(self.outlook, row).unwrap_or_default();
+            let limits = self.outlook.limits(row).map(words::limits_label);
+            cells.extend([
+                match soon.segments {
+                    0 => Cell::text("-", theme.dim),
+                    _ => Cell::text(text::bytes(soon.bytes), map::style(Fate::Soon, theme)),
+                },
+                Cell::text(text::count(tally.all().segments), theme.text),
+                Cell::text(limits.unwrap_or_default(), theme.text),
+                Cell::text(blocker, theme.marked),
+            ]);
+        }
+        Row::new(cells)
+    }
+
+    fn name(&self, row: &HostRow) -> &'a str {
+        let name = match *row {
+            HostRow::Topic(it) => self.outlook.judged.topics.get(it).map(|it| &it.topic),
+            HostRow::Log(it) => self.facts.host.logs.get(it).map(|it| &it.facts.dir_name),
+        };
+        name.map_or("", String::as_str)
+    }
+
+    fn map_cell(&self, row: &HostRow) -> Cell<'a> {
+        let (theme, host, scale) = (self.theme, &self.facts.host, self.state.view.segments.scale);
+        if let HostRow::Log(number) = *row
+            && let Some(log) = host.logs.get(number)
+            && let Some(judged) = self.outlook.judged.logs.get(number)
+        {
+            return Cell::drawn(move |width| {
+                // An empty partition is one arrow, not a row full of data.
+                let width = if log.facts.bytes() == 0 { width.min(1) } else { width };
+                let map = SegmentMap::new(&log.facts, judged, scale, host.now, width);
+                map::partition_spans(&map, theme)
+            });
+        }
+        let tally = self.outlook.tally(row);
+        Cell::drawn(move |width| {
+            let width = if tally.all().bytes == 0 { width.min(1) } else { width };
+            map::tally_spans(&tally, width, theme)
+        })
+    }
+}
+
+/// Returns the expired bytes, or why there are none. Without a column title, the cell labels itself.
+fn expired_cell(tally: &Tally, has_title: bool, theme: &Theme) -> Cell<'static> {
+    let has = |fate| tally.get(fate).segments > 0;
+    let size = |fate| text::bytes(tally.get(fate).bytes);
+    let (text, fate) = match () {
+        () if has(Fate::Delete) && has_title => (size(Fate::Delete), Fate::Delete),
+        () if has(Fate::Delete) => (format!("{} expired", size(Fate::Delete)), Fate::Delete),
+        () if tally.unknown_partitions > 0 => ("unknown".to_owned(), Fate::Unknown),
+        () if has(Fate::Blocked) => ("blocked".to_owned(), Fate::Blocked),
+        () if has_title => return Cell::text("-", theme.dim),
+        () if has(Fate::Soon) => (format!("{} in 24 h", size(Fate::Soon)), Fate::Soon),
+        () => return Cell::text("", theme.text),
+    };
+    Cell::text(text, map::style(fate, theme))
+}

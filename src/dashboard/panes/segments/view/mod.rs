@@ -1,0 +1,97 @@
+//! Pane 3: what retention does with each segment, and why.
+
+mod host;
+mod legend;
+mod map;
+mod partition;
+mod parts;
+mod strip;
+pub(crate) mod summary;
+
+use crossterm::event::{KeyCode, KeyEvent};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use self::parts::no_facts;
+use super::state::facts::MapScale;
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
+use crate::dashboard::screen::keymap;
+use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::pane::Pane;
+use crate::dashboard::state::State;
+
+static KEYS: [Binding; 2] = [
+    Binding {
+        keys: &[KeyCode::Char('f')],
+        shown: "f",
+        words: "Plan the step that the pane advises",
+        does: KeyEffect::Act(Action::Choose('f')),
+    },
+    Binding {
+        keys: &[KeyCode::Char('C')],
+        shown: "C",
+        words: "Show the advised steps with their commands",
+        does: KeyEffect::Act(Action::Choose('C')),
+    },
+];
+
+/// The Segments pane.
+#[derive(Debug, Default)]
+pub struct SegmentsPane {
+    host: DataTable,
+    segments: DataTable,
+}
+
+impl Pane for SegmentsPane {
+    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let Some(facts) = &state.shown().retention else {
+            let frame = PaneFrame::of(PaneId::Segments).border(theme.key);
+            let inner = frame.render(theme, area, buf);
+            no_facts(state, theme).render(inner, buf);
+            return;
+        };
+        match partition::PartitionView::new(state, facts, theme) {
+            Some(view) => view.render(&mut self.segments, area, buf),
+            None => host::HostMap::of_pane(state, facts, theme).render(&mut self.host, area, buf),
+        }
+    }
+
+    fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
+        let page = match state.view.segments.open {
+            Some(_) => self.segments.page(),
+            None => self.host.page(),
+        };
+        keymap::find(&keymap::SEGMENTS, key, page)
+            .or_else(|| keymap::find(&KEYS, key, page))
+            .or_else(|| keymap::find(&keymap::MOVES, key, page))
+    }
+
+    fn bindings(&self, _: &State) -> Vec<&'static Binding> {
+        let own = keymap::SEGMENTS.iter().chain(&KEYS);
+        own.chain(&keymap::MOVES).collect()
+    }
+
+    fn key_hints(&self, state: &State) -> Vec<KeyHint> {
+        let view = &state.view.segments;
+        let scale = match view.scale {
+            MapScale::Bytes => KeyHint::new("t", "By time"),
+            MapScale::Time => KeyHint::new("b", "By size"),
+        };
+        let retention = KeyHint::new("W", "Retention");
+        let settings = KeyHint::new("d", "Details");
+        let (open, back) = (KeyHint::new("Enter", "Open"), KeyHint::new("Esc", "Back"));
+        if state.shown().retention.is_none() {
+            vec![back]
+        } else if view.open.is_some() {
+            let batches = KeyHint::new("Enter", "Batches");
+            vec![batches, back, KeyHint::new("T", "Truncate"), retention, scale, settings]
+        } else if view.filter.is_active() {
+            vec![open, KeyHint::new("Esc", "Clear filter"), retention, scale, settings]
+        } else if view.unfolded.is_some() {
+            vec![open, back, retention, scale, settings]
+        } else {
+            vec![open, retention, KeyHint::new("/", "Filter"), settings]
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! One partition: its limits, its strip, the table of its segments and the reason for the selected one.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+use ratatui::widgets::{Paragraph, Widget as _};
+
+use super::parts::{add_freed, add_steps, headline, render_detail, take_top};
+use super::strip::Strip;
+use super::{legend, map, strip};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells};
+use crate::dashboard::panes::segments;
+use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
+use crate::dashboard::panes::segments::state::map::SegmentMap;
+use crate::dashboard::panes::segments::text::torn_bytes;
+use crate::dashboard::state::State;
+use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, SegmentFacts, StaleSegment};
+use crate::present::retention::fate::{Fate, Tally, fate_label};
+use crate::present::{retention as words, text};
+
+/// The table keeps its header and two rows before anything above it gets a line.
+const MIN_TABLE: u16 = 3;
+/// From this height on, the pane names the sources of its facts and has blank lines between its parts.
+const SPACIOUS: u16 = 22;
+/// From this height on, the blocks of the strip are two lines tall.
+const TALL: u16 = 30;
+/// Facts that are older than this are shown with their age.
+const FRESH_MS: i64 = 10_000;
+
+/// The open partition and everything that is needed to draw it.
+pub(super) struct PartitionView<'a> {
+    state: &'a State,
+    facts: &'a RetentionFacts,
+    theme: &'a Theme,
+    log: &'a RetainedLog,
+    judged: &'a LogRetention,
+    tally: Tally,
+}
+
+impl<'a> PartitionView<'a> {
+    /// Returns the view of the open partition. A form for more than this partition shows the host map instead.
+    pub(super) fn new(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Option<Self> {
+        let view = &state.view.segments;
+        let (number, log) = view.open_log(facts)?;
+        let partition = &log.facts.topic_partition;
+        if view.form.as_ref().is_some_and(|form| !form.is_only_for(partition)) {
+            return None;
+        }
+        Some(Self {
+            state,
+            facts,
+            theme,
+            log,
+            judged: view.judged().logs.get(number)?,
+            tally: view.outlook().tally(&HostRow::Log(number)),
+        })
+    }
+
+    pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
+        let (view, theme, log) = (&self.state.view.segments, self.theme, &self.log.facts);
+        let mut area = PaneFrame::of_sizes(PaneId::Segments, self.state)
+            .inside(&log.dir_name)
+            .headline(headline(&self.tally, view.is_preview(), theme))
+            .border(theme.key)
+            .render(theme, area, buf);
+        let has_form = view.form.is_some();
+        let is_spacious = area.height >= SPACIOUS && !has_form;
+        let strip_height = strip::HEIGHT + u16::from(area.height >= TALL);
+        let cursor = view.segment_cursor(self.log).filter(|_| !has_form);
+        let legend = legend::with_counts(&self.tally, area.width, theme);
+        let legend_height = cells(legend.len());
+        let spare = |area: Rect| area.height.saturating_sub(MIN_TABLE + legend_height);
+        if !has_form {
+            render_detail(&self.detail(cursor), 2, theme, &mut area, buf);
+            let mut fitting = [is_spacious, false].map(|it| self.heading(it)).into_iter();
+            let fits = |text: &Prose| text.height(area.width) + strip_height <= spare(area);
+            if let Some(heading) = fitting.find(fits) {
+                area = heading.render(area, buf);
+            }
+        }
+        let gap = u16::from(is_spacious && spare(area) >= strip_height + 3);
+        take_top(&mut area, gap);
+        let strip = Strip {
+            log,
+            map: SegmentMap::new(log, self.judged, view.scale, self.facts.host.now, area.width),
+            cursor,
+            now: self.facts.host.now,
+            theme,
+        };
+        let height = strip_height.min(spare(area));
+        strip.render(take_top(&mut area, height), buf);
+        take_top(&mut area, gap);
+        Paragraph::new(legend).render(take_top(&mut area, legend_height), buf);
+        take_top(&mut area, gap);
+        self.render_table(table, cursor, area, buf);
+    }
+
+    /// Returns the size and the limits of the partition. The long form names their sources.
+    fn heading(&self, is_long: bool) -> Prose {
+        let (theme, log) = (self.theme, self.log);
+        let all = self.tally.all();
+        let segments = text::plural(all.segments, "segment", "segments");
+        let torn = torn_bytes(self.state.shown(), log);
+        let size = text::bytes(all.bytes.saturating_add(torn));
+        let size = match torn {
+            0 => format!("{size} in {segments}"),
+            _ => format!("{size} in {segments} (Kafka trims {})", text::bytes(torn)),
+        };
+        let (read, now) = (self.facts.at, self.state.now);
+        let size = if now.0.saturating_sub(read.0) > FRESH_MS {
+            format!("{size}, read {}", text::age(read, now))
+        } else {
+            size
+        };
+        let label = |text| Span::styled(text, theme.dim);
+        let value = |text: String| Span::styled(text, theme.text);
+        let mut heading = Prose::default();
+        if !is_long {
+            let limits = value(words::limits_label(&log.limits));
+            heading.line(vec![label("Size "), value(size), label("   Retention "), limits]);
+            return heading;
+        }
+        let place = format!("{size}, in {}", log.facts.log_dir.display());
+        let sources = words::sources(log, &self.facts.sources, self.state.now);
+        heading.labelled(label("Size"), value(place));
+        heading.labelled(label("Retention"), value(words::limits(log)));
+        heading.labelled(label("Sources"), value(sources));
+        heading
+    }
+
+    /// Returns the full reason for the selected row.
+    fn detail(&self, cursor: Option<usize>) -> Prose {
+        let (host, log) = (&self.facts.host, self.log);
+        let index = cursor.unwrap_or(0);
+        let text = match self.stale_file(index) {
+            Some(file) => words::explain_stale_file(log, file, host.now, host.is_served),
+            None if log.facts.segments.is_empty() => "This partition has no segments.".to_owned(),
+            None => words::explain_segment(host, log, self.judged, index),
+        };
+        let mut detail = Prose::default();
+        detail.text(text, self.theme.text);
+        if let Some((_, advice)) = segments::text::selected(self.state) {
+            // The reason of a blocked segment has already named the timestamp.
+            let reason = self.judged.segments.get(index).map(|it| it.reason);
+            if reason != Some(RetentionReason::FutureTimestamp) {
+                detail.text(&advice.cause, self.theme.warn);
+            }
+            add_steps(&mut detail, self.state, &advice, self.theme);
+        }
+        let topic = &log.facts.topic_partition.topic;
+        add_freed(&mut detail, self.state, Some(topic), self.theme);
+        detail
+    }
+
+    fn stale_file(&self, row: usize) -> Option<&'a StaleSegment> {
+        let facts = &self.log.facts;
+        facts.leftovers.get(row.checked_sub(facts.segments.len())?)
+    }
+
+    fn render_table(&self, table: &mut DataTable, cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
+        let facts = &self.log.facts;
+        let columns = [
+            Column::number("BASE OFFSET"),
+            Column::number("SIZE"),
+            Column::number("OFFSETS").optional(4),
+            Column::text("NEWEST RECORD (UTC)").optional(3),
+            Column::number("AGE").optional(2),
+            Column::text("VERDICT"),
+            Column::text("REASON").optional(1),
+        ];
+        let row = |index| match (facts.segments.get(index), self.stale_file(index)) {
+            (Some(segment), _) => self.segment_row(index, segment),
+            (None, Some(file)) => self.stale_row(file),
+            (None, None) => Row::new(Vec::new()),
+        };
+        let rows = Rows { columns: &columns, len: facts.segments.len() + facts.leftovers.len(), cursor, row };
+        table.render(&rows, self.theme, area, buf);
+    }
+
+    fn segment_row(&self, index: usize, segment: &SegmentFacts) -> Row<'static> {
+        let (theme, now) = (self.theme, self.facts.host.now);
+        let plain = |text: String| Cell::text(text, theme.text);
+        let next = self.log.facts.next_offset(index);
+        let offsets = next.and_then(|next| next.0.checked_sub(segment.base_offset.0));
+        let offsets = offsets.and_then(|count| u64::try_from(count).ok());
+        let age = u64::try_from(now.0.saturating_sub(segment.largest_timestamp.0));
+        let fate = Fate::of(self.judged, index);
+        let verdict = format!("{} {}", map::glyph(fate), fate_label(fate));
+        Row::new(vec![
+            plain(text::offset(segment.base_offset)),
+            plain(text::bytes(segment.bytes)),
+            plain(offsets.map_or_else(|| "unknown".to_owned(), text::count)),
+            plain(words::largest(segment)),
+            plain(age.map_or_else(|_| "future".to_owned(), |ms| text::duration(ms / 1000))),
+            Cell::text(verdict, map::style(fate, theme)),
+            plain(words::cause(self.log, self.judged, index, now)),
+        ])
+    }
+
+    fn stale_row(&self, file: &StaleSegment) -> Row<'static> {
+        let theme = self.theme;
+        let none = || Cell::text("-", theme.dim);
+        Row::new(vec![
+            Cell::text(words::optional_offset(file.base_offset), theme.text),
+            Cell::text(text::bytes(file.bytes), theme.text),
+            none(),
+            none(),
+            none(),
+            Cell::text("  stale file", theme.warn),
+            Cell::text(format!("{}, not a segment", words::suffix(file.kind)), theme.text),
+        ])
+    }
+}

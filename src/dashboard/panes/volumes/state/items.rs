@@ -1,0 +1,260 @@
+//! The contents of a log dir by kind, topic, partition and segment.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use crate::dashboard::kit::natural;
+use crate::log::{Usage, UsageKind};
+use crate::plan::cleanup::is_outside_dir;
+use crate::plan::volumes::{FileUsage, LogUsage, VolumeRow};
+use crate::terms::Timestamp;
+
+/// One step on the path from a log dir to a segment.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum UsageKey {
+    /// A kind of files.
+    Kind(UsageKind),
+    /// A topic.
+    Topic(String),
+    /// A partition dir.
+    Log(String),
+    /// A file or directory that is not Kafka's. One outside the log dir has an absolute path.
+    Entry(String),
+    /// A segment, by its base offset.
+    Segment(i64),
+    /// A file in a partition dir that belongs to no segment.
+    File(String),
+}
+
+impl UsageKey {
+    /// Returns its name on screen.
+    pub(crate) fn name(&self) -> String {
+        match self {
+            Self::Kind(kind) => kind_name(*kind).to_owned(),
+            Self::Entry(path) => path.split_inclusive('/').next_back().unwrap_or_default().to_owned(),
+            Self::Topic(name) | Self::Log(name) | Self::File(name) => name.clone(),
+            Self::Segment(base) => format!("{base:020}"),
+        }
+    }
+
+    /// Returns whether there is a level below it.
+    pub(crate) fn can_open(&self) -> bool {
+        match self {
+            Self::Kind(kind) => *kind != UsageKind::Own,
+            Self::Topic(_) | Self::Log(_) => true,
+            Self::Entry(path) => is_outside_dir(path.as_ref()),
+            Self::Segment(_) | Self::File(_) => false,
+        }
+    }
+}
+
+fn kind_name(kind: UsageKind) -> &'static str {
+    match kind {
+        UsageKind::Topics => "topics",
+        UsageKind::Internal => "internal topics",
+        UsageKind::Metadata => "cluster metadata",
+        UsageKind::DeleteDirs => "deleted partitions (-delete)",
+        UsageKind::StrayDirs => "stray partitions (-stray)",
+        UsageKind::FutureDirs => "partitions being moved (-future)",
+        UsageKind::DeletedFiles => "deleted segments (.deleted)",
+        UsageKind::CleanedFiles => "compaction files (.cleaned)",
+        UsageKind::SwapFiles => "compaction files (.swap)",
+        UsageKind::OrphanIndexes => "orphan indexes",
+        UsageKind::IndexCache => "remote index cache",
+        UsageKind::Own => "checkpoints",
+        UsageKind::Foreign => "other files",
+    }
+}
+
+/// The usage of a part of a log dir.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UsageItem {
+    /// The part that is counted.
+    pub key: UsageKey,
+    /// The number and size of its files.
+    pub usage: Usage,
+    /// The number of partition dirs that it has files in.
+    pub logs: u64,
+    /// The number of `.log` files in those dirs.
+    pub segments: u64,
+    /// When a broker last wrote to it.
+    pub written_at: Option<Timestamp>,
+    /// Why it could not be read, or another problem with it.
+    pub note: Option<String>,
+}
+
+/// The files of a partition dir.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FilesOfLog {
+    /// The log dir that contains the partition dir.
+    pub dir: PathBuf,
+    /// The name of the partition dir.
+    pub name: String,
+    /// The files, or why they could not be listed.
+    pub files: Result<Arc<[FileUsage]>, String>,
+}
+
+impl UsageItem {
+    /// Returns its name on screen.
+    pub fn name(&self) -> String {
+        self.key.name()
+    }
+
+    pub(crate) fn order(&self, other: &Self) -> std::cmp::Ordering {
+        natural(&self.name(), &other.name()).then_with(|| self.key.cmp(&other.key))
+    }
+}
+
+/// The sizes of the records in an item.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct ItemData {
+    /// The length of its `.log` files, which the other panes show as SIZE.
+    pub(crate) log_bytes: u64,
+    /// The bytes written in the last 24 hours.
+    pub(crate) written: u64,
+}
+
+/// An item while it is summed and sorted.
+#[derive(Debug, Clone)]
+pub(super) struct Entry {
+    pub(crate) item: UsageItem,
+    pub(super) data: ItemData,
+}
+
+impl Entry {
+    pub(crate) fn new(key: UsageKey) -> Self {
+        let item = UsageItem { key, usage: Usage::default(), logs: 0, segments: 0, written_at: None, note: None };
+        let data = ItemData::default();
+        Self { item, data }
+    }
+
+    /// Adds the files of one kind in a partition dir.
+    fn add_log(&mut self, log: &LogUsage, kind: UsageKind) {
+        let Self { item, data } = self;
+        item.usage.add(log.usage.of(kind));
+        item.logs += 1;
+        item.written_at = item.written_at.max(log.written_at);
+        // Stale files in a partition dir are not its segments.
+        if log.kind == kind {
+            item.segments += log.segments;
+            data.log_bytes = data.log_bytes.saturating_add(log.data.len);
+            data.written = data.written.saturating_add(log.written.day);
+        }
+    }
+
+    fn of_log(log: &LogUsage, kind: UsageKind) -> Self {
+        let mut entry = Self::new(UsageKey::Log(log.name.clone()));
+        entry.add_log(log, kind);
+        entry.item.note.clone_from(&log.error);
+        entry
+    }
+}
+
+/// Returns the topic of a partition dir, or the name of the dir if it has none.
+pub(crate) fn topic_of(log: &LogUsage) -> String {
+    log.topic().unwrap_or_else(|| log.name.clone())
+}
+
+/// Returns the contents at the end of `path` in a log dir, in any order.
+pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&FilesOfLog>) -> Vec<Entry> {
+    let usage = &row.facts.usage;
+    // A partition dir on another file system uses no space on this one.
+    let logs_with = |kind: UsageKind| {
+        let logs = usage.logs.iter().filter(|log| !log.elsewhere);
+        logs.filter(move |log| log.usage.of(kind) != Usage::default())
+    };
+    match path {
+        [] => {
+            let of_kind = |(kind, total)| {
+                let mut entry = Entry::new(UsageKey::Kind(kind));
+                logs_with(kind).for_each(|log| entry.add_log(log, kind));
+                entry.item.usage = total;
+                entry
+            };
+            row.kinds.kinds().map(of_kind).collect()
+        }
+        &[UsageKey::Kind(kind @ UsageKind::Foreign)] => {
+            let entries = usage.foreign.iter().map(|foreign| {
+                let mut entry = Entry::new(UsageKey::Entry(foreign.name.clone()));
+                let note = "Kafka does not start with this directory in a log dir. Move it out.";
+                entry.item.usage = foreign.usage;
+                entry.item.note = foreign.stops_boot.then(|| note.to_owned());
+                entry
+            });
+            let logs = logs_with(kind).map(|log| Entry::of_log(log, kind));
+            entries.chain(logs).collect()
+        }
+        &[UsageKey::Kind(kind)] => {
+            let mut topics: BTreeMap<String, Entry> = BTreeMap::new();
+            for log in logs_with(kind) {
+                topics
+                    .entry(topic_of(log))
+                    .or_insert_with_key(|topic| Entry::new(UsageKey::Topic(topic.clone())))
+                    .add_log(log, kind);
+            }
+            topics.into_values().collect()
+        }
+        [UsageKey::Kind(kind), UsageKey::Topic(topic)] => {
+            logs_with(*kind).filter(|log| topic_of(log) == *topic).map(|log| Entry::of_log(log, *kind)).collect()
+        }
+        [UsageKey::Kind(kind), .., UsageKey::Log(name)] => {
+            let is_open = |of: &&FilesOfLog| of.dir == row.facts.dir && of.name == *name;
+            match files.filter(is_open).map(|of| &of.files) {
+                Some(Ok(files)) => of_files(files, *kind),
+                _ => Vec::new(),
+            }
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Sums files by segment. A file that belongs to no segment gets its own entry.
+fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<Entry> {
+    let mut entries: BTreeMap<UsageKey, Entry> = BTreeMap::new();
+    for file in files.iter().filter(|file| file.kind == kind) {
+        let key = match file.base_offset {
+            Some(base) => UsageKey::Segment(base),
+            None => UsageKey::File(file.name.clone()),
+        };
+        let Entry { item, data } = entries.entry(key).or_insert_with_key(|key| Entry::new(key.clone()));
+        item.usage.add(file.usage);
+        item.written_at = item.written_at.max(Some(file.written_at));
+        if file.is_log {
+            item.segments += 1;
+            data.log_bytes = data.log_bytes.saturating_add(file.usage.len);
+        }
+    }
+    entries.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_summed_by_segment() {
+        let file = |name: &str, base_offset, is_log, allocated| FileUsage {
+            name: name.to_owned(),
+            kind: UsageKind::Topics,
+            base_offset,
+            is_log,
+            usage: Usage { files: 1, len: allocated, allocated },
+            written_at: Timestamp(5),
+        };
+        let files = [
+            file("00000000000000000007.log", Some(7), true, 10),
+            file("00000000000000000007.index", Some(7), false, 3),
+            file("partition.metadata", None, false, 1),
+        ];
+        let items = of_files(&files, UsageKind::Topics);
+        assert_eq!(items[0].data.log_bytes, 10);
+        let sums: Vec<(String, u64, u64)> = items
+            .iter()
+            .map(|entry| &entry.item)
+            .map(|item| (item.name(), item.usage.allocated, item.usage.files))
+            .collect();
+        assert_eq!(sums, [("00000000000000000007".to_owned(), 13, 2), ("partition.metadata".to_owned(), 1, 1)]);
+        assert!(of_files(&files, UsageKind::DeletedFiles).is_empty());
+    }
+}

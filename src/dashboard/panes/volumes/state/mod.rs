@@ -1,0 +1,545 @@
+//! The state of the Volumes pane: the log dirs, and the drill-down by kind, topic, partition and segment.
+
+pub(crate) mod history;
+pub(crate) mod items;
+mod load;
+pub(crate) mod marks;
+pub(crate) mod model;
+pub(crate) mod outside;
+pub(crate) mod sort;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use self::history::{Samples, Writes};
+use self::items::{FilesOfLog, ItemData, UsageItem, UsageKey, entries_of};
+use self::load::Loads;
+use self::model::{DirNotes, Volume};
+use self::sort::{VolumeColumn, VolumeSort};
+use crate::dashboard::kit::{Filter, cursor, sort_beside};
+use crate::dashboard::panes::segments::state::facts::RetentionFacts;
+use crate::log::UsageKind;
+use crate::plan::volumes::{FileUsage, VolumeReport, VolumeRow};
+use crate::present::volumes::VolumesFacts;
+use crate::terms::Timestamp;
+
+/// When the volumes are read and sampled next.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Polling {
+    /// When the last walk was requested.
+    pub(crate) walked_at: Option<Timestamp>,
+    /// When the last sample arrived; `None` before the first walk and while a sample is under way.
+    pub(crate) sampled_at: Option<Timestamp>,
+    /// How long the last walk took, in ms.
+    pub(crate) walk_ms: i64,
+    /// Whether another walk must follow the current one, because files changed after it began.
+    pub(crate) is_walk_queued: bool,
+}
+
+/// What the next refresh must compute again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Outdated {
+    Nothing,
+    Space,
+    Everything,
+}
+
+/// The selection, order and filter of the Volumes pane, and the sums that it draws.
+#[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct VolumesView {
+    /// The log dir that is open; `None` shows all log dirs.
+    pub open: Option<PathBuf>,
+    /// The path from the open log dir to the rows on screen.
+    pub path: Vec<UsageKey>,
+    /// The order of the log dirs.
+    pub of_dirs: VolumeSort,
+    /// The order of the contents of a log dir.
+    pub of_items: VolumeSort,
+    /// The filter of the rows on screen.
+    pub filter: Filter,
+    /// Whether a walk is under way.
+    pub is_reading: bool,
+    /// Why the last walk failed.
+    pub error: Option<String>,
+    /// The files of the open partition, once they are listed.
+    pub files: Option<FilesOfLog>,
+    /// The entries of each directory outside the log dirs that was opened.
+    pub(crate) outside: BTreeMap<String, Result<Vec<FileUsage>, String>>,
+    pub(crate) polling: Polling,
+    pub(crate) samples: Samples,
+    pub(crate) loads: Loads,
+    /// The used bytes of the volume of each log dir when its files were counted.
+    pub(crate) counted: BTreeMap<PathBuf, u64>,
+    pub(crate) reclaimable: BTreeMap<PathBuf, u64>,
+    /// Whether samples keep the count of the files current.
+    pub(crate) is_sampled: bool,
+    dir_selected: Option<PathBuf>,
+    selected: Option<UsageKey>,
+    marks: BTreeMap<(PathBuf, Vec<UsageKey>), u64>,
+    dirs: Vec<usize>,
+    items: Vec<UsageItem>,
+    item_data: Vec<ItemData>,
+    /// The allocated bytes of all items together.
+    items_total: u64,
+    volumes: Vec<Volume>,
+    notes: Vec<DirNotes>,
+    retention: Option<Arc<RetentionFacts>>,
+    writes: Option<Writes>,
+    outdated: Outdated,
+}
+
+impl Default for VolumesView {
+    fn default() -> Self {
+        let [of_dirs, of_items] = [VolumeColumn::Name, VolumeColumn::Bytes].map(VolumeSort::natural);
+        Self {
+            open: None,
+            path: Vec::new(),
+            of_dirs,
+            of_items,
+            filter: Filter::default(),
+            is_reading: false,
+            error: None,
+            files: None,
+            outside: BTreeMap::new(),
+            polling: Polling::default(),
+            samples: Samples::default(),
+            loads: Loads::default(),
+            counted: BTreeMap::new(),
+            reclaimable: BTreeMap::new(),
+            is_sampled: false,
+            dir_selected: None,
+            selected: None,
+            marks: BTreeMap::new(),
+            dirs: Vec::new(),
+            items: Vec::new(),
+            item_data: Vec::new(),
+            items_total: 0,
+            volumes: Vec::new(),
+            notes: Vec::new(),
+            retention: None,
+            writes: None,
+            outdated: Outdated::Everything,
+        }
+    }
+}
+
+impl VolumesView {
+    /// The files are counted again once the usage has changed by 1/N of the volume, because only a walk tells whose they are.
+    pub(crate) const RECOUNT_SHARE: u64 = 100;
+
+    /// Makes the next refresh rebuild the rows.
+    pub fn touch(&mut self) {
+        self.outdated = Outdated::Everything;
+    }
+
+    /// Makes the next refresh update the space and the histories.
+    pub(crate) fn touch_space(&mut self) {
+        self.outdated = self.outdated.max(Outdated::Space);
+    }
+
+    /// Follows a sample. Kafka may have deleted the stale files that were proved safe to delete.
+    pub(crate) fn on_sampled(&mut self, report: &VolumeReport) {
+        for row in &report.rows {
+            if let Some(proved) = self.reclaimable.get_mut(&row.facts.dir) {
+                *proved = (row.leftovers().allocated + row.kinds.of(UsageKind::IndexCache).allocated).min(*proved);
+            }
+        }
+        self.is_sampled = true;
+        self.touch();
+    }
+
+    /// Sets the segments from whose timestamps the histories are estimated.
+    pub(crate) fn set_retention(&mut self, retention: Option<&Arc<RetentionFacts>>) {
+        if self.retention.as_ref().map(Arc::as_ptr) == retention.map(Arc::as_ptr) {
+            return;
+        }
+        let before = std::mem::replace(&mut self.retention, retention.cloned());
+        // The estimate spans hours, so it need not follow each sample.
+        if self.is_sampled && before.map(|it| it.at) == retention.map(|it| it.at) {
+            return;
+        }
+        self.writes =
+            retention.and_then(|facts| Writes::of(facts.host.logs.iter().map(|log| &log.facts), facts.host.now));
+        self.touch_space();
+    }
+
+    /// Returns the log dirs on screen, as indexes into the report.
+    pub fn dirs(&self) -> &[usize] {
+        &self.dirs
+    }
+
+    /// Returns the contents of what is open.
+    pub fn items(&self) -> &[UsageItem] {
+        &self.items
+    }
+
+    /// Returns an item with the sizes of its records.
+    pub(crate) fn item(&self, index: usize) -> Option<(&UsageItem, ItemData)> {
+        Some((self.items.get(index)?, *self.item_data.get(index)?))
+    }
+
+    pub(crate) fn items_total(&self) -> u64 {
+        self.items_total
+    }
+
+    /// Returns the file systems, in the order of the configuration.
+    pub(crate) fn volumes(&self) -> &[Volume] {
+        &self.volumes
+    }
+
+    /// Returns the file system of the log dir at `row` of the report.
+    pub(crate) fn volume_of(&self, row: usize) -> Option<&Volume> {
+        self.volumes.iter().find(|it| it.rows.contains(&row))
+    }
+
+    pub(crate) fn notes_of(&self, row: usize) -> Option<&DirNotes> {
+        self.notes.get(row)
+    }
+
+    /// Returns the bytes that are proved safe to delete in `rows`, or `None` unless all of them were checked.
+    pub(crate) fn reclaimable<'a>(&self, rows: impl Iterator<Item = &'a VolumeRow>) -> Option<u64> {
+        rows.map(|row| self.reclaimable.get(&row.facts.dir)).sum()
+    }
+
+    /// Returns the order of the rows on screen.
+    pub fn sort(&self) -> VolumeSort {
+        if self.open.is_some() { self.of_items } else { self.of_dirs }
+    }
+
+    /// Returns the order of the rows on screen, for changing it.
+    pub fn sort_mut(&mut self) -> &mut VolumeSort {
+        if self.open.is_some() { &mut self.of_items } else { &mut self.of_dirs }
+    }
+
+    /// Returns the columns that the rows on screen can be sorted by.
+    pub fn columns(&self) -> &'static [VolumeColumn] {
+        if self.open.is_some() { &VolumeColumn::OF_ITEMS } else { &VolumeColumn::OF_DIRS }
+    }
+
+    /// Sorts by the column that is `step` places to the right.
+    pub fn sort_beside(&mut self, step: isize) {
+        let (column, direction) = sort_beside(self.columns(), self.sort().column, step);
+        *self.sort_mut() = VolumeSort { column, direction };
+        self.touch();
+    }
+
+    /// Rebuilds the rows and sums that are outdated.
+    pub fn refresh(&mut self, facts: Option<&VolumesFacts>) {
+        let outdated = std::mem::replace(&mut self.outdated, Outdated::Nothing);
+        if outdated == Outdated::Nothing {
+            return;
+        }
+        let Some(VolumesFacts { report, .. }) = facts else {
+            self.dirs.clear();
+            self.items.clear();
+            self.volumes.clear();
+            return;
+        };
+        if outdated == Outdated::Everything {
+            self.volumes = Volume::all(report);
+            self.refresh_items(report);
+        }
+        for volume in &mut self.volumes {
+            volume.update(report, &self.samples, self.writes.as_ref());
+            let counted = volume.dirs(report).find_map(|row| self.counted.get(&row.facts.dir));
+            volume.has_shrunk = !self.is_sampled
+                && volume.space.zip(counted).is_some_and(|(space, counted)| {
+                    counted.saturating_sub(space.used()) > space.total / Self::RECOUNT_SHARE
+                });
+        }
+        let notes = report.rows.iter().map(|row| DirNotes::of(report, row));
+        self.notes = notes.collect();
+        self.dirs = self.sorted_dirs(report);
+    }
+
+    fn sorted_dirs(&self, report: &VolumeReport) -> Vec<usize> {
+        let passes = |(_, row): &(usize, &VolumeRow)| {
+            let dir = row.facts.dir.to_string_lossy();
+            let texts = [dir.as_ref(), row.state.label()];
+            self.open.is_some() || self.filter.lets_pass(texts.into_iter())
+        };
+        let mut rows: Vec<_> = report.rows.iter().enumerate().filter(passes).collect();
+        self.of_dirs.sort_dirs(&mut rows, &self.loads);
+        rows.into_iter().map(|(index, _)| index).collect()
+    }
+
+    fn refresh_items(&mut self, report: &VolumeReport) {
+        let row = self.open.as_ref().and_then(|open| row_of(report, open));
+        let entries = row.map(|row| entries_of(row, &self.path, self.files.as_ref()));
+        let mut entries = entries.unwrap_or_default();
+        if let Some(row) = row {
+            self.add_outside(report, row, &mut entries);
+        }
+        entries.retain(|it| self.filter.lets_pass(std::iter::once(&*it.item.name())));
+        self.of_items.sort_entries(&mut entries);
+        (self.items, self.item_data) = entries.into_iter().map(|it| (it.item, it.data)).unzip();
+        self.items_total = self.items.iter().map(|item| item.usage.allocated).sum();
+        for item in &self.items {
+            let mark = self.mark_of(item);
+            if let Some(bytes) = mark.and_then(|mark| self.marks.get_mut(&mark)) {
+                *bytes = item.usage.allocated;
+            }
+        }
+    }
+
+    /// Returns the position of the cursor among the log dirs on screen.
+    pub fn dir_cursor(&self, report: &VolumeReport) -> Option<usize> {
+        let is_selected =
+            |index: &usize| report.rows.get(*index).map(|row| &row.facts.dir) == self.dir_selected.as_ref();
+        cursor::place_of(&self.dirs, is_selected)
+    }
+
+    /// Returns the log dir that is open, or else the one under the cursor.
+    pub fn dir<'a>(&self, report: &'a VolumeReport) -> Option<&'a VolumeRow> {
+        report.rows.get(self.dir_index(report)?)
+    }
+
+    /// Returns the index of [`Self::dir`] in the report.
+    pub(crate) fn dir_index(&self, report: &VolumeReport) -> Option<usize> {
+        match &self.open {
+            Some(open) => report.rows.iter().position(|row| row.facts.dir == *open),
+            None => self.dirs.get(self.dir_cursor(report)?).copied(),
+        }
+    }
+
+    /// Puts the cursor on a log dir.
+    pub(crate) fn select_dir(&mut self, dir: &Path) {
+        self.dir_selected = Some(dir.to_owned());
+    }
+
+    /// Returns whether the cursor was put on a log dir, and is not just on the first one.
+    pub(crate) fn has_selection(&self) -> bool {
+        self.dir_selected.is_some()
+    }
+
+    /// Returns the position of the cursor among the items. It is on the first item until it is moved.
+    pub fn item_cursor(&self) -> Option<usize> {
+        cursor::place_of(&self.items, |item| Some(&item.key) == self.selected.as_ref())
+    }
+
+    /// Moves the cursor by `rows`, and stops at both ends.
+    pub fn move_by(&mut self, report: &VolumeReport, rows: isize) {
+        if self.open.is_some() {
+            let item = cursor::moved_row(&self.items, self.item_cursor(), rows);
+            self.selected = item.map(|item| item.key.clone());
+        } else {
+            let index = cursor::moved_row(&self.dirs, self.dir_cursor(report), rows);
+            let row = index.and_then(|index| report.rows.get(*index));
+            self.dir_selected = row.map(|row| row.facts.dir.clone());
+        }
+    }
+
+    /// Opens the row under the cursor. If that is a directory to list, returns the log dir and its name or absolute path.
+    pub fn enter(&mut self, report: &VolumeReport) -> Option<(PathBuf, String)> {
+        let row = self.dir(report)?;
+        let dir = row.facts.dir.clone();
+        if self.open.is_none() {
+            self.dir_selected = Some(dir.clone());
+            self.open = Some(dir);
+            self.step_in(None);
+            return None;
+        }
+        let key = self.items.get(self.item_cursor()?)?.key.clone();
+        if !key.can_open() {
+            return None;
+        }
+        self.step_in(Some(key));
+        // A topic with one partition offers no choice.
+        if matches!(self.path.last(), Some(UsageKey::Topic(_)))
+            && let [only] = entries_of(row, &self.path, None).as_slice()
+        {
+            self.path.push(only.item.key.clone());
+        }
+        match self.path.last() {
+            Some(UsageKey::Log(name)) => Some((dir, name.clone())),
+            _ => Some((dir, self.outside_dir(row)?)),
+        }
+    }
+
+    /// Selects the log dir with this path, or else the topic with this name. The selected log dir is searched first.
+    pub(crate) fn select_named(&mut self, report: &VolumeReport, name: &str) {
+        let mut rows = self.dir(report).into_iter().chain(&report.rows);
+        let found = rows.find_map(|row| {
+            let mut logs = row.facts.usage.logs.iter();
+            let log = logs.find(|it| !it.kind.is_leftover() && it.topic().as_deref() == Some(name));
+            (log.is_some() || row.facts.dir == Path::new(name)).then_some((&row.facts.dir, log))
+        });
+        if let Some((dir, log)) = found {
+            self.dir_selected = Some(dir.clone());
+            self.open = log.map(|_| dir.clone());
+            self.path.clear();
+            self.step_in(log.map(|it| UsageKey::Kind(it.kind)));
+            self.selected = log.map(|_| UsageKey::Topic(name.to_owned()));
+        }
+    }
+
+    fn step_in(&mut self, key: Option<UsageKey>) {
+        self.path.extend(key);
+        self.selected = None;
+        self.files = None;
+        self.filter = Filter::default();
+        self.touch();
+    }
+
+    /// Clears the filter, or else goes up one level. Returns `false` at the top level.
+    pub fn back(&mut self, report: Option<&VolumeReport>) -> bool {
+        if self.filter.clear() {
+            self.touch();
+            return true;
+        }
+        if let Some(mut left) = self.path.pop() {
+            if let (UsageKey::Log(_), Some(UsageKey::Topic(_))) = (&left, self.path.last())
+                && let Some(row) = report.and_then(|report| self.dir(report))
+                && entries_of(row, &self.path, None).len() == 1
+                && let Some(topic) = self.path.pop()
+            {
+                left = topic;
+            }
+            self.selected = Some(left);
+            self.files = None;
+        } else if self.open.take().is_none() {
+            return false;
+        }
+        self.touch();
+        true
+    }
+}
+
+/// Returns the row of a log dir.
+pub fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow> {
+    report.rows.iter().find(|row| row.facts.dir == dir)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log::{Usage, UsageByKind};
+    use crate::plan::volumes::{DirUsage, ForeignEntry, LogUsage, VolumeFacts, Written};
+
+    fn log(name: &str, kind: UsageKind, allocated: u64) -> LogUsage {
+        let mut usage = UsageByKind::default();
+        let used = Usage { files: 3, len: allocated, allocated };
+        usage.add(kind, used);
+        LogUsage {
+            name: name.to_owned(),
+            kind,
+            usage,
+            segments: 1,
+            data: used,
+            indexes: Usage::default(),
+            holes: 0,
+            written_at: None,
+            written: Written::default(),
+            elsewhere: false,
+            error: None,
+            gaps: crate::log::GapSearch::default(),
+        }
+    }
+
+    fn facts() -> VolumesFacts {
+        let usage = DirUsage {
+            logs: vec![
+                log("a-0", UsageKind::Topics, 100),
+                log("a-10", UsageKind::Topics, 300),
+                log("a-9", UsageKind::Topics, 200),
+                log("b-0", UsageKind::Topics, 900),
+                log("x-0.1-stray", UsageKind::StrayDirs, 50),
+            ],
+            own: Usage { files: 4, len: 8, allocated: 16 },
+            foreign: vec![ForeignEntry { name: "lost+found".to_owned(), usage: Usage::default(), stops_boot: true }],
+            is_whole: true,
+        };
+        let of_dir = VolumeFacts {
+            dir: "/d1".into(),
+            volume: None,
+            mount_point: None,
+            fs_type: None,
+            source: None,
+            options: String::new(),
+            space: None,
+            device_bytes: None,
+            problems: vec![],
+            usage,
+            held: vec![],
+        };
+        VolumesFacts {
+            report: VolumeReport::of(vec![of_dir], &[], Timestamp(0), 100),
+            dirs_done: 5,
+            dirs_total: 5,
+            at: Timestamp(0),
+        }
+    }
+
+    fn names(view: &mut VolumesView, facts: &VolumesFacts) -> Vec<String> {
+        view.refresh(Some(facts));
+        view.items().iter().map(UsageItem::name).collect()
+    }
+
+    #[test]
+    fn enter_opens_kind_topic_and_partition_and_back_restores_the_cursor() {
+        let facts = facts();
+        let report = &facts.report;
+        let mut view = VolumesView::default();
+        view.refresh(Some(&facts));
+        view.enter(report);
+        assert_eq!(names(&mut view, &facts), ["topics", "stray partitions (-stray)", "checkpoints"]);
+        view.enter(report);
+        assert_eq!(names(&mut view, &facts), ["b", "a"]);
+        view.move_by(report, 1);
+        view.enter(report);
+        assert_eq!(names(&mut view, &facts), ["a-10", "a-9", "a-0"]);
+        view.sort_beside(-1);
+        assert_eq!(names(&mut view, &facts), ["a-0", "a-9", "a-10"]);
+        view.move_by(report, 2);
+        let wanted = view.enter(report);
+        assert_eq!(wanted, Some(("/d1".into(), "a-10".to_owned())));
+        assert!(names(&mut view, &facts).is_empty());
+        assert!(view.back(Some(report)));
+        view.refresh(Some(&facts));
+        assert_eq!(view.item_cursor(), Some(2));
+        assert!(view.back(Some(report)) && view.back(Some(report)) && view.back(Some(report)));
+        assert!(!view.back(Some(report)));
+    }
+
+    #[test]
+    fn a_topic_with_one_partition_opens_that_partition() {
+        let facts = facts();
+        let report = &facts.report;
+        let mut view = VolumesView::default();
+        view.refresh(Some(&facts));
+        for _ in 0..2 {
+            view.enter(report);
+            view.refresh(Some(&facts));
+        }
+        assert_eq!(view.enter(report).unwrap().1, "b-0");
+        assert_eq!(view.path.len(), 3);
+        view.back(Some(report));
+        assert_eq!(names(&mut view, &facts), ["b", "a"]);
+    }
+
+    #[test]
+    fn a_mark_covers_everything_inside_it_and_counts_once() {
+        let facts = facts();
+        let report = &facts.report;
+        let mut view = VolumesView::default();
+        view.refresh(Some(&facts));
+        for _ in 0..2 {
+            view.enter(report);
+            view.refresh(Some(&facts));
+        }
+        view.move_by(report, 1);
+        view.enter(report);
+        view.refresh(Some(&facts));
+        view.toggle_mark(report);
+        assert_eq!(view.marked(), (1, 300));
+        view.back(Some(report));
+        view.refresh(Some(&facts));
+        view.toggle_mark(report);
+        assert_eq!(view.marked(), (1, 600));
+        view.enter(report);
+        view.refresh(Some(&facts));
+        assert!(view.items().iter().all(|item| view.is_marked(item)));
+    }
+}

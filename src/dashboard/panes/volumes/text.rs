@@ -1,0 +1,405 @@
+//! The text of the Volumes pane, and of the volume problems in the verdict.
+
+use std::cmp::Reverse;
+use std::path::Path;
+
+use super::state::items::{UsageItem, UsageKey};
+use crate::dashboard::state::State;
+use crate::dashboard::state::world::World;
+use crate::log::{Finding, UsageKind};
+use crate::plan::volumes::{
+    DirProblem, DirState, Forecast, Growth, GrowthSource, Pressure, SOON_SECONDS, VolumeLoad, VolumeRow,
+};
+use crate::present::facts::Presence;
+use crate::present::pressure::{cause_text, rough_duration};
+use crate::present::text;
+use crate::present::urgency::Urgency;
+use crate::present::volumes::{self, FILLING_UP, NEARLY_FULL, UNKNOWN, known};
+use crate::terms::{Order, Timestamp};
+
+/// A projection further ahead than this many seconds is not worth a headline.
+const HORIZON_SECONDS: u64 = 30 * 86_400;
+/// With fewer free inodes Kafka cannot create the files that it needs at startup.
+const MIN_INODES: u64 = 16;
+
+/// Returns the label of a log dir: the shortest end of its path that is unique.
+pub fn label(world: &World, dir: &Path) -> String {
+    let index = world.logs.dir_at(dir);
+    if let Some(row) = index.and_then(|index| world.logs.dirs.get(index)) {
+        return row.label.clone();
+    }
+    let name = dir.file_name().unwrap_or(dir.as_os_str());
+    name.to_string_lossy().into_owned()
+}
+
+/// Returns one label for the log dirs that share the file system of `row`: `data1+data2`.
+pub(crate) fn volume_label(world: &World, row: &VolumeRow) -> String {
+    let first = row.shares_with.as_ref().unwrap_or(&row.facts.dir);
+    let name = label(world, first);
+    let others = rows(world).filter(|other| other.shares_with.as_ref() == Some(first));
+    match others.collect::<Vec<_>>().as_slice() {
+        [] => name,
+        [other] => format!("{name}+{}", label(world, &other.facts.dir)),
+        others => format!("{name}+{} more", others.len()),
+    }
+}
+
+fn rows(world: &World) -> impl DoubleEndedIterator<Item = &VolumeRow> {
+    world.volumes.iter().flat_map(|facts| &facts.report.rows)
+}
+
+fn free(row: &VolumeRow) -> String {
+    known(row.facts.space.map(|space| space.free))
+}
+
+fn used_percent(row: &VolumeRow) -> Option<u64> {
+    row.facts.space.map(|space| space.used_percent())
+}
+
+/// Returns when the volume is full at the rates of the last 10 minutes and the last 24 hours.
+pub fn full_in(row: &VolumeRow) -> String {
+    if row.is_exhausted() || row.full_in.contains(&Some(0)) {
+        return "FULL".to_owned();
+    }
+    let times = row.full_in.iter().zip(row.growth).map(|pair| match pair {
+        (Some(seconds), _) => span(*seconds),
+        (None, Some(_)) => "never".to_owned(),
+        (None, None) => UNKNOWN.to_owned(),
+    });
+    times.collect::<Vec<_>>().join(" / ")
+}
+
+/// Returns a duration in its largest unit: `3 h`.
+pub(crate) fn span(seconds: u64) -> String {
+    match seconds {
+        0..60 => format!("{seconds} s"),
+        60..3600 => format!("{} min", seconds / 60),
+        3600..172_800 => format!("{} h", seconds / 3600),
+        172_800..63_072_000 => format!("{} days", seconds / 86_400),
+        _ => format!("{} years", seconds / 31_536_000),
+    }
+}
+
+/// Returns a change in size with its sign: `+18.0 GiB`.
+pub(crate) fn signed_bytes(bytes: i64) -> String {
+    let sign = if bytes < 0 { "-" } else { "+" };
+    format!("{sign}{}", text::bytes(bytes.unsigned_abs()))
+}
+
+/// Returns a growth rate per hour: `+18.0 GiB/h`.
+pub(crate) fn hourly(growth: Growth) -> String {
+    format!("{}/h", signed_bytes(growth.bytes_per_s.saturating_mul(3600)))
+}
+
+/// Returns the growth rates of the last 10 minutes and the last 24 hours, with their sources.
+pub fn rates(row: &VolumeRow) -> String {
+    let [minutes, day] = row.growth.map(|growth| match growth {
+        Some(it) if it.source == GrowthSource::Samples => format!("{} (measured)", hourly(it)),
+        Some(it) => format!("{} (estimated from segments)", hourly(it)),
+        None => UNKNOWN.to_owned(),
+    });
+    format!("Growth in the last 10 min: {minutes}. In the last 24 h: {day}.")
+}
+
+/// Returns the newest projection for the volume of `row`, with the newest space.
+pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
+    let space = row.facts.space?;
+    // The last writes before a stop say nothing about a log dir that is served again.
+    let is_idle = is_stopped(state.shown()) || row.is_exhausted() || row.state == DirState::Offline;
+    Some(match state.view.volumes.loads.of(row).filter(|it| it.is_served || is_idle) {
+        Some(known) => Pressure { space, ..known.clone() },
+        None => Pressure::of(&VolumeLoad::new(vec![row.facts.dir.clone()], space, state.now)),
+    })
+}
+
+/// Returns where the volume of `row` is heading, while Kafka writes to it.
+pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a Forecast> {
+    let known = state.view.volumes.loads.of(row).filter(|it| it.is_served && it.bytes_per_s() > 0)?;
+    (!is_stopped(state.shown()) && !row.is_exhausted()).then_some(&*known.forecast)
+}
+
+fn is_stopped(world: &World) -> bool {
+    world.presence() == Some(&Presence::Down)
+}
+
+/// Returns how many seconds of the future a chart needs to show the outlook.
+pub(crate) fn future_span(forecast: &Forecast) -> u64 {
+    let needed = forecast.outlook.level().map_or(forecast.view_s, |(_, seconds)| seconds / 2 * 3);
+    let steps = [1, 2, 5, 10, 20, 30, 60, 120, 240, 360, 720, 1_440, 2_880].map(|minutes| minutes * 60);
+    steps.into_iter().find(|it| *it >= needed).unwrap_or(needed.next_multiple_of(86_400))
+}
+
+pub(crate) fn outlook_urgency(forecast: &Forecast) -> Urgency {
+    match forecast.outlook.full_in() {
+        Some(..=SOON_SECONDS) => Urgency::Danger,
+        _ if forecast.percent(forecast.final_usage()) >= NEARLY_FULL => Urgency::Work,
+        _ => Urgency::Fine,
+    }
+}
+
+/// Returns what fills a log dir, in one line.
+pub fn fills(row: &VolumeRow) -> String {
+    let stale = row.leftovers().allocated;
+    format!(
+        "topics {}, stale Kafka files {}, other files {}",
+        text::bytes(row.kafka().saturating_sub(stale)),
+        text::bytes(stale),
+        known(row.foreign)
+    )
+}
+
+/// Returns what an operator should know about an item besides its size.
+pub fn item_note(item: &UsageItem) -> String {
+    if let Some(note) = &item.note {
+        return note.clone();
+    }
+    let segments = text::plural(item.segments, "segment", "segments");
+    match &item.key {
+        UsageKey::Kind(kind) => kind_note(*kind).to_owned(),
+        UsageKey::Topic(_) => {
+            let partitions = text::plural(item.logs, "partition", "partitions");
+            format!("{partitions} with {segments} in this log dir.")
+        }
+        UsageKey::Log(_) => format!("{segments}."),
+        UsageKey::Segment(_) if item.segments == 0 => "This segment has no .log file.".to_owned(),
+        UsageKey::Segment(_) | UsageKey::File(_) | UsageKey::Entry(_) => String::new(),
+    }
+}
+
+/// Explains a kind of files, and whether it can be deleted.
+fn kind_note(kind: UsageKind) -> &'static str {
+    match kind {
+        UsageKind::Topics => {
+            "Press F to delete the oldest segments. W changes retention, which Kafka runs only in online log dirs."
+        }
+        UsageKind::Internal => "Consumer offsets and transactions. krescue never deletes them.",
+        UsageKind::Metadata => "The metadata log of the cluster. A cleanup never deletes it.",
+        UsageKind::DeleteDirs | UsageKind::DeletedFiles | UsageKind::OrphanIndexes => {
+            "Kafka deletes these at startup. Press F to delete them now."
+        }
+        UsageKind::StrayDirs => {
+            "The metadata does not place these on this broker, and Kafka never deletes them. \
+             Type :cleanup strays to check and delete them."
+        }
+        UsageKind::FutureDirs => "Copies for a move between log dirs. Kafka resumes the move.",
+        UsageKind::CleanedFiles => {
+            "An interrupted compaction left these. Kafka deletes them at startup. Press F to delete them now."
+        }
+        UsageKind::SwapFiles => "Kafka needs these to finish a compaction. Do not delete them.",
+        UsageKind::IndexCache => "Kafka can fetch these indexes from remote storage again.",
+        UsageKind::Own => "Checkpoint and marker files of the log dir.",
+        UsageKind::Foreign => "These files are not Kafka's. Press F to move or delete them.",
+    }
+}
+
+/// Returns the message of a finding, after the name of its file.
+pub(crate) fn finding_text(finding: &Finding) -> String {
+    match &finding.file {
+        Some(file) => format!("{file}: {}", finding.text),
+        None => finding.text.clone(),
+    }
+}
+
+/// Returns the remedy of a finding. The dashboard has a key for what the command `cleanup --free` does.
+pub(crate) fn remedy(row: &VolumeRow, finding: &Finding) -> Option<String> {
+    if row.full_finding().as_ref() == Some(finding) {
+        return Some("Press F to see what can be deleted, safest first.".to_owned());
+    }
+    Some(finding.next.clone()).filter(|next| !next.is_empty())
+}
+
+/// Returns since when and why a log dir is offline, or `None` if it is not.
+pub fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
+    row.facts.problems.iter().find_map(|problem| {
+        let DirProblem::Offline { since, cause } = problem else {
+            return None;
+        };
+        let since = since.map(|at| format!(" since {} ({})", at.rfc3339(), text::age(at, now)));
+        let cause = match cause {
+            Some(cause) => format!("First error: {cause}"),
+            None => "The broker holds the locks of its other log dirs, but not this one.".to_owned(),
+        };
+        Some(format!("Offline{}. {cause}", since.unwrap_or_default()))
+    })
+}
+
+/// Returns the figures of a log dir that the pane has no room for, one sentence each.
+pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
+    let (facts, now) = (&row.facts, state.now);
+    let mut lines = vec![format!("Path: {}", facts.dir.display())];
+    lines.extend(state_line(row, now));
+    if let (Some(kind), Some(source), Some(mount)) = (&facts.fs_type, &facts.source, &facts.mount_point) {
+        let (mount, options) = (mount.display(), &facts.options);
+        lines.push(format!("File system: {kind} on {source}, mounted at {mount} ({options})"));
+    }
+    if let Some((free, all)) = facts.space.and_then(|it| it.free_inodes.zip(it.inodes)) {
+        let (free, all) = (text::count(free), text::count(all));
+        lines.push(format!("Inodes: {free} of {all} are free."));
+    }
+    let contents = volumes::contents(row).into_iter();
+    lines.extend(contents.map(|(size, what)| format!("On disk: {}, {what}.", text::bytes(size))));
+    lines.push(format!("Other files on the volume: {}.", known(row.foreign)));
+    lines.extend(volumes::growth(row, state.view.volumes.loads.of(row), is_stopped(state.shown())));
+    let cause = pressure(state, row).map(|it| cause_text(&it));
+    lines.extend(cause.filter(|it| !it.is_empty()));
+    if row.sparse_indexes() > 0 {
+        let sparse = text::bytes(row.sparse_indexes());
+        lines.push(format!("Preallocated indexes look {sparse} larger in ls, but use no space for that."));
+    }
+    if row.takes_next {
+        lines.push("Kafka will place the next new replica in this log dir.".to_owned());
+    }
+    lines
+}
+
+fn has_failed(row: &VolumeRow) -> bool {
+    row.state > DirState::Cordoned && row.state != DirState::Unknown
+}
+
+fn is_out_of_inodes(row: &VolumeRow) -> bool {
+    let free_inodes = row.facts.space.and_then(|space| space.free_inodes);
+    free_inodes.is_some_and(|free| free < MIN_INODES)
+}
+
+/// Returns the condition of a log dir in a word or two, and how urgent it is.
+pub(crate) fn condition(row: &VolumeRow) -> (Urgency, &'static str) {
+    match row.state {
+        state if has_failed(row) => (Urgency::Danger, state.label()),
+        _ if row.is_exhausted() => (Urgency::Danger, "full"),
+        _ if is_out_of_inodes(row) => (Urgency::Danger, "out of inodes"),
+        DirState::Online => (Urgency::Fine, row.state.label()),
+        state => (Urgency::Work, state.label()),
+    }
+}
+
+/// Returns the worst condition among `rows`.
+pub(crate) fn worst_condition<'a>(rows: impl Iterator<Item = &'a VolumeRow>) -> Option<(Urgency, &'static str)> {
+    let worst = rows.max_by_key(|row| (condition(row).0 == Urgency::Danger, row.state));
+    worst.map(condition)
+}
+
+/// Returns whether a log dir has a problem that freeing space does not solve.
+pub(crate) fn needs_repair(row: &VolumeRow) -> bool {
+    row.state > DirState::Cordoned || is_out_of_inodes(row)
+}
+
+/// Returns the most important fact about the volumes in a few words.
+pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
+    let world = state.shown();
+    let in_danger = rows(world).rev().filter(|row| condition(row).0 == Urgency::Danger);
+    if let Some(row) = in_danger.max_by_key(|row| row.state) {
+        let name = label(world, &row.facts.dir);
+        return Some((Urgency::Danger, format!("{name} is {}", condition(row).1)));
+    }
+    let filling = rows(world).filter_map(|row| Some((forecast(state, row)?.outlook.full_in()?, row)));
+    let soonest = filling.min_by_key(|it| it.0).filter(|it| it.0 <= HORIZON_SECONDS);
+    let full_text = |(seconds, row)| format!("{} is full in {}", volume_label(world, row), rough_duration(seconds));
+    if let Some((seconds @ ..=SOON_SECONDS, row)) = soonest {
+        let text = full_text((seconds, row));
+        let is_nearly_full = used_percent(row) >= Some(NEARLY_FULL);
+        return Some((if is_nearly_full { Urgency::Danger } else { Urgency::Work }, text));
+    }
+    if let Some(row) = rows(world).find(|it| it.state == DirState::Unknown || it.facts.space.is_none()) {
+        let name = label(world, &row.facts.dir);
+        return Some((Urgency::Work, format!("{name} cannot be read")));
+    }
+    let row = rows(world).rev().max_by_key(|row| used_percent(row))?;
+    let percent = used_percent(row)?;
+    let is_only_volume = rows(world).filter(|it| it.shares_with.is_none()).count() == 1;
+    let usage = if is_only_volume && rows(world).count() > 1 {
+        format!("the shared disk is {percent}% full")
+    } else {
+        format!("{} is {percent}% full", volume_label(world, row))
+    };
+    if percent >= NEARLY_FULL {
+        return Some((Urgency::Danger, usage));
+    }
+    let urgency = (percent >= FILLING_UP).then_some(Urgency::Work);
+    Some((urgency.unwrap_or(Urgency::Fine), soonest.map_or(usage, full_text)))
+}
+
+/// Returns the worst problem of the volumes: a failed log dir, a full volume, or one that will be full soon.
+pub fn trouble(world: &World) -> Option<(Urgency, String)> {
+    failed(world).or_else(|| full(world)).or_else(|| filling(world))
+}
+
+/// Returns which log dir failed worst, since when and why.
+pub fn failed(world: &World) -> Option<(Urgency, String)> {
+    let failed = || rows(world).filter(|row| has_failed(row));
+    let worst = failed().max_by_key(|row| row.state)?;
+    let cause = |problem: &DirProblem| match problem {
+        DirProblem::Offline { since, cause } => {
+            let since = since.map(|since| format!(" since {}", since.rfc3339()));
+            let cause = cause.as_ref().map(|cause| format!(": {cause}"));
+            Some(since.into_iter().chain(cause).collect())
+        }
+        DirProblem::Failing { errors, .. } => Some(format!(" with {errors} I/O errors")),
+        DirProblem::Missing { cause } => Some(format!(": {cause}")),
+        _ => None,
+    };
+    let cause: Option<String> = worst.facts.problems.iter().find_map(cause);
+    let count = match failed().count() {
+        1 => String::new(),
+        count => format!(" ({count} of {} log dirs failed)", rows(world).count()),
+    };
+    let (name, state) = (label(world, &worst.facts.dir), worst.state.label());
+    let text = format!("{name} is {state}{}{count}", cause.unwrap_or_default());
+    Some((Urgency::Danger, text))
+}
+
+/// Returns which volume has no space or no inodes left for the broker.
+pub fn full(world: &World) -> Option<(Urgency, String)> {
+    let row = rows(world).find(|row| row.is_exhausted() || is_out_of_inodes(row))?;
+    let name = label(world, &row.facts.dir);
+    let text = if row.is_exhausted() {
+        format!("{name} is full ({} free)", free(row))
+    } else {
+        format!("{name} is out of inodes")
+    };
+    Some((Urgency::Danger, text))
+}
+
+/// Returns which volume will be full within a day at the rate of the last 10 minutes.
+fn filling(world: &World) -> Option<(Urgency, String)> {
+    let is_measured = |growth: &Growth| growth.source == GrowthSource::Samples;
+    let trends = rows(world).filter(|_| !is_stopped(world)).filter_map(|row| {
+        let growth = row.growth[0].filter(|it| is_measured(it) || !row.growth[1].iter().any(is_measured))?;
+        Some((row.full_in[0].filter(|it| *it <= SOON_SECONDS)?, growth, row))
+    });
+    let (seconds, growth, row) = trends.min_by_key(|it| it.0)?;
+    let name = volume_label(world, row);
+    Some((Urgency::Work, format!("{name} will be full in {} ({} free, {})", span(seconds), free(row), hourly(growth))))
+}
+
+/// Returns the free share of the fullest volume: `24% free on the fullest volume`.
+pub fn fullest(world: &World) -> Option<String> {
+    let free = 100_u64.saturating_sub(rows(world).filter_map(used_percent).max()?);
+    Some(format!("{free}% free on the fullest volume"))
+}
+
+/// Returns the log dir that most needs space.
+pub(crate) fn fullest_dir(world: &World) -> Option<&Path> {
+    let need = |row: &&VolumeRow| {
+        let free = Reverse(row.facts.space.map(|space| space.free));
+        (row.is_exhausted(), is_out_of_inodes(row), used_percent(row), free)
+    };
+    rows(world).rev().max_by_key(need).map(|row| &*row.facts.dir)
+}
+
+/// Returns one line for each of the `most` worst log dirs, and a line that counts the rest.
+pub fn summary(world: &World, most: usize) -> Vec<(Urgency, String)> {
+    let mut rows: Vec<&VolumeRow> = rows(world).collect();
+    rows.order_by_key(|row| Reverse((row.state, row.is_exhausted(), used_percent(row))));
+    let line = |row: &&VolumeRow| {
+        let (urgency, condition) = condition(row);
+        let name = label(world, &row.facts.dir);
+        let total = known(row.facts.space.map(|space| space.total));
+        (urgency, format!("{name} is {condition}: {} of {total} free", free(row)))
+    };
+    let mut lines: Vec<(Urgency, String)> = rows.iter().take(most).map(line).collect();
+    if rows.len() > most {
+        let more = text::plural((rows.len() - most) as u64, "more log dir", "more log dirs");
+        lines.push((Urgency::Fine, format!("and {more}")));
+    }
+    lines
+}

@@ -1,0 +1,205 @@
+//! The Volumes pane as the overview shows it: a bar for each file system, then as much detail as fits.
+
+use std::cmp::Reverse;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Paragraph, Widget as _};
+
+use super::{chart, parts};
+use crate::dashboard::kit::view::canvas::{cut_middle, width};
+use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::{Prose, Theme, cells};
+use crate::dashboard::panes::volumes;
+use crate::dashboard::panes::volumes::state::model::Volume;
+use crate::dashboard::screen::pane::{Height, Summary};
+use crate::dashboard::state::State;
+use crate::present::text;
+use crate::present::urgency::Urgency;
+use crate::present::volumes::VolumesFacts;
+use crate::terms::Order;
+
+/// The rows that the largest topics and the chart ask for.
+const PICTURE_HEIGHT: u16 = 12;
+/// From this width on there is a chart.
+const CHART_WIDTH: u16 = 84;
+
+/// With this many rows besides the bars and their trends, every part is shown.
+const SPACIOUS_ROWS: usize = 10;
+
+#[derive(Debug, Default)]
+pub(crate) struct VolumesSummary;
+
+impl Summary for VolumesSummary {
+    fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>> {
+        parts::headline(state, theme)
+    }
+
+    fn height(&self, state: &State, width: u16) -> Height {
+        let volumes = state.view.volumes.volumes();
+        let count = cells(volumes.len());
+        let rows = volumes.iter().map(parts::largest_height).max();
+        let pictures = match rows {
+            None => return Height { min: 2, wanted: 2 },
+            Some(_) if width >= CHART_WIDTH => PICTURE_HEIGHT,
+            Some(rows) => rows.min(PICTURE_HEIGHT),
+        };
+        Height { min: count.clamp(2, 3), wanted: count.saturating_mul(2).saturating_add(pictures).saturating_add(4) }
+    }
+
+    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let facts = state.shown().volumes.as_deref();
+        let Some(facts) = facts.filter(|it| !it.report.rows.is_empty()) else {
+            parts::empty_text(state, theme).render(area, buf);
+            return;
+        };
+        let content = Content { state, facts, theme, width: area.width };
+        content.render(area, buf);
+    }
+}
+
+struct Content<'a> {
+    state: &'a State,
+    facts: &'a VolumesFacts,
+    theme: &'a Theme,
+    width: u16,
+}
+
+impl Content<'_> {
+    fn render(&self, area: Rect, buf: &mut Buffer) {
+        let view = &self.state.view.volumes;
+        let mut volumes: Vec<&Volume> = view.volumes().iter().collect();
+        let Some(&worst) = volumes.iter().min_by_key(|it| Reverse(self.need(it))) else {
+            return;
+        };
+        let mut left = usize::from(area.height);
+        let hidden = self.hide_healthiest(&mut volumes, left);
+        left = left.saturating_sub(volumes.len() + hidden.len());
+        // Each part is shown whole or not at all, in this order of importance.
+        let mut take = |lines: Vec<Line<'static>>| match left.checked_sub(lines.len()) {
+            Some(rest) => {
+                left = rest;
+                lines
+            }
+            None => Vec::new(),
+        };
+        let has_chart = self.width >= CHART_WIDTH && volumes.len() == 1 && area.height >= parts::MIN_CHART_HEIGHT + 7;
+        // A trend starts under its bar, unless that leaves too little of it.
+        let indent = Some(self.label_width(&volumes) + 1).filter(|it| *it <= self.width / 7);
+        let indent = indent.unwrap_or(0);
+        // The sizes give way to the largest topics.
+        let is_spacious = usize::from(area.height) >= 2 * volumes.len() + SPACIOUS_ROWS;
+        let has_sizes = volumes.len() == 1 && is_spacious;
+        let legend = parts::legend(worst, has_sizes, self.width, self.theme);
+        let legend = take(legend);
+        let trends = volumes.iter().filter(|_| !has_chart);
+        let trends = take(trends.map(|it| self.trend(it, indent)).collect());
+        let mut trends = trends.into_iter();
+        let mut lines = Vec::new();
+        for (bar, volume) in self.bars(&volumes).into_iter().zip(&volumes) {
+            let first = volume.dirs(&self.facts.report).next();
+            if let Some((line, row)) = area.rows().nth(lines.len()).zip(first) {
+                clickable(line, Target::Listed(0, row.facts.dir.display().to_string()));
+            }
+            lines.extend(std::iter::once(bar).chain(trends.next()));
+        }
+        lines.extend([hidden, legend].into_iter().flatten());
+        let gap = u16::from(left > usize::from(parts::MIN_CHART_HEIGHT) + 1);
+        let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];
+        let [top, middle] = Layout::vertical(rows).spacing(gap).areas(area);
+        Paragraph::new(lines).render(top, buf);
+        self.pictures(worst, middle, buf);
+    }
+
+    /// Draws the largest topics and the chart of one volume, under its name if there are several.
+    fn pictures(&self, volume: &Volume, mut area: Rect, buf: &mut Buffer) {
+        if self.state.view.volumes.volumes().len() > 1 {
+            if area.height < 3 {
+                return;
+            }
+            let title = format!("On {}:", cut_middle(&self.label(volume), self.width / 2));
+            area = Prose::default().text(title, self.theme.title).render(area, buf);
+        }
+        if self.width >= CHART_WIDTH {
+            let projection = parts::projection(self.state, self.facts, volume);
+            parts::pictures(volume, projection, self.theme, area, buf);
+        } else {
+            parts::largest(volume, self.theme, area, buf);
+        }
+    }
+
+    /// Returns the worst condition of a volume's log dirs, unless all are in order.
+    fn condition(&self, volume: &Volume) -> Option<(Urgency, &'static str)> {
+        let rows = volume.dirs(&self.facts.report);
+        volumes::text::worst_condition(rows).filter(|(urgency, _)| *urgency != Urgency::Fine)
+    }
+
+    /// Returns a key that is greater for a volume that needs more attention.
+    fn need(&self, volume: &Volume) -> (bool, u64) {
+        let is_in_danger = matches!(self.condition(volume), Some((Urgency::Danger, _)));
+        (is_in_danger, volume.space.map_or(u64::MAX, |it| it.used_percent()))
+    }
+
+    /// Keeps the volumes that fit into `rows`, worst first, and returns a line that counts the others.
+    fn hide_healthiest(&self, volumes: &mut Vec<&Volume>, rows: usize) -> Vec<Line<'static>> {
+        if volumes.len() <= rows {
+            return Vec::new();
+        }
+        volumes.order_by_key(|it| Reverse(self.need(it)));
+        let hidden = volumes.split_off(rows.saturating_sub(1).max(1).min(volumes.len()));
+        let count = text::plural(hidden.len() as u64, "more volume", "more volumes");
+        let (text, style) = match hidden.iter().filter(|it| self.need(it).0).count() {
+            0 => (count, self.theme.text),
+            bad => (format!("{count}, {bad} failed or full"), self.theme.danger),
+        };
+        vec![Line::styled(text, style)]
+    }
+
+    fn label(&self, volume: &Volume) -> String {
+        let row = volume.dirs(&self.facts.report).next();
+        row.map_or_else(String::new, |row| volumes::text::volume_label(self.state.shown(), row))
+    }
+
+    fn label_width(&self, volumes: &[&Volume]) -> u16 {
+        let longest = volumes.iter().map(|it| width(&self.label(it))).max();
+        longest.unwrap_or(0).min(self.width / 4)
+    }
+
+    /// Returns a line for each volume: its name, its bar, its usage and its condition.
+    fn bars(&self, volumes: &[&Volume]) -> Vec<Line<'static>> {
+        let theme = self.theme;
+        let numbers = |volume: &&Volume| {
+            let mut line = Line::default();
+            if let Some(space) = volume.space {
+                let percent = space.used_percent();
+                line.push_span(Span::styled(format!(" {percent:>3}%"), parts::usage_style(percent, theme)));
+                line.push_span(format!(" {:>9} free", text::bytes(space.free)));
+            }
+            if let Some((urgency, word)) = self.condition(volume) {
+                line.push_span(Span::styled(format!("  {word}"), theme.urgency(urgency)));
+            }
+            line
+        };
+        let numbers: Vec<Line<'static>> = volumes.iter().map(numbers).collect();
+        let label_width = self.label_width(volumes);
+        let numbers_width = cells(numbers.iter().map(Line::width).max().unwrap_or(0));
+        let bar_width = self.width.saturating_sub(label_width + 1 + numbers_width);
+        let line = |(volume, numbers): (&&Volume, Line<'static>)| {
+            let label = cut_middle(&self.label(volume), label_width);
+            let gap = " ".repeat(usize::from(label_width.saturating_sub(width(&label))) + 1);
+            let mut spans = vec![Span::styled(label, theme.title), Span::raw(gap)];
+            spans.extend(parts::bar(volume, bar_width, theme));
+            spans.extend(numbers.spans);
+            Line::from(spans)
+        };
+        volumes.iter().zip(numbers).map(line).collect()
+    }
+
+    fn trend(&self, volume: &Volume, indent: u16) -> Line<'static> {
+        let trend = chart::trend(volume, self.width.saturating_sub(indent), self.theme);
+        let mut line = Line::raw(" ".repeat(indent.into()));
+        line.extend(trend.unwrap_or_default());
+        line
+    }
+}

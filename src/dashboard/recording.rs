@@ -1,0 +1,181 @@
+//! Converts between the facts of a recording and the events and state of the dashboard.
+
+use std::sync::Arc;
+
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::logs::Logs;
+use crate::dashboard::state::world::World;
+use crate::engine::JobEvent;
+use crate::present::facts::{LogDirFacts, PartitionFacts};
+use crate::present::recording::{Fact, Recorded};
+use crate::present::volumes::VolumesFacts;
+
+impl Recorded {
+    /// Returns the event that replays the fact.
+    pub(crate) fn replayed(self) -> AppEvent {
+        match self.fact {
+            Fact::Broker(broker) => AppEvent::Opened(broker),
+            Fact::Listed(dirs) => AppEvent::Listed(dirs),
+            Fact::Boot(report) => AppEvent::Boot(report),
+            Fact::PastBoots(history) => AppEvent::PastBoots(history),
+            Fact::Volumes(facts) => AppEvent::Volumes(Ok(Arc::from(facts))),
+            Fact::Found { log_dir, dir_name, finding } => {
+                AppEvent::Work(JobEvent::Finding { log_dir, dir_name, finding: *finding })
+            }
+            Fact::Verified(verified) => AppEvent::Verified(verified),
+            Fact::Cluster(facts) => AppEvent::Cluster(facts),
+            Fact::HiddenTopics(hidden) => AppEvent::HiddenTopics(hidden),
+            Fact::ClusterLost { cause } => AppEvent::ClusterLost { cause, at: self.at },
+        }
+    }
+}
+
+impl Fact {
+    /// Returns what an event says of the host; `None` of keys, ticks and what krescue does itself.
+    pub(crate) fn of_event(event: &AppEvent) -> Option<Self> {
+        Some(match event {
+            AppEvent::Opened(broker) => Self::Broker(broker.clone()),
+            AppEvent::Listed(dirs) => Self::Listed(dirs.clone()),
+            AppEvent::Boot(report) => Self::Boot(report.clone()),
+            AppEvent::PastBoots(history) => Self::PastBoots(history.clone()),
+            AppEvent::Volumes(Ok(facts)) => Self::of_volumes(facts)?,
+            AppEvent::Work(JobEvent::Finding { log_dir, dir_name, finding }) => {
+                Self::Found { log_dir: log_dir.clone(), dir_name: dir_name.clone(), finding: Box::new(finding.clone()) }
+            }
+            AppEvent::Verified(verified) => Self::Verified(*verified),
+            AppEvent::Cluster(facts) => Self::Cluster(facts.clone()),
+            AppEvent::HiddenTopics(hidden) => Self::HiddenTopics(hidden.clone()),
+            AppEvent::ClusterLost { cause, .. } => Self::ClusterLost { cause: cause.clone() },
+            _ => return None,
+        })
+    }
+
+    fn of_volumes(facts: &VolumesFacts) -> Option<Self> {
+        let is_whole = facts.report.is_whole();
+        is_whole.then(|| Self::Volumes(Box::new(facts.clone())))
+    }
+}
+
+/// Returns what is known already, for a recording that begins in the middle.
+pub fn known(world: &World) -> Vec<Fact> {
+    let broker = world.broker.clone().map(|broker| Fact::Broker(Box::new(broker)));
+    let boot = world.boot.as_ref().map(|boot| Fact::Boot(Box::new(boot.whole())));
+    let listed = world.listed.map(|_| Fact::Listed(listing(&world.logs)));
+    let cluster = world.cluster.facts.clone();
+    let cluster = cluster.map(|facts| Fact::Cluster(Box::new(facts)));
+    let all = broker.into_iter().chain(listed).chain(boot);
+    let past = world.past_boots.clone().map(Box::new).map(Fact::PastBoots);
+    let volumes = world.volumes.as_deref().and_then(Fact::of_volumes);
+    let hidden = Some(&world.cluster.hidden).filter(|hidden| !hidden.is_empty());
+    let hidden = hidden.cloned().map(Fact::HiddenTopics);
+    let all = all.chain(past).chain(volumes);
+    all.chain(hidden).chain(cluster).collect()
+}
+
+fn listing(logs: &Logs) -> Vec<LogDirFacts> {
+    let dirs = logs.dirs.iter().enumerate();
+    dirs.map(|(index, dir)| LogDirFacts {
+        path: dir.path.clone(),
+        stop: dir.stop,
+        why: dir.why.clone(),
+        findings: dir.findings.clone(),
+        partitions: logs
+            .rows()
+            .filter(|row| row.dir == index)
+            .map(|row| PartitionFacts {
+                dir_name: row.dir_name.clone(),
+                segments: row.segments.unwrap_or(0),
+                bytes: row.bytes.unwrap_or(0),
+                boot_reads: row.boot_reads,
+                findings: row.findings.clone(),
+            })
+            .collect(),
+    })
+    .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::plan::{TruncationCause, TruncationForecast};
+    use crate::present::recording::Header;
+    use crate::present::recording::KINDS;
+    use crate::present::replicas::facts::ClusterFacts;
+    use crate::present::replicas::facts::ReplicaForecast;
+    use crate::terms::Timestamp;
+    use crate::terms::{Offset, TopicPartition};
+
+    #[test]
+    fn a_line_says_what_it_said() {
+        let header = Header::new("kafka-07", Timestamp(5));
+        let line = serde_json::to_string(&header).unwrap();
+        assert_eq!(Header::parse(&line), Ok(header));
+        let recorded = Recorded { at: Timestamp(7), fact: Fact::Listed(Vec::new()) };
+        let line = serde_json::to_string(&recorded).unwrap();
+        assert_eq!(line, r#"{"at":7,"listed":[]}"#);
+        assert_eq!(Recorded::parse(&line), Ok(Some(recorded)));
+    }
+
+    #[test]
+    fn what_is_seen_of_a_cluster_is_read_as_it_was_written() {
+        let partition = TopicPartition::new("orders", 7);
+        let forecast = ReplicaForecast {
+            forecast: TruncationForecast {
+                log_end: Offset(9),
+                cut_to: Offset(7),
+                records: 2,
+                acknowledged: 0,
+                epoch: None,
+                cause: Some(TruncationCause::LeaderEndsBefore),
+            },
+            is_recovered: true,
+        };
+        let facts = ClusterFacts {
+            at: Timestamp(6),
+            took_ms: 1,
+            requests: 9,
+            found_by: "--bootstrap".to_owned(),
+            node_id: Some(3),
+            brokers: vec![(1, None), (2, Some("it does not answer".to_owned()))],
+            rows: Vec::new(),
+            forecasts: BTreeMap::from([(partition, forecast)]),
+            quorum: None,
+            volumes: Vec::new(),
+            features: BTreeMap::new(),
+        };
+        for fact in [Fact::Cluster(Box::new(facts)), Fact::ClusterLost { cause: "refused".to_owned() }] {
+            let recorded = Recorded { at: Timestamp(7), fact };
+            let line = serde_json::to_string(&recorded).unwrap();
+            assert_eq!(Recorded::parse(&line), Ok(Some(recorded)), "{line}");
+        }
+    }
+
+    #[test]
+    fn each_kind_is_known_and_what_is_none_is_left_out() {
+        for kind in KINDS {
+            let line = format!(r#"{{"at":7,"{kind}":7}}"#);
+            assert!(Recorded::parse(&line).is_err(), "{line}");
+        }
+        assert_eq!(Recorded::parse(r#"{"at":1,"metrics":{"x":[1]}}"#), Ok(None));
+        // Layout 1 knew no cluster, and its looks had fewer fields.
+        let old = r#"{"recording":1,"krescue":"0.1.0","host":"h","at":1}"#;
+        assert!(Header::parse(old).is_ok());
+        for line in [r#"{"at":1}"#, r#"{"metrics":1}"#, r#"{"at":1,"a":1,"b":2}"#, "7"] {
+            assert!(Recorded::parse(line).is_err(), "{line}");
+        }
+    }
+
+    #[test]
+    fn what_is_no_recording_is_said_to_be_none() {
+        assert!(Header::parse("[2026-11-30 07:51:11,146] INFO x (y)").unwrap_err().contains("no recording"));
+        let later = r#"{"recording":9,"krescue":"7.0.0","host":"h","at":1}"#;
+        assert!(Header::parse(later).unwrap_err().contains("krescue 7.0.0"));
+    }
+
+    #[test]
+    fn keys_are_no_facts() {
+        assert_eq!(Fact::of_event(&AppEvent::Tick(Timestamp(1))), None);
+    }
+}

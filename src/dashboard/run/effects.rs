@@ -1,0 +1,294 @@
+//! Runs the effects that the state asks for.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::Dashboard;
+use super::workers::advice::error_text;
+use super::workers::bytes::read_bytes;
+use super::workers::cleanup::{Amount, offer};
+use super::workers::cluster::ClusterWatch;
+use super::workers::failover::make_checklist;
+use super::workers::inspect::{Opened, Purpose, spawn_event, with_current_time};
+use super::workers::live::{apply_change, list_in_force, plan_balance, plan_change, plan_failover};
+use super::workers::log_view;
+use super::workers::retention::read_retention;
+use super::workers::undo::send_backups;
+use super::workers::volumes::read_volumes;
+use super::workers::work::{RunningGate, WatchedJob, kind};
+use crate::dashboard::effect::AppEffect;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::kit::view::canvas::to_text;
+use crate::dashboard::query::Question;
+use crate::dashboard::state::notice::Level;
+use crate::disk::files;
+use crate::engine::Confirmed;
+use crate::ops::clock::now;
+use crate::ops::mirror::read_mirror;
+use crate::ops::offline;
+use crate::ops::recording::Recorder;
+use crate::present::recording::Fact;
+
+impl AppEffect {
+    fn leads_to_change(&self) -> bool {
+        matches!(
+            self,
+            Self::Plan(_)
+                | Self::Submit(_)
+                | Self::PlanChange(_)
+                | Self::PlanBalance { .. }
+                | Self::PlanFailover(_)
+                | Self::Ask(Question::OfferService(..))
+        )
+    }
+}
+
+impl Dashboard {
+    /// Runs one effect. Its result returns as news or as an event.
+    pub(super) fn run_effect(&mut self, effect: AppEffect) {
+        if self.replay.is_some() && !affects_only_screen(&effect) {
+            return;
+        }
+        if effect.leads_to_change() {
+            self.leave_unusable_state_dir();
+        }
+        let (context, messages) = (&self.context, &self.messages);
+        let candidate = || self.candidates.get(self.chosen).cloned();
+        match effect {
+            AppEffect::OpenBroker(index) => {
+                self.chosen = index;
+                self.start_inspection(Purpose::First);
+                list_in_force(&self.context, &self.messages);
+            }
+            AppEffect::List => {
+                let has_ended = self.job.take_if(|job| !job.runs()).is_some();
+                self.start_inspection(if has_ended { Purpose::AfterJob } else { Purpose::Again });
+            }
+            AppEffect::ReadRetention => self.read_retention(),
+            AppEffect::ReadVolumes => self.read_volumes(),
+            AppEffect::SampleVolumes => self.sample_volumes(),
+            AppEffect::ListFiles { dir, name } => self.list_files(dir, name),
+            AppEffect::OfferFree { dir, target } => self.offer_free(dir, target),
+            AppEffect::Plan(request) => self.plan(request),
+            AppEffect::Preflight => self.request_check(),
+            AppEffect::ListKept => send_backups(&self.context, &self.messages),
+            AppEffect::CancelPlan => self.cancel_plan(),
+            AppEffect::Apply { plan } => self.apply(plan),
+            AppEffect::StopJob { .. } => {
+                let stopped = self.job.as_ref().map(WatchedJob::stop);
+                if let Some(Err(error)) = stopped {
+                    self.tell(Level::Error, error.sentence());
+                }
+            }
+            AppEffect::ReadBytes { log, file, position } => {
+                spawn_event(&self.messages, move || {
+                    let view = read_bytes(file, position);
+                    AppEvent::Bytes { log, view }
+                });
+            }
+            AppEffect::WatchCluster(looks) => self.watch_cluster(looks),
+            AppEffect::AskCluster => {
+                if let Some(cluster) = &self.cluster {
+                    cluster.at_once();
+                }
+            }
+            AppEffect::PlanBalance { broker, throttle } => {
+                plan_balance(context, candidate(), (broker, throttle), messages);
+            }
+            AppEffect::PlanChange(request) => plan_change(context, candidate(), request, messages),
+            AppEffect::PlanFailover(request) => plan_failover(context, request, messages),
+            AppEffect::ApplyChange { hash, format, is_lasting } => {
+                apply_change(context, candidate(), hash, format, is_lasting, messages);
+            }
+            AppEffect::MakeChecklist(request) => {
+                make_checklist(context, self.host.as_deref(), request, messages);
+            }
+            AppEffect::UseVersion(version) => self.use_version(version),
+            AppEffect::Ask(question) => self.answer_query(question),
+            AppEffect::ReadMirror => self.read_mirror(),
+            AppEffect::Submit(submission) => self.submit(submission),
+            AppEffect::CancelSubmission => self.cancel_submission(),
+            AppEffect::SaveScreen => self.save_screen(),
+            AppEffect::Record { file, known } => self.record(file, known),
+            AppEffect::DrainInput => self.flags.drain = true,
+            AppEffect::Log { target, level, text } => log_view::log(target, level, &text),
+            AppEffect::Quit => self.flags.quit = true,
+        }
+    }
+
+    /// Starts or pauses the polling of the cluster.
+    fn watch_cluster(&mut self, looks: bool) {
+        let candidate = self.candidates.get(self.chosen).cloned();
+        let start = || ClusterWatch::start(&self.context, candidate, self.host.as_deref(), &self.messages);
+        self.cluster.get_or_insert_with(start).set(looks);
+    }
+
+    /// Reads the MirrorMaker 2 sources that were named, or else this broker's log dirs, in a thread.
+    fn read_mirror(&self) {
+        let dirs = self.host.as_ref().map(|host| host.log_dirs.clone());
+        let context = with_current_time(&self.context);
+        spawn_event(&self.messages, move || {
+            let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
+            let read = read.map_err(|error| error.in_one_line());
+            AppEvent::Mirror(read.map(Arc::new))
+        });
+    }
+
+    /// Shows a notice.
+    pub(super) fn tell(&mut self, level: Level, text: String) {
+        self.update(AppEvent::Notice { level, text });
+    }
+
+    /// Returns the open broker for a pane or a form.
+    pub(super) fn opened(&self, shares_snapshot: bool) -> Option<Opened> {
+        Some(Opened { host: self.host.clone()?, shares_snapshot })
+    }
+
+    /// Reads what retention depends on, in a thread.
+    fn read_retention(&mut self) {
+        let Some(host) = self.opened(self.state.world.retention.is_none()) else {
+            let cause = "no broker is open".to_owned();
+            return self.update(AppEvent::Retention(Err(cause)));
+        };
+        let world = &self.state.world;
+        let sampled = world.logs.sample.as_ref().and(world.retention.clone());
+        read_retention(&self.context, host, sampled, &self.messages);
+    }
+
+    /// Inspects the volumes, in a thread.
+    fn read_volumes(&mut self) {
+        let Some(host) = self.opened(self.state.world.volumes.is_none()) else {
+            let cause = "no broker is open".to_owned();
+            return self.update(AppEvent::Volumes(Err(cause)));
+        };
+        read_volumes(&self.context, host, &self.failures, &self.messages);
+    }
+
+    /// Finds what can be deleted to free space, in a thread.
+    fn offer_free(&mut self, dir: PathBuf, target: u64) {
+        let Some(host) = self.opened(self.is_snapshot_current()) else {
+            let cause = "no broker is open".to_owned();
+            return self.update(AppEvent::FreeOffer(Err(cause)));
+        };
+        let amount = Amount {
+            bytes: target,
+            is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(it)) if it.fields.is_given && it.fields.target.is_some()),
+        };
+        offer(&self.context, host, dir, amount, &self.messages);
+    }
+
+    /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.
+    fn apply(&mut self, hash: String) {
+        let shown = self.state.world.plan.as_ref().filter(|it| it.hash == hash);
+        let (Some(shown), Some(host), None) = (shown, self.host.clone(), &self.gate) else {
+            return self.update(AppEvent::ApplyFailed("A newer plan replaced this one.".to_owned()));
+        };
+        let (context, plan, name) = (Arc::clone(&self.context), Arc::clone(&shown.plan), hash.clone());
+        self.abandon_inspection();
+        self.stop_check();
+        let thread = std::thread::spawn(move || {
+            let token = offline::gate::pass(&context, &host, (&plan, &name), false);
+            offline::start_job(&context, token.map_err(|it| it.error)?, Confirmed::Typed)
+        });
+        self.gate = Some(RunningGate { hash, thread });
+        self.update(AppEvent::GateStarted);
+    }
+
+    /// Waits for the gate, and follows the job that it has started.
+    pub(super) fn finish_gate(&mut self) {
+        let Some(RunningGate { hash, thread }) = self.gate.take() else {
+            return;
+        };
+        match thread.join().unwrap_or_else(|it| std::panic::resume_unwind(it)) {
+            Ok(job) => {
+                let kind = kind(job.id(), &hash);
+                self.job = Some(WatchedJob::new(job));
+                self.update(AppEvent::WorkStarted { kind, at: now() });
+            }
+            Err(error) => {
+                self.update(AppEvent::ApplyFailed(error_text(&error)));
+                // The gate passed this plan before, so the host has changed, and the next step may have too.
+                self.start_inspection(Purpose::Again);
+            }
+        }
+    }
+
+    /// Begins a recording that starts with what is known, or ends the one that runs.
+    pub(super) fn record(&mut self, file: Option<PathBuf>, known: Vec<Fact>) {
+        if let Some(recorder) = self.recorder.take() {
+            let text = format!("Saved the recording {}.", recorder.path().display());
+            return self.tell(Level::Note, text);
+        }
+        let Some(file) = file.or_else(|| self.state_file("recordings", "jsonl")) else {
+            let text = "Cannot record: no state dir is writable. Name a file with :record FILE.";
+            return self.tell(Level::Warn, text.to_owned());
+        };
+        let log_dirs = self.candidates.get(self.chosen);
+        let log_dirs = log_dirs.map_or(Vec::new(), |broker| broker.broker.log_dirs.value.clone());
+        match Recorder::create(&file, &self.context.host, now(), &log_dirs) {
+            Ok(recorder) => {
+                let text = format!("Recording to {}. Type :record to stop.", recorder.path().display());
+                self.recorder = Some(recorder);
+                for fact in known {
+                    self.record_fact(fact);
+                }
+                self.tell(Level::Note, text);
+            }
+            Err(error) => self.tell(Level::Warn, error.to_string()),
+        }
+    }
+
+    /// Records what an event reports about the host.
+    pub(super) fn record_event(&mut self, event: &AppEvent) {
+        if self.recorder.is_some()
+            && let Some(fact) = Fact::of_event(event)
+        {
+            self.record_fact(fact);
+        }
+    }
+
+    fn record_fact(&mut self, fact: Fact) {
+        let written = self.recorder.as_mut().map(|recorder| recorder.take(now(), fact));
+        if let Some(Err(error)) = written {
+            self.recorder = None;
+            self.tell(Level::Error, format!("The recording stopped: {error}"));
+        }
+    }
+
+    fn save_screen(&mut self) {
+        let text = to_text(&self.drawn);
+        let place = self.state_file("screens", "txt");
+        let written = place.as_ref().map(|path| files::write(path, text));
+        match (place, written) {
+            (Some(path), Some(Ok(()))) => {
+                self.tell(Level::Note, format!("Saved the screen as {}.", path.display()));
+            }
+            (Some(path), Some(Err(error))) => {
+                self.tell(Level::Warn, format!("Cannot save the screen as {}: {error}", path.display()));
+            }
+            _ => self.tell(Level::Warn, "Cannot save the screen: no state dir is writable.".to_owned()),
+        }
+    }
+
+    /// Returns a new file's name in the state dir; never one in a log dir.
+    fn state_file(&self, folder: &str, ending: &str) -> Option<PathBuf> {
+        let dir = &self.context.settings.state_dir.as_ref()?.value;
+        let dir = dir.join(folder);
+        files::create_dir_all(&dir, 0o777).ok()?;
+        let time: String = now().rfc3339().chars().filter(char::is_ascii_alphanumeric).collect();
+        Some(dir.join(format!("{time}.{ending}")))
+    }
+}
+
+/// Checks whether an effect concerns only the screen, so that it also works in a replay.
+fn affects_only_screen(effect: &AppEffect) -> bool {
+    matches!(
+        effect,
+        AppEffect::Ask(Question::Copy(_))
+            | AppEffect::SaveScreen
+            | AppEffect::DrainInput
+            | AppEffect::Log { .. }
+            | AppEffect::Quit
+    )
+}

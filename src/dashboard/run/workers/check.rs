@@ -1,0 +1,233 @@
+//! Runs the check of `preflight` in a thread, and sends its reports. It takes no lock and stores no plan.
+
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::advice::{Offered, advice, error_text};
+use super::host_watch::RuleDigest;
+use super::inspect::Message;
+use super::planning::Task;
+use crate::check::health::cluster::ClusterBasis;
+use crate::check::report::HostReport;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::advice::Advice;
+use crate::engine::{DraftPlan, EngineError, PlanHandle};
+use crate::host::{Host, HostAccess, Network, presence_of};
+use crate::log::Finding;
+use crate::ops::check::{Bans, CheckObserver, Checked, Depth, check};
+use crate::ops::clock::now;
+use crate::ops::offline::prepare::Observer;
+use crate::ops::{Context, OpError};
+use crate::plan::RecoveryPlan;
+use crate::plan::preflight::StartupFacts;
+
+/// How often the thread reports its progress, and looks whether it was cancelled.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long the check waits for the other brokers. If they answer later, it begins again.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the program waits for a cancelled check when it exits. A read from a failing disk may never return.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// What the thread reports.
+pub(crate) enum CheckMessage {
+    Progress(Vec<AppEvent>),
+    /// What later runs of the rules are compared with, and the number of files that a run lists.
+    Digest(Box<RuleDigest>, usize),
+    Report(Reported),
+    /// The other brokers have answered, after the check had stopped waiting for them.
+    LateAnswer(Arc<Host>),
+    /// The broker started or stopped, so the result is void.
+    PresenceChanged,
+    Failed(String),
+}
+
+/// A partial or complete report, with what the forms need to open its step.
+pub(crate) struct Reported {
+    pub(crate) report: Arc<HostReport>,
+    pub(crate) advice: Option<Arc<Advice>>,
+    pub(crate) offered: Option<Box<Offered>>,
+    pub(crate) plan: Option<Arc<RecoveryPlan>>,
+    pub(crate) bans: Option<Bans>,
+    /// It is `None` if the cluster gave no answer.
+    pub(crate) basis: Option<ClusterBasis>,
+}
+
+/// The handle of the thread. Dropping it cancels the check.
+pub(crate) struct RunningCheck {
+    task: Task,
+    /// Disconnects when the thread ends.
+    ended: Receiver<()>,
+}
+
+impl RunningCheck {
+    /// Cancels the check and lets it remove its temporary files.
+    pub(crate) fn cancel_and_wait(self) {
+        drop(self.task);
+        let _ = self.ended.recv_timeout(EXIT_TIMEOUT);
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct CheckWorker {
+    pub(crate) id: u64,
+    pub(crate) context: Arc<Context>,
+    pub(crate) host: Arc<Host>,
+    /// What the check may read of a stopped broker.
+    pub(crate) access: HostAccess,
+    /// The damage that a verify has found in each partition, and that a read-only session could not record.
+    pub(crate) unrecorded: HashMap<String, Vec<Finding>>,
+    pub(crate) messages: UnboundedSender<Message>,
+    pub(crate) is_cancelled: Arc<AtomicBool>,
+}
+
+impl CheckWorker {
+    pub(crate) fn start(mut self) -> RunningCheck {
+        let task = Task(Arc::clone(&self.is_cancelled));
+        let (alive, ended) = mpsc::channel();
+        std::thread::spawn(move || {
+            let _alive = alive;
+            // The dashboard ignores the error of a check that it has cancelled.
+            if let Err(error) = self.run() {
+                self.send(CheckMessage::Failed(error_text(&error)));
+            }
+        });
+        RunningCheck { task, ended }
+    }
+
+    fn run(&mut self) -> Result<(), OpError> {
+        let opened = Arc::clone(&self.host);
+        let (host, _facts) = if opened.presence.is_running() {
+            // The files of a running broker have changed since it was opened.
+            let mut current = opened.at(&self.context, HostAccess::METADATA).refreshed();
+            current.presence = presence_of(&current.candidate, &current.guarded);
+            if !current.presence.is_running() {
+                self.send(CheckMessage::PresenceChanged);
+                return Ok(());
+            }
+            (current, None)
+        } else if opened.has_cluster_answer() {
+            (opened.at(&self.context, self.access).with_answer_of(&opened), None)
+        } else {
+            let (host, facts) = self.wait_for_cluster(&opened);
+            (host, Some(facts))
+        };
+        self.host = Arc::new(host.clone());
+        let checked = check(&host, Depth::Batches, self)?;
+        self.on_partial(&checked)
+    }
+
+    /// Runs the rules while the other brokers are asked. Returns the host with their answer, or without it if they are
+    /// late, and the facts that were read in the meantime.
+    fn wait_for_cluster(&self, opened: &Host) -> (Host, Arc<StartupFacts>) {
+        let deadline = Instant::now() + CLUSTER_TIMEOUT;
+        let answer = self.ask_cluster(opened.at(&self.context, self.access));
+        let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Offline));
+        let facts = unasked.startup();
+        if opened.presence.is_down() {
+            let files = facts.dirs.iter().flat_map(|it| &it.partitions).map(|it| it.entries.len()).sum();
+            self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&unasked)), files));
+        }
+        let asked = answer.recv_timeout(deadline.saturating_duration_since(Instant::now()));
+        let host = asked.unwrap_or_else(|_| unasked.with_access(self.access.limited_to(Network::Offline)));
+        (host, facts)
+    }
+
+    /// Lets `host` ask the other brokers which replicas they hold, in a thread.
+    fn ask_cluster(&self, host: Host) -> Receiver<Host> {
+        // Without a buffer, an answer is either taken or returned to its sender.
+        let (sender, answer) = mpsc::sync_channel(0);
+        let worker = self.clone();
+        std::thread::spawn(move || {
+            if let Some(finding) = host.cluster_error() {
+                tracing::debug!(target: "client", "{}", finding.text);
+            }
+            if let Err(late) = sender.send(host)
+                && late.0.has_cluster_answer()
+            {
+                worker.send(CheckMessage::LateAnswer(Arc::new(late.0)));
+            }
+        });
+        answer
+    }
+
+    /// Waits for a scan. If it `is_shown`, forwards its events and counters.
+    fn wait(&self, handle: PlanHandle, is_shown: bool) -> Result<DraftPlan, OpError> {
+        loop {
+            if self.is_cancelled.load(Ordering::Relaxed) {
+                handle.cancel();
+            }
+            let first = handle.events().recv_timeout(POLL_INTERVAL);
+            let has_ended = matches!(first, Err(RecvTimeoutError::Disconnected));
+            if is_shown {
+                let events = first.into_iter().chain(handle.events().try_iter());
+                let mut events: Vec<AppEvent> = events.map(AppEvent::Work).collect();
+                let (progress, at) = (handle.progress(), now());
+                events.push(AppEvent::Progress { progress, at });
+                self.send(CheckMessage::Progress(events));
+            }
+            if has_ended {
+                return Ok(handle.join()?);
+            }
+        }
+    }
+
+    fn send(&self, message: CheckMessage) {
+        // Sending fails only after the dashboard has closed.
+        let _ = self.messages.send(Message::Check(self.id, message));
+    }
+}
+
+/// The trials of a step do not show in the rows, which describe the host as it is.
+impl Observer for CheckWorker {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        self.wait(handle, false)
+    }
+}
+
+impl CheckObserver for CheckWorker {
+    fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        if !self.host.presence.is_down() {
+            return self.follow(handle);
+        }
+
+        let mut made = self.wait(handle, true)?;
+        if !presence_of(&self.host.candidate, &self.host.guarded).is_down() {
+            self.send(CheckMessage::PresenceChanged);
+            return Err(EngineError::Cancelled.into());
+        }
+        for log in made.plan.log_dirs.iter_mut().flat_map(|it| &mut it.partitions) {
+            let mut known = self.unrecorded.remove(&log.dir_name).unwrap_or_default();
+            known.retain(|old| log.findings.iter().all(|new| new.damage != old.damage));
+            log.findings.extend(known);
+        }
+        crate::disk::release_free_memory();
+        Ok(made)
+    }
+
+    fn on_partial(&mut self, checked: &Checked) -> Result<(), OpError> {
+        if self.is_cancelled.load(Ordering::Relaxed) {
+            return Err(EngineError::Cancelled.into());
+        }
+        let next = checked.report.next.as_ref();
+        self.send(CheckMessage::Report(Reported {
+            report: Arc::new(checked.report.clone()),
+            advice: advice(checked).map(Arc::new),
+            offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
+            plan: checked.plan.clone(),
+            bans: checked.bans.clone(),
+            basis: basis_of(&self.host),
+        }));
+        Ok(())
+    }
+}
+
+fn basis_of(host: &Host) -> Option<ClusterBasis> {
+    let (id, metadata) = (host.node_id()?, &host.has_cluster_answer().then(|| host.cluster())??.metadata);
+    let own = metadata.partitions.values().filter(|it| it.replicas.contains(&id));
+    Some(ClusterBasis::of(id, metadata.brokers.len(), own.map(|it| (it.leader, it.isr.as_slice()))))
+}

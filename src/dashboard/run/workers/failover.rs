@@ -1,0 +1,35 @@
+//! Makes the checklist of a failover in the background.
+
+use std::path::PathBuf;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::advice::error_text;
+use super::inspect::{Message, spawn_event, with_current_time};
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::notice::Level;
+use crate::host::Host;
+use crate::ops::Context;
+use crate::ops::mirror::checklist::failover_checklist;
+use crate::present::mirror::failover::ChecklistRequest;
+
+/// Answers `request` in a thread. Without named sources, the log dirs of `broker` are read.
+pub(crate) fn make_checklist(
+    context: &Context,
+    broker: Option<&Host>,
+    request: ChecklistRequest,
+    messages: &UnboundedSender<Message>,
+) {
+    let log_dirs: Vec<PathBuf> = broker.map(|it| it.log_dirs.clone()).unwrap_or_default();
+    let (context, listener) = (with_current_time(context), messages.clone());
+    spawn_event(messages, move || match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
+        Ok(checklist) => {
+            if let Some(text) = checklist.written {
+                let level = Level::Note;
+                let _ = listener.send(Message::Event(AppEvent::Notice { level, text }));
+            }
+            AppEvent::Checklist(request, checklist.lines)
+        }
+        Err(error) => AppEvent::Notice { level: Level::Error, text: error_text(&error) },
+    });
+}

@@ -1,0 +1,126 @@
+//! Notices changes on the host that call for a new inspection.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use crate::disk::{Volume, unless_hung};
+use crate::host::{Candidate, Host, find_candidates};
+use crate::log::{FindingCode, Severity};
+use crate::ops::Context;
+use crate::ops::check::check_rules;
+use crate::plan::preflight::{Problem, ProblemKind};
+use crate::present::startup::last_stop::LastStop;
+
+/// What is cheap to read of the configuration and the log dirs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Modified {
+    layout: Vec<Option<Layout>>,
+    /// The mtimes of the configuration and the log dirs. A startup or another krescue changes them.
+    times: Vec<Option<SystemTime>>,
+    /// The newest mtime of the partition dirs in each log dir. It shows a segment that was added or deleted by hand.
+    partition_times: Vec<Option<SystemTime>>,
+}
+
+/// Two hashes of a log dir.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Layout {
+    /// Its mount, owner and mode.
+    disk: u64,
+    /// The names of its partitions. A running broker changes them only with its topics.
+    partitions: u64,
+}
+
+impl Modified {
+    /// Reads the host. The partitions of a broker that is known to run are left to the samples.
+    pub(crate) fn read(candidate: &Candidate, is_running: bool) -> Self {
+        let broker = &candidate.broker;
+        let dirs = &broker.log_dirs.value;
+        let time = |path: &PathBuf| unless_hung(path, |it| it.metadata().ok()?.modified().ok())?;
+        Self {
+            layout: dirs.iter().map(|dir| unless_hung(dir, layout)?).collect(),
+            times: dirs.iter().chain(&broker.path).map(time).collect(),
+            partition_times: dirs.iter().filter(|_| !is_running).map(|dir| unless_hung(dir, partition_time)?).collect(),
+        }
+    }
+
+    pub(crate) fn has_same_disks(&self, other: &Self) -> bool {
+        let disk = |layout: &Option<Layout>| layout.map(|it| it.disk);
+        self.layout.iter().map(disk).eq(other.layout.iter().map(disk))
+    }
+
+    pub(crate) fn differs_from(&self, other: &Self, is_running: bool) -> bool {
+        self.layout != other.layout
+            || (!is_running && (&self.times, &self.partition_times) != (&other.times, &other.partition_times))
+    }
+}
+
+fn partition_time(dir: &Path) -> Option<SystemTime> {
+    /// A larger log dir costs too much for each poll.
+    const MAX_ENTRIES: usize = 2_000;
+    let entries: Vec<_> = std::fs::read_dir(dir).ok()?.flatten().take(MAX_ENTRIES + 1).collect();
+    if entries.len() > MAX_ENTRIES {
+        return None;
+    }
+    entries.iter().filter_map(|it| it.metadata().ok().filter(std::fs::Metadata::is_dir)?.modified().ok()).max()
+}
+
+fn layout(dir: &Path) -> Option<Layout> {
+    let meta = dir.metadata().ok()?;
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+    let partitions = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()));
+    let mut names: Vec<_> = partitions.map(|it| it.file_name()).collect();
+    names.sort_unstable();
+    let is_read_only = Volume::of(dir).ok().map(|it| it.read_only);
+    let mut hasher = DefaultHasher::new();
+    (meta.dev(), meta.ino(), meta.uid(), meta.mode(), is_read_only).hash(&mut hasher);
+    let disk = hasher.finish();
+    names.hash(&mut hasher);
+    Some(Layout { disk, partitions: hasher.finish() })
+}
+
+/// What the preflight rules found, without the numbers that change by themselves.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RuleDigest {
+    problems: Vec<(FindingCode, Severity, Option<PathBuf>, Option<String>)>,
+    last_stop: Option<LastStop>,
+}
+
+impl RuleDigest {
+    pub(crate) fn expects_restart(&self) -> bool {
+        self.last_stop.as_ref().is_some_and(|it| it.series.is_restarting)
+    }
+
+    pub(crate) fn of(host: &Host) -> Self {
+        let run = check_rules(host);
+        let serious = run.problems.iter().filter(|it| it.finding.severity > Severity::Routine);
+        let key = |it: &Problem| {
+            (
+                it.finding.code,
+                it.finding.severity,
+                it.dir.clone(),
+                // The problems of a unit share their code.
+                if it.kind() == ProblemKind::Unit { Some(it.finding.text.clone()) } else { it.partition.clone() },
+            )
+        };
+        Self { problems: serious.map(key).collect(), last_stop: run.last_stop }
+    }
+}
+
+/// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no
+/// longer found in the same way stays as it was, because its command line may have changed its settings.
+pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
+    let is_same = |it: &Candidate| {
+        let has_same_dirs = it.real_log_dirs() == candidate.real_log_dirs();
+        let has_started = it.pid.is_some() && has_same_dirs;
+        let is_found_alike = (it.pid, &it.unit) == (candidate.pid, &candidate.unit);
+        // A container takes its configuration with it, and one that is derived from its variables is no file.
+        let is_no_file = |path: &PathBuf| !path.exists();
+        let is_replaced =
+            has_same_dirs && (candidate.broker.path.iter().all(is_no_file) || it.broker.path.iter().any(is_no_file));
+        is_replaced || it.broker.path == candidate.broker.path && (has_started || is_found_alike)
+    };
+    let mut found = find_candidates(context).into_iter().flat_map(|it| it.candidates);
+    found.find(is_same).unwrap_or(candidate)
+}

@@ -1,0 +1,269 @@
+//! Inspects a broker in a thread: its identity, its log dirs, and the jobs on them.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::advice::Offered;
+use super::check::CheckMessage;
+use super::host_watch::{Modified, RuleDigest, reread};
+use super::log_view;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::service::state::ServiceEvent;
+use crate::dashboard::run::demo_startup;
+use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::world::KilledJob;
+use crate::engine::{JobId, JobState, JobSummary};
+use crate::host::presence::wait_for_job_exit;
+use crate::host::{Candidate, Host, HostAccess};
+use crate::log::Severity;
+use crate::observe::History;
+use crate::ops::clock::now;
+use crate::ops::listing::{broker_facts_with_job, list_log_dirs};
+use crate::ops::offline::find_plan;
+use crate::ops::service::control;
+use crate::ops::startup::background::{broker_process, launched_at};
+use crate::ops::startup::lifecycle::locking_krescue;
+use crate::ops::{Context, OpError, broker};
+use crate::present::facts::LogDirFacts;
+
+/// What a thread reports to the event loop.
+pub(crate) enum Message {
+    /// An event for the state.
+    Event(AppEvent),
+    /// News from the inspection with this number.
+    Inspection(u64, Box<Message>),
+    /// The inspection has reported everything.
+    InspectionEnded,
+    /// The broker was inspected.
+    Inspected(Arc<Host>),
+    /// The inspection began with this configuration and these files.
+    Began(Box<Candidate>, Modified),
+    /// The log dirs were listed, unless none can be used. The check can follow.
+    Listed(Arc<Host>, Vec<LogDirFacts>),
+    /// The rules ran again, in this time. There is no result unless the broker is stopped.
+    RulesPolled(Option<Box<RuleDigest>>, Duration),
+    /// A message from the check with this number.
+    Check(u64, CheckMessage),
+    /// The step that leads on from the newest refusal.
+    Offered(Option<Box<Offered>>),
+    /// The broker was inspected for a requested scan, or that failed.
+    ReadyToScan(Result<Arc<Host>, String>),
+    /// The result of a poll. The presence is polled only once a log dir could be inspected.
+    Presence(Option<broker::Presence>, Modified),
+    /// A job is running on these log dirs.
+    JobRuns(JobId),
+}
+
+/// Makes an event in a thread of its own, and sends it.
+pub(crate) fn spawn_event(messages: &UnboundedSender<Message>, make: impl FnOnce() -> AppEvent + Send + 'static) {
+    let messages = messages.clone();
+    std::thread::spawn(move || {
+        // Sending fails only after the dashboard has closed.
+        let _ = messages.send(Message::Event(make()));
+    });
+}
+
+/// The dashboard's inspection, for a thread that reads more about the broker.
+pub(crate) struct Opened {
+    pub(crate) host: Arc<Host>,
+    /// Whether the thread may use what was read already.
+    pub(crate) shares_snapshot: bool,
+}
+
+impl Opened {
+    /// Returns the inspection through which a pane reads the log dirs.
+    pub(super) fn for_pane(&self, context: &Context) -> Host {
+        let host = self.host.at(context, HostAccess::FILES);
+        if self.shares_snapshot { host } else { host.refreshed() }
+    }
+
+    /// Returns the inspection for a plan. A job compares its plan with the disk, so the files of a broker that is still
+    /// stopped need not be listed again.
+    pub(super) fn for_plan(&self, context: &Context, access: HostAccess) -> Result<Host, OpError> {
+        let opened = &self.host;
+        if self.shares_snapshot && broker::presence_of(&opened.candidate, &opened.guarded).is_down() {
+            return Ok(opened.at(context, access));
+        }
+        Host::open(context, opened.candidate.clone(), access)
+    }
+}
+
+/// Why a broker is inspected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The broker is opened. Running and killed jobs are looked up too.
+    First,
+    /// Something may have changed.
+    Again,
+    /// A job has ended, and its process may still hold the locks.
+    AfterJob,
+}
+
+/// Inspects a broker and lists its log dirs, in a thread. All its news carries `id`.
+pub(crate) fn inspect(
+    context: &Arc<Context>,
+    candidate: Candidate,
+    purpose: Purpose,
+    id: u64,
+    messages: &UnboundedSender<Message>,
+) {
+    let worker = InspectionThread { context: Arc::clone(context), purpose, id, messages: messages.clone() };
+    std::thread::spawn(move || {
+        worker.run(candidate);
+        worker.send(Message::InspectionEnded);
+        // The audit comes last, because nothing waits for it.
+        if let Some(state_dir) = &worker.context.settings.state_dir {
+            log_view::log_audit(&state_dir.value);
+        }
+    });
+}
+
+struct InspectionThread {
+    context: Arc<Context>,
+    purpose: Purpose,
+    id: u64,
+    messages: UnboundedSender<Message>,
+}
+
+impl InspectionThread {
+    fn run(&self, candidate: Candidate) {
+        if self.purpose == Purpose::AfterJob {
+            wait_for_job_exit(&candidate);
+        }
+        let context = &*self.context;
+        let candidate = match self.purpose {
+            Purpose::Again => reread(context, candidate),
+            Purpose::First | Purpose::AfterJob => candidate,
+        };
+        self.send(Message::Began(Box::new(candidate.clone()), Modified::read(&candidate, false)));
+        let host = match Host::open(context, candidate.clone(), HostAccess::FILES) {
+            Ok(host) => Arc::new(host),
+            Err(error) => return self.without_log_dirs(candidate, error.to_string()),
+        };
+
+        // The locks of a job show no process id.
+        let may_be_job = host.presence.is_running() && host.presence.pid().is_none();
+        let is_first = self.purpose == Purpose::First;
+        let job = (is_first || may_be_job).then(|| host.last_job(context)).flatten();
+        let job = job.filter(|job| is_first || job.state == JobState::Running);
+        if may_be_job {
+            let other = locking_krescue(&host.presence);
+            let phase = other.map_or(Phase::Running, Phase::OtherKrescue);
+            self.emit(AppEvent::Lifecycle(Lifecycle { pid: None, phase }));
+        }
+        let facts = broker_facts_with_job(context, &host, job.as_ref(), now());
+        let job = job.and_then(|job| job_message(context, job));
+        let is_job_running = matches!(job, Some(Message::JobRuns(_)));
+        if let Some(process) = broker_process(host.presence.pid())
+            && let Some(at) = launched_at(&host, process)
+        {
+            let (pid, phase) = (Some(process.pid), Phase::Launching(at));
+            self.emit(AppEvent::Lifecycle(Lifecycle { pid, phase }));
+        }
+        self.send(Message::Inspected(Arc::clone(&host)));
+        self.emit(AppEvent::Opened(Box::new(facts)));
+        let is_available = control::is_available(context, &host) || demo_startup::is_available();
+        self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
+        let checks = host.presence.is_down() && !is_job_running;
+        if checks {
+            self.emit(AppEvent::CheckStarted);
+        }
+        let listed = list_log_dirs(context, &host);
+        // On a refresh, a listing without the preflight problems would hide them until the second listing arrives.
+        match &listed {
+            Ok(listed) if self.purpose == Purpose::First || !checks => {
+                self.emit(AppEvent::Listed(listed.clone()));
+            }
+            Ok(_) => {}
+            Err(error) => self.emit(AppEvent::ListFailed(error.sentence())),
+        }
+        if let Some(job) = job {
+            // A newer inspection does not look for jobs, so this news must not be ignored.
+            let _ = self.messages.send(job);
+        }
+        if let Ok(listed) = listed
+            && !is_job_running
+        {
+            self.send(Message::Listed(Arc::clone(&host), listed));
+        }
+        if let (Some(unit), broker::Presence::Down) = (&host.candidate.unit, &host.presence) {
+            let history = History::of_unit(Path::new("/"), unit);
+            self.emit(AppEvent::PastBoots(Box::new(history)));
+        }
+    }
+
+    /// Reports a broker without a usable log dir. The rules can still say whether it would start.
+    fn without_log_dirs(&self, candidate: Candidate, cause: String) {
+        let host = Host::open_in_any_state(&self.context, candidate, HostAccess::FILES);
+        if let Some(host) = host.ok().filter(|host| host.presence.is_down()) {
+            self.send(Message::Listed(Arc::new(host), Vec::new()));
+        }
+        self.emit(AppEvent::ListFailed(cause));
+    }
+
+    fn emit(&self, event: AppEvent) {
+        self.send(Message::Event(event));
+    }
+
+    fn send(&self, item: Message) {
+        // Sending fails only after the dashboard has closed.
+        let _ = self.messages.send(Message::Inspection(self.id, Box::new(item)));
+    }
+}
+
+/// Inspects the broker for a requested scan, in a thread. Who uses the log dirs decides how fast batches may be read.
+pub(crate) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, messages: &UnboundedSender<Message>) {
+    let (context, messages) = (Arc::clone(context), messages.clone());
+    std::thread::spawn(move || {
+        let host = Host::open(&context, candidate, HostAccess::PLAN_WITH_METADATA).map(|host| {
+            if let Some(finding) = host.cluster_error() {
+                let level = match finding.severity {
+                    Severity::Routine => Level::Note,
+                    _ => Level::Warn,
+                };
+                let text = finding.text.clone();
+                let _ = messages.send(Message::Event(AppEvent::Notice { level, text }));
+            }
+            Arc::new(host)
+        });
+        let _ = messages.send(Message::ReadyToScan(host.map_err(|error| error.to_string())));
+    });
+}
+
+/// Looks whether the broker is running and whether its files were modified, in a thread.
+pub(crate) fn poll_presence(candidate: &Candidate, host: Option<&Arc<Host>>, messages: &UnboundedSender<Message>) {
+    let (candidate, host, messages) = (candidate.clone(), host.cloned(), messages.clone());
+    std::thread::spawn(move || {
+        let is_running = host.as_ref().is_some_and(|it| !it.presence.is_down());
+        let presence = host.map(|it| broker::presence_of(&it.candidate, &it.guarded));
+        let _ = messages.send(Message::Presence(presence, Modified::read(&candidate, is_running)));
+    });
+}
+
+/// Returns the news that the last job on these log dirs is running or was killed.
+fn job_message(context: &Context, last: JobSummary) -> Option<Message> {
+    match last.state {
+        JobState::Running => Some(Message::JobRuns(last.id)),
+        JobState::Killed => Some(Message::Event(AppEvent::JobKilled(KilledJob {
+            job: last.id.to_string(),
+            act: find_plan(context, &last.spec.plan).ok().map(|stored| stored.plan.act),
+            plan: last.spec.plan,
+            undoes: last.spec.undoes,
+            at: now(),
+        }))),
+        JobState::Ended(_) => None,
+    }
+}
+
+/// Returns the context with the current time, in place of the time at which the dashboard opened.
+pub(crate) fn with_current_time(context: &Context) -> Context {
+    let mut context = context.clone();
+    if !context.now_given {
+        context.now = now();
+    }
+    context
+}

@@ -1,0 +1,24 @@
+//! The slow effects. Each runs in a thread, and sends its results to the event loop.
+
+pub(crate) mod advice;
+pub(crate) mod boot;
+pub(crate) mod bytes;
+pub(crate) mod check;
+pub(crate) mod cleanup;
+pub(crate) mod cluster;
+pub(crate) mod failover;
+pub(crate) mod host_watch;
+pub(crate) mod input;
+pub(crate) mod inspect;
+pub(crate) mod live;
+pub(crate) mod log_view;
+mod outside;
+pub(crate) mod planning;
+mod query;
+pub(crate) mod replay;
+mod request;
+pub(crate) mod retention;
+mod service;
+pub(crate) mod undo;
+pub(crate) mod volumes;
+pub(crate) mod work;

@@ -1,0 +1,79 @@
+//! Reads the facts of the Segments pane in the background.
+
+use std::sync::Arc;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::inspect::{Message, Opened, spawn_event};
+use super::live::with_cluster;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::segments::state::facts::RetentionFacts;
+use crate::host::{Host, Presence};
+use crate::ops::cleanup::backup_place;
+use crate::ops::clock::now;
+use crate::ops::cluster::ReportedLogs;
+use crate::ops::retention::HostLogs;
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::read_logs;
+use crate::ops::{Context, OpError};
+
+/// Reads all partitions of a broker in a thread of its own. It takes the closed segments from the `sampled` facts.
+pub(crate) fn read_retention(
+    context: &Arc<Context>,
+    opened: Opened,
+    sampled: Option<Arc<RetentionFacts>>,
+    messages: &UnboundedSender<Message>,
+) {
+    let (context, listener) = (Arc::clone(context), messages.clone());
+    spawn_event(messages, move || {
+        let host = opened.for_pane(&context);
+        let _ = listener.send(Message::Event(AppEvent::BackupPlace(backup_place(&context, &host))));
+        let is_wanted = || !listener.is_closed();
+        let (answer, failure) = match &host.presence {
+            Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => (None, None),
+            _ => match ask(&context, &host) {
+                Ok(answer) => (Some(answer), None),
+                Err(error) => (None, Some(error.in_one_line())),
+            },
+        };
+        let earlier: Vec<_> = sampled.iter().flat_map(|it| &it.host.logs).map(|it| &it.facts).collect();
+        let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Since(&earlier), &is_wanted);
+        AppEvent::Retention(
+            read.map(|mut read| {
+                read.sources.silence = failure;
+                Arc::new(facts(&context, read))
+            })
+            .map_err(|error| error.to_string()),
+        )
+    });
+}
+
+/// Asks the brokers for high watermarks, log start offsets and settings, which are newer than those in the files.
+fn ask(context: &Context, host: &Host) -> Result<ReportedLogs, OpError> {
+    with_cluster(context, Some(host.candidate.clone()), async |live| ReportedLogs::query(live, host).await)
+}
+
+pub(crate) fn facts(context: &Context, read: HostLogs) -> RetentionFacts {
+    let at = now();
+    let mut host = read.host;
+    // The dashboard may have been open for hours, so the time of its launch is too old.
+    if !context.now_given {
+        host.now = at;
+    }
+    let of_logs = host.logs.iter().flat_map(|log| {
+        let named = move |finding: &crate::log::Finding| format!("{}: {}", log.facts.dir_name, finding.text);
+        log.facts.findings.iter().map(named)
+    });
+    let notes = read.findings.iter().map(|(dir, finding)| match dir {
+        Some(dir) => format!("{}: {}", dir.display(), finding.text),
+        None => finding.text.clone(),
+    });
+    RetentionFacts {
+        notes: notes.chain(of_logs).collect(),
+        host,
+        settings_source: read.settings_source,
+        settings: read.settings,
+        sources: read.sources,
+        at,
+    }
+}

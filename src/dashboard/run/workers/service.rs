@@ -1,0 +1,71 @@
+//! Prepares and runs a start or a stop of the broker, in threads.
+
+use std::sync::Arc;
+
+use super::advice::error_text;
+use super::inspect::{spawn_event, with_current_time};
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::service::state::{ServiceEvent, StopCheck};
+use crate::dashboard::run::Dashboard;
+use crate::host::{Candidate, Host, HostAccess};
+use crate::ops::context::story;
+use crate::ops::preflight::stop::check_shutdown;
+use crate::ops::service::{command, control};
+use crate::ops::{Context, OpError};
+use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
+
+impl Dashboard {
+    pub(super) fn offer_service(&mut self, id: u64, action: ServiceAction) {
+        if let (Some(folder), ServiceAction::Start) = (story::folder(), action) {
+            if let Err(error) = self.replay_startup(folder) {
+                let offer = ServiceOffer { command: None, refusal: Some(error_text(&error)) };
+                self.update(AppEvent::Service(ServiceEvent::Offered(id, offer)));
+            }
+            return;
+        }
+        self.with_broker(self.host.clone(), move |context, host| {
+            let command = host.as_ref().ok().and_then(|it| command(it, action));
+            let checked = host.and_then(|it| control::check(context, &it, action));
+            let refusal = checked.err().map(|it| error_text(&it));
+            ServiceEvent::Offered(id, ServiceOffer { command, refusal })
+        });
+        if action == ServiceAction::Stop {
+            // The replicas that are in sync may have changed since the dashboard inspected the broker.
+            self.with_broker(None, move |context, host| {
+                let checked = host.map(|it| check_shutdown(context, &it, None));
+                let (headline, problems) = match checked {
+                    Ok(checked) => (checked.headline, checked.problems),
+                    Err(error) => (format!("UNKNOWN: {}", error_text(&error)), Vec::new()),
+                };
+                ServiceEvent::StopChecked(id, StopCheck { headline, problems })
+            });
+        }
+    }
+
+    pub(super) fn run_service(&self, order: ServiceOrder) {
+        self.with_broker(self.host.clone(), move |context, host| {
+            let result = host.and_then(|it| control::run(context, &it, &order));
+            ServiceEvent::Ended(order, result.map_err(|it| error_text(&it)))
+        });
+    }
+
+    /// Runs `work` in a thread, with the `known` inspection or else a new one.
+    fn with_broker(
+        &self,
+        known: Option<Arc<Host>>,
+        work: impl FnOnce(&Context, Result<Arc<Host>, OpError>) -> ServiceEvent + Send + 'static,
+    ) {
+        let context = with_current_time(&self.context);
+        let candidate = self.candidates.get(self.chosen).cloned();
+        spawn_event(&self.messages, move || {
+            let host = known.map_or_else(|| inspect(&context, candidate), Ok);
+            AppEvent::Service(work(&context, host))
+        });
+    }
+}
+
+fn inspect(context: &Context, candidate: Option<Candidate>) -> Result<Arc<Host>, OpError> {
+    let candidate = candidate.ok_or_else(|| OpError::refused("no broker is open"))?;
+    // The check of a stop needs the metadata log of the running broker.
+    Ok(Arc::new(Host::open_in_any_state(context, candidate, HostAccess::METADATA)?))
+}

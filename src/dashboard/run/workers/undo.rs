@@ -1,0 +1,54 @@
+//! Lists the applied plans.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::inspect::{Message, spawn_event};
+use super::live::active_changes;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::notice::Level;
+use crate::engine::{PlanBackup, PlanStore, list_backups};
+use crate::ops::Context;
+use crate::ops::clock::now;
+use crate::present::facts::BackupFacts;
+use crate::present::offline::review::title;
+
+/// Lists the applied plans in a thread, and checks for each whether it can still be undone.
+pub(crate) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Message>) {
+    let (context, sender) = (Arc::clone(context), messages.clone());
+    spawn_event(messages, move || {
+        // A command may have changed a setting since the dashboard was opened.
+        let _ = sender.send(Message::Event(AppEvent::ChangesListed(active_changes(&context))));
+        let state_dir = context.state_dir().map_err(|error| error.to_string());
+        let kept = state_dir.and_then(|dir| {
+            let kept = list_backups(&dir.value, now()).map_err(|error| error.sentence())?;
+            // The receiver is gone once the dashboard has closed.
+            let _ = sender.send(Message::Event(titles(&dir.value, &kept)));
+            Ok(kept)
+        });
+        match kept {
+            Ok(kept) => AppEvent::Kept(kept.into_iter().rev().map(facts).collect()),
+            Err(text) => AppEvent::Notice { level: Level::Error, text },
+        }
+    });
+}
+
+fn titles(state_dir: &Path, kept: &[PlanBackup]) -> AppEvent {
+    let store = PlanStore::new(state_dir);
+    let stored = kept.iter().filter_map(|kept| store.find(&kept.plan).ok());
+    let titles = stored.map(|stored| (stored.hash, title(&stored.plan)));
+    AppEvent::AppliedTitles(titles.collect())
+}
+
+fn facts(kept: PlanBackup) -> BackupFacts {
+    BackupFacts {
+        bytes: kept.data_bytes(),
+        plan: kept.plan,
+        at: kept.at,
+        who: kept.who.to_string(),
+        partitions: kept.partitions,
+        why_not: kept.why_not,
+    }
+}

@@ -1,0 +1,209 @@
+//! The running verify or scan, and the running job. The event loop polls both at each tick.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::inspect::{Message, spawn_event, with_current_time};
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::advice::PlanFacts;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::dashboard::state::work::WorkKind;
+use crate::engine::{
+    EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore, Reading, start_plan,
+};
+use crate::format::file_name::DirName;
+use crate::host::Host;
+use crate::log::{Finding, Severity};
+use crate::ops::Context;
+use crate::ops::clock::now;
+use crate::ops::offline::{self, PlanOptions};
+use crate::plan::{RecoveryPlan, Verdict};
+use crate::present::recording::Verified;
+
+/// A verify, or a scan while the broker is running. Neither gives a plan that can be applied.
+pub(crate) struct RunningScan {
+    handle: PlanHandle,
+    request: PlanRequest,
+}
+
+impl RunningScan {
+    /// Starts to read batches.
+    pub(crate) fn start(context: &Context, host: &Host, request: PlanRequest) -> Result<Self, String> {
+        let mut spec = scan_spec(&with_current_time(context), host);
+        if let Scope::Logs(logs) = &request.scope {
+            let names = logs.iter().map(|(_, name)| DirName::parse(name));
+            spec.selection = Some(names.filter_map(|it| it.partition().cloned()).collect());
+        }
+        if request.verifies {
+            (spec.reading, spec.verify) = (Reading::Everything, true);
+        }
+        let handle = start_plan(spec).map_err(|error| error.sentence())?;
+        Ok(Self { handle, request })
+    }
+
+    /// Returns the kind of work.
+    pub(crate) fn kind(&self) -> WorkKind {
+        if self.request.verifies { WorkKind::Verify } else { WorkKind::Scan }
+    }
+
+    /// Returns the new events and the progress.
+    pub(crate) fn poll(&self) -> Vec<AppEvent> {
+        let reported = self.handle.events().try_iter().map(AppEvent::Work);
+        let mut events: Vec<AppEvent> = reported.collect();
+        events.push(AppEvent::Progress { progress: self.handle.progress(), at: now() });
+        events
+    }
+
+    /// Checks whether the plan is ready.
+    pub(crate) fn is_finished(&self) -> bool {
+        self.handle.is_finished()
+    }
+
+    pub(crate) fn cancel(&self) {
+        self.handle.cancel();
+    }
+
+    /// Reports the result. The hash of a large plan is slow to compute, so a thread does it.
+    pub(crate) fn finish(self, messages: &UnboundedSender<Message>) {
+        spawn_event(messages, move || {
+            let Self { handle, request } = self;
+            match handle.join() {
+                Ok(made) if request.verifies => AppEvent::Verified(verified(&made.plan)),
+                Ok(made) => AppEvent::Planned {
+                    hash: made.hash(),
+                    plan: Arc::new(made.plan),
+                    request,
+                    unstored: Some("the broker was not known to be stopped".to_owned()),
+                    at: now(),
+                },
+                Err(EngineError::Cancelled) => AppEvent::PlanCancelled,
+                Err(error) => AppEvent::PlanFailed(error.sentence()),
+            }
+        });
+    }
+}
+
+/// Returns the engine's input for a scan that predicts Kafka's startup. Unlike a recovery, it salvages nothing.
+fn scan_spec(context: &Context, host: &Host) -> PlanSpec {
+    // An unusable quarantine prevents a recovery, but not a scan.
+    let spec = offline::plan_spec(context, host, PlanOptions::default());
+    let mut spec = spec.unwrap_or_else(|_| host.spec(context));
+    spec.reading = Reading::AsBoot;
+    // A read-only session does not even write temporary files.
+    spec.state_dir = offline::writable_state_dir(context);
+    spec
+}
+
+/// Returns the totals of a verification.
+fn verified(plan: &RecoveryPlan) -> Verified {
+    let mut sum = Verified::default();
+    for log in plan.partitions() {
+        // While the broker is running, a partition is read although its plan is skipped.
+        let is_read = log.segments.iter().any(|segment| segment.scanned);
+        if matches!(log.verdict, Verdict::Skipped { .. }) && !is_read {
+            continue;
+        }
+        sum.logs += 1;
+        sum.bytes += log.segments.iter().map(|segment| segment.bytes).sum::<u64>();
+        let is_bad = |finding: &Finding| finding.severity > Severity::Routine;
+        sum.bad += u64::from(log.findings.iter().any(is_bad));
+    }
+    sum
+}
+
+/// The thread that asks the gate about the plan `hash`, and then starts its job.
+pub(crate) struct RunningGate {
+    pub(crate) hash: String,
+    pub(crate) thread: std::thread::JoinHandle<Result<JobHandle, crate::ops::OpError>>,
+}
+
+/// A job whose events the dashboard follows.
+pub(crate) struct WatchedJob {
+    handle: JobHandle,
+    ended: bool,
+}
+
+impl WatchedJob {
+    /// Watches a job from its first event on.
+    pub(crate) fn new(handle: JobHandle) -> Self {
+        Self { handle, ended: false }
+    }
+
+    /// Opens a running job and the plan that it applies.
+    pub(crate) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, [AppEvent; 2]), EngineError> {
+        let jobs = crate::engine::list_jobs(state_dir)?;
+        let handle = JobHandle::open(state_dir, id)?;
+        let summary = jobs.into_iter().find(|job| &job.id == id);
+        let spec = summary.map(|summary| summary.spec);
+        let (hash, at) = spec.map_or_else(|| (String::new(), now()), |spec| (spec.plan, spec.started_at));
+        let store = PlanStore::new(state_dir);
+        let stored = store.find(&hash)?;
+        let facts = PlanFacts::of_loss(&stored.hash, store.loss_of(&stored));
+        let facts = AppEvent::PlanFacts(Arc::new(facts));
+        let event =
+            AppEvent::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
+        Ok((Self::new(handle), [facts, event]))
+    }
+
+    /// Returns the job's id.
+    pub(crate) fn id(&self) -> &JobId {
+        self.handle.id()
+    }
+
+    /// Asks the job to stop after its current step.
+    pub(crate) fn stop(&self) -> Result<(), EngineError> {
+        self.handle.request_stop()
+    }
+
+    /// Checks whether the job was running at the last poll.
+    pub(crate) fn runs(&self) -> bool {
+        !self.ended
+    }
+
+    /// Returns the new events and the progress.
+    pub(crate) fn poll(&mut self) -> Vec<AppEvent> {
+        if self.ended {
+            return Vec::new();
+        }
+        let events = self.new_events();
+        let freed = self.ended.then(|| self.handle.freed()).flatten();
+        freed.map(AppEvent::SpaceFreed).into_iter().chain(events).collect()
+    }
+
+    fn new_events(&mut self) -> Vec<AppEvent> {
+        let tail = match self.handle.tail() {
+            Ok(tail) => tail,
+            Err(error) => {
+                let text = format!("Cannot follow the job: {}", error.sentence());
+                let level = Level::Error;
+                return vec![AppEvent::Notice { level, text }];
+            }
+        };
+        let mut events: Vec<AppEvent> = Vec::new();
+        if let Some(progress) = tail.progress {
+            events.push(AppEvent::Progress { progress, at: now() });
+        }
+        for event in tail.events {
+            self.ended |= matches!(event, JobEvent::Ended { .. });
+            events.push(AppEvent::Work(event));
+        }
+        let outcome = match tail.state {
+            JobState::Running => None,
+            JobState::Ended(outcome) => Some(outcome),
+            JobState::Killed => Some(JobOutcome::Failed { cause: offline::killed_cause(&self.handle.stderr_path()) }),
+        };
+        if let Some(outcome) = outcome.filter(|_| !self.ended) {
+            self.ended = true;
+            events.push(AppEvent::Work(JobEvent::Ended { outcome }));
+        }
+        events
+    }
+}
+
+/// Returns the kind of work for a job.
+pub(crate) fn kind(id: &JobId, plan: &str) -> WorkKind {
+    WorkKind::Apply { job: id.to_string(), plan: plan.to_owned() }
+}

@@ -1,0 +1,151 @@
+//! The keys of the dialogs.
+//!
+//! In every dialog, `j` and `k` are ↓ and ↑, `q` is Esc, `d` asks for details and `y` says yes. A text field takes one of these
+//! letters only where it can be part of what is typed there.
+
+use crossterm::event::{KeyCode, KeyEvent};
+
+use super::keymap;
+use crate::dashboard::action::{Action, FormKind};
+use crate::dashboard::forms::free_space::state::{ADD_RECORDS, CANCEL, FreeFocus};
+use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::forms::retention::state::FormRow;
+use crate::dashboard::forms::truncate::state::TruncateField;
+use crate::dashboard::kit::{Field, Prompt};
+use crate::dashboard::state::State;
+use crate::present::confirm::Phrase;
+
+/// The number of rows that a page key moves in a dialog.
+const PAGE: u16 = 10;
+
+/// Returns the action of a key in a dialog.
+pub(super) fn on_key(overlay: &Overlay, state: &State, key: KeyEvent) -> Option<Action> {
+    if keymap::is_interrupt(key) {
+        return Some(Action::Quit);
+    }
+    let letter = key.code.as_char().filter(|_| key.modifiers.is_empty());
+    let key = match letter.filter(|it| !is_text(overlay, state, *it)) {
+        Some('j') => KeyCode::Down.into(),
+        Some('k') => KeyCode::Up.into(),
+        // There is no screen under the choice of a broker.
+        Some('q') if matches!(overlay, Overlay::Chooser { .. }) => return Some(Action::Quit),
+        Some('q') if matches!(overlay, Overlay::Quit) && state.world.busy().is_none() => {
+            return Some(Action::Quit);
+        }
+        Some('q') => KeyCode::Esc.into(),
+        Some(letter @ ('d' | 'y')) => return Some(Action::Choose(letter)),
+        _ => key,
+    };
+    own_key(overlay, key)
+}
+
+/// Checks whether the field that has the focus takes one of the common letters as text.
+fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
+    // No value starts with one of the letters. They occur in `1 day`, `2 weeks`, `high-watermark` and `500k`.
+    let in_value = |field: &Field| match letter {
+        'j' | 'q' => false,
+        'k' => field.is_typed() && field.value().ends_with(['e', 'r']),
+        _ => field.is_typed(),
+    };
+    let in_size = |field: &Field| {
+        let lacks_unit = !field.value().contains(char::is_alphabetic);
+        in_value(field) || letter == 'k' && field.is_typed() && lacks_unit
+    };
+    let in_name = |field: &Field| {
+        let mut topics = state.world.logs.topics().iter();
+        field.is_typed() || topics.any(|it| it.starts_with(letter))
+    };
+    match overlay {
+        _ if let Some(prompt) = overlay.prompt() => is_answer(prompt, state, letter),
+        Overlay::Command(_) | Overlay::Filter { .. } => true,
+        Overlay::Help { input, .. } => !input.value().is_empty() || matches!(letter, 'd' | 'y'),
+        Overlay::FreeSpace(form) => form.fields.focus == FreeFocus::Amount && in_size(&form.fields.amount),
+        Overlay::WhatIf if let Some(form) = &state.view.segments.form => match form.focus {
+            FormRow::Scope => in_name(&form.scope_name),
+            FormRow::Time => in_value(&form.time),
+            FormRow::Size => in_size(&form.size),
+            FormRow::Backup => false,
+        },
+        Overlay::Form(form) => match &form.0 {
+            OpenForm::Truncate(form) => match form.focus {
+                TruncateField::Partition => in_name(&form.partition),
+                TruncateField::Offset => in_value(&form.offset),
+            },
+            _ => false,
+        },
+        _ => false,
+    }
+}
+
+/// Checks whether a letter starts or continues the answer to a confirmation.
+fn is_answer(prompt: &Prompt, state: &State, letter: char) -> bool {
+    let review = state.view.dialogs.review.as_ref();
+    letter == 'y'
+        || !prompt.input.value().is_empty()
+        || matches!(&prompt.phrase, Phrase::Exactly(it) if it.starts_with(letter))
+        || review.is_some_and(|it| it.confirmation.begins_with(&letter.to_string()))
+}
+
+fn own_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
+    match overlay {
+        Overlay::Command(_) => match key.code {
+            KeyCode::Down => Some(Action::Complete(1)),
+            KeyCode::Up => Some(Action::Complete(-1)),
+            _ => text_key(key),
+        },
+        Overlay::FreeSpace(form) => free_space_key(form.fields.focus, key),
+        Overlay::WhatIf | Overlay::Help { .. } | Overlay::Filter { .. } => text_key(key),
+        _ if overlay.has_prompt() => text_key(key),
+        Overlay::Form(form) => match (&form.0, key.code) {
+            (OpenForm::Truncate(_) | OpenForm::Version(_), _) => text_key(key),
+            (OpenForm::Commands(_), _) => viewer_key(key),
+            (_, KeyCode::Backspace) => Some(Action::Complete(-1)),
+            _ => list_key(key),
+        },
+        Overlay::Plan(_) | Overlay::Live(_) => viewer_key(key),
+        Overlay::Lines { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| viewer_key(key)),
+        Overlay::Acts { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| list_key(key)),
+        Overlay::Quit if key.code == KeyCode::Char('l') => Some(Action::Choose('l')),
+        Overlay::Chooser { .. } | Overlay::Kept { .. } | Overlay::Quit => list_key(key),
+    }
+}
+
+fn free_space_key(focus: FreeFocus, key: KeyEvent) -> Option<Action> {
+    match key.code {
+        KeyCode::Esc => Some(Action::Choose(CANCEL)),
+        KeyCode::Char(ADD_RECORDS) => Some(Action::Choose(ADD_RECORDS)),
+        KeyCode::Char('?') => Some(Action::OpenHelp),
+        KeyCode::Char('W') => Some(Action::OpenForm(FormKind::Retention)),
+        KeyCode::Enter | KeyCode::Tab | KeyCode::BackTab => keymap::edit(key),
+        _ if focus == FreeFocus::Amount => text_key(key),
+        KeyCode::Left => Some(Action::Choose('-')),
+        KeyCode::Right => Some(Action::Choose('+')),
+        code => keymap::find(&keymap::MOVES, key, PAGE).or(code.as_char().map(Action::Choose)),
+    }
+}
+
+fn text_key(key: KeyEvent) -> Option<Action> {
+    match key.code {
+        KeyCode::Down | KeyCode::Up | KeyCode::PageDown | KeyCode::PageUp => keymap::find(&keymap::MOVES, key, PAGE),
+        _ => keymap::edit(key),
+    }
+}
+
+fn viewer_key(key: KeyEvent) -> Option<Action> {
+    match key.code {
+        KeyCode::Char(':') => Some(Action::OpenCommand),
+        KeyCode::Char('s') => Some(Action::SaveScreen),
+        _ => list_key(key),
+    }
+}
+
+fn list_key(key: KeyEvent) -> Option<Action> {
+    let key = keymap::level_key(key);
+    keymap::find(&keymap::MOVES, key, PAGE).or(match key.code {
+        KeyCode::Esc => Some(Action::Back),
+        KeyCode::Enter => Some(Action::Enter),
+        KeyCode::Char('?') => Some(Action::OpenHelp),
+        KeyCode::Char(letter) => Some(Action::Choose(letter)),
+        _ => None,
+    })
+}

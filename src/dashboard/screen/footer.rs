@@ -1,0 +1,122 @@
+//! The footer: a notice or a hint, and the keys of the pane in front.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+use ratatui::widgets::Widget as _;
+
+use super::mentions::first_key;
+use crate::dashboard::action::PaneId;
+use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::view::{KeyHint, NEXT_STEP, Prose, Theme, clickable_keys, key_lines, with_keys};
+use crate::dashboard::state::{State, Subject};
+use crate::dashboard::verdict::HostVerdict;
+use crate::present::facts::Presence;
+
+/// The keys that follow those of the pane as far as they fit, most useful first.
+const GLOBAL: [KeyHint; 8] = [
+    KeyHint::new("R", "Recover"),
+    KeyHint::new("U", "Undo"),
+    KeyHint::new("T", "Truncate"),
+    KeyHint::new("W", "Retention"),
+    KeyHint::new("F", "Free space"),
+    KeyHint::new("x", "Actions"),
+    KeyHint::new("/", "Filter"),
+    KeyHint::new(":", "Command"),
+];
+/// The keys that end every footer.
+const ALWAYS: [KeyHint; 2] = [KeyHint::new("?", "Help"), KeyHint::new("q", "Quit")];
+
+/// Returns the text above the keys: the newest notice, and the hint.
+pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
+    let mut text = Prose::default();
+    let view = &state.view;
+    let is_pane_in_front = view.overlays.is_empty() && view.dialogs.viewer.is_none();
+    // The first hint describes the host as it was at launch.
+    let hint = match state.world.ended {
+        None => view.hint.as_ref().filter(|_| view.notice.is_none()),
+        Some(_) => view.dialogs.hint_after_job.as_ref(),
+    };
+    let clickable = |text: &mut Prose, shown: &str| {
+        if let Some(key) = first_key(shown) {
+            text.clickable(Target::Key(key));
+        }
+    };
+    if let Some(notice) = &view.notice {
+        clickable(text.text(&notice.text, theme.level(notice.level)), &notice.text);
+    }
+    if let Some(hint) = hint.filter(|_| is_pane_in_front) {
+        let mark = Span::styled("▸ ", theme.marked);
+        clickable(text.hanging(vec![mark], with_keys(hint, theme)), hint);
+    }
+    text
+}
+
+/// Draws the keys of the pane and the global ones. An open dialog shows its own keys instead.
+pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, area: Rect, buf: &mut Buffer) {
+    if !state.view.overlays.is_empty() {
+        return;
+    }
+    let viewer = state.view.dialogs.viewer.as_ref();
+    if viewer.is_some_and(|it| it.input.is_some()) {
+        for line in key_lines(of_pane, area.width, theme).into_iter().take(1) {
+            clickable_keys(&line, area);
+            line.render(area, buf);
+        }
+        return;
+    }
+    let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
+    let mut optional = of_pane.to_vec();
+    if state.can_start_and_stop() {
+        let last_stop = state.shown().logs.report().and_then(|it| it.last_stop.as_ref());
+        optional.push(match state.world.presence() {
+            Some(Presence::Down) if last_stop.is_none_or(|it| !it.series.is_restarting) => KeyHint::new("B", "Start"),
+            _ => KeyHint::new("H", "Stop"),
+        });
+    }
+    optional.extend(GLOBAL.into_iter().filter(is_new));
+    optional.retain(|hint| can_apply(state, hint.key));
+    let advice = state.shown().logs.advice();
+    if advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery) {
+        for hint in optional.iter_mut().filter(|it| it.key == NEXT_STEP.key) {
+            *hint = NEXT_STEP;
+        }
+    }
+    let layout = |count: usize| {
+        let hints: Vec<_> = optional.iter().take(count).chain(&ALWAYS).copied().collect();
+        key_lines(&hints, area.width, theme)
+    };
+    let mut layouts = (0..=optional.len()).rev().map(layout);
+    if let Some(line) = layouts.find(|lines| lines.len() == 1).and_then(|mut lines| lines.pop()) {
+        clickable_keys(&line, area);
+        line.render(area, buf);
+    }
+    if state.session.is_armed() {
+        buf.set_style(area, theme.armed);
+    }
+}
+
+/// Checks whether the action of a key can apply to what is on screen. The key of a hidden action still explains itself.
+fn can_apply(state: &State, key: &str) -> bool {
+    let (world, pane) = (&state.world, state.view.pane);
+    let is_live = state.setup.subject == Subject::Host;
+    let is_host = is_live && world.broker.is_some();
+    let is_stopped = is_host && world.presence() == Some(&Presence::Down);
+    let advice = world.logs.advice();
+    match key {
+        "R" => {
+            is_stopped && advice.is_none_or(|it| !it.repairs.is_empty())
+                || is_live && advice.is_some_and(|it| it.opens().is_some())
+                || HostVerdict::of(state).key == Some('R')
+        }
+        "T" => is_stopped,
+        "U" => {
+            let has_backup = world.ended.as_ref().is_some_and(|it| it.quarantine.is_some());
+            is_stopped && has_backup || is_live && !world.in_force.is_empty()
+        }
+        "V" | "W" | "F" => is_host,
+        "x" => is_live,
+        "/" => pane != PaneId::Log || state.view.dialogs.viewer.is_some(),
+        _ => true,
+    }
+}

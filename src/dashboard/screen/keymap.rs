@@ -1,0 +1,248 @@
+//! The key bindings and their descriptions for the help.
+
+use crossterm::event::KeyCode::{BackTab, Char, Down, End, Enter, Esc, Home, PageDown, PageUp, Tab, Up};
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use tui_input::InputRequest;
+
+use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
+use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
+use crate::dashboard::panes::segments::state::facts::MapScale;
+use crate::dashboard::verdict::details::VERDICT_KEY;
+use crate::present::deleted::SAVE_KEY;
+
+/// The effect of a key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum KeyEffect {
+    /// The key asks for this action.
+    Act(Action),
+    /// The key moves the cursor by this many pages.
+    Page(isize),
+}
+
+/// A key and its meaning.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Binding {
+    /// The keys that trigger the binding.
+    pub keys: &'static [KeyCode],
+    /// The keys as the help shows them.
+    pub shown: &'static str,
+    /// The description in the help.
+    pub words: &'static str,
+    /// The effect of the keys.
+    pub does: KeyEffect,
+}
+
+pub(crate) const fn binding(
+    keys: &'static [KeyCode],
+    shown: &'static str,
+    words: &'static str,
+    does: KeyEffect,
+) -> Binding {
+    Binding { keys, shown, words, does }
+}
+
+pub(crate) const fn act(action: Action) -> KeyEffect {
+    KeyEffect::Act(action)
+}
+
+/// Keys of every list.
+pub static MOVES: [Binding; 6] = [
+    binding(&[Char('j'), Down], "j ↓", "Next row", act(Action::MoveBy(1))),
+    binding(&[Char('k'), Up], "k ↑", "Previous row", act(Action::MoveBy(-1))),
+    binding(&[PageDown], "PgDn", "Next page", KeyEffect::Page(1)),
+    binding(&[PageUp], "PgUp", "Previous page", KeyEffect::Page(-1)),
+    binding(&[Char('g'), Home], "g Home", "First row", act(Action::First)),
+    binding(&[Char('G'), End], "G End", "Last row", act(Action::Last)),
+];
+
+/// Keys that mean the same on every pane.
+pub static GLOBAL: [Binding; 19] = [
+    binding(&[Char('x')], "x", "List the actions for the selected row", act(Action::OpenActs)),
+    binding(&[Char(':')], ":", "Type a command (Tab completes it)", act(Action::OpenCommand)),
+    binding(&[Char('?')], "?", "Show this help", act(Action::OpenHelp)),
+    binding(&[Char('c'), Char('y')], "c", "Show this screen as shell commands, and copy one", act(Action::OpenLines)),
+    binding(&[Char('r')], "r", "Read the log dirs again", act(Action::Refresh)),
+    binding(&[Char('p')], "p", "Freeze or unfreeze the screen; jobs continue", act(Action::Freeze)),
+    binding(&[Char('s')], "s", "Save the screen as text", act(Action::SaveScreen)),
+    binding(&[Char('1')], "1", "Overview", act(Action::ShowPane(PaneId::Overview))),
+    binding(&[Char('2')], "2", "Recovery", act(Action::ShowPane(PaneId::Recovery))),
+    binding(&[Char('3')], "3", "Segments and retention", act(Action::ShowPane(PaneId::Segments))),
+    binding(&[Char('4')], "4", "Volumes and free space", act(Action::ShowPane(PaneId::Volumes))),
+    binding(&[Char('5')], "5", "Replicas", act(Action::ShowPane(PaneId::Replicas))),
+    binding(&[Char('6')], "6", "MirrorMaker 2", act(Action::ShowPane(PaneId::Mirror))),
+    binding(&[Char('7')], "7", "Event log", act(Action::ShowPane(PaneId::Log))),
+    binding(&[Tab], "Tab", "Next pane", act(Action::BesidePane(1))),
+    binding(&[BackTab], "Shift-Tab", "Previous pane", act(Action::BesidePane(-1))),
+    binding(&[Char('/')], "/", "Filter the focused pane", act(Action::OpenFilter)),
+    binding(&[Esc], "Esc ← h", "Go one step back; never quits", act(Action::Back)),
+    binding(&[Char('q')], "q ^C", "Quit; asks first while a job runs", act(Action::Quit)),
+];
+
+/// The keys of the main actions, on every pane.
+pub(crate) static FORMS: [Binding; 9] = [
+    binding(&[Char('S')], "S", "Scan the partitions for damage", act(Action::Do(Operation::Scan))),
+    binding(
+        &[Char('R')],
+        "R",
+        "Open the next step, or else recover the broker",
+        act(Action::OpenForm(FormKind::Recover)),
+    ),
+    binding(&[Char('T')], "T", "Truncate a partition", act(Action::OpenForm(FormKind::Truncate))),
+    binding(&[Char('W')], "W", "Try or change retention", act(Action::OpenForm(FormKind::Retention))),
+    binding(&[Char('F')], "F", "Free disk space", act(Action::OpenForm(FormKind::FreeSpace))),
+    binding(&[Char('U')], "U", "Undo an applied plan", act(Action::OpenForm(FormKind::Undo))),
+    binding(&[Char(START_KEY)], "B", "Start the broker", act(Action::Choose(START_KEY))),
+    binding(&[Char(STOP_KEY)], "H", "Stop the broker", act(Action::Choose(STOP_KEY))),
+    binding(&[Char(SAVE_KEY)], "Z", "Save deleted records that still exist", act(Action::Choose(SAVE_KEY))),
+];
+
+/// More keys that mean the same on every pane. The length of [`GLOBAL`] is part of its public type.
+pub(crate) static ROW: [Binding; 5] = [
+    binding(&[Enter], "Enter → l", "Go one level down", act(Action::Enter)),
+    binding(&[Char('d')], "d", "Show the details of the selected row", act(Action::Choose('d'))),
+    binding(
+        &[Char(VERDICT_KEY)],
+        "D",
+        "Show the whole verdict (on the overview also d)",
+        act(Action::Choose(VERDICT_KEY)),
+    ),
+    binding(&[Char('V')], "V", "Show the records of the selected row", act(Action::Choose('V'))),
+    binding(&[Char('M')], "M", "Turn the mouse off to select text, or on again", act(Action::Choose('M'))),
+];
+
+/// Returns Enter for → and `l`, Esc for ← and `h`, and any other key as it is.
+pub(super) fn level_key(key: KeyEvent) -> KeyEvent {
+    match key.code {
+        _ if !key.modifiers.is_empty() => key,
+        KeyCode::Right | Char('l') => Enter.into(),
+        KeyCode::Left | Char('h') => Esc.into(),
+        _ => key,
+    }
+}
+
+/// Returns the action of a key in `bindings`. `page` is the number of rows on a page.
+pub fn find(bindings: &[Binding], key: KeyEvent, page: u16) -> Option<Action> {
+    let held = KeyModifiers::CONTROL | KeyModifiers::ALT | KeyModifiers::SUPER;
+    if key.modifiers.intersects(held) {
+        return None;
+    }
+    let binding = bindings.iter().find(|binding| binding.keys.contains(&key.code))?;
+    Some(match &binding.does {
+        KeyEffect::Act(action) => action.clone(),
+        KeyEffect::Page(pages) => Action::MoveBy(pages * isize::try_from(page.max(1)).unwrap_or(1)),
+    })
+}
+
+/// Checks whether a key is Ctrl-C.
+pub fn is_interrupt(key: KeyEvent) -> bool {
+    key.modifiers.contains(KeyModifiers::CONTROL) && matches!(key.code, Char('c' | 'C'))
+}
+
+/// Returns the action of a key in a text field.
+pub fn edit(key: KeyEvent) -> Option<Action> {
+    let control = key.modifiers.contains(KeyModifiers::CONTROL);
+    let alt = key.modifiers.contains(KeyModifiers::ALT);
+    let request = match key.code {
+        Char('a') if control => InputRequest::GoToStart,
+        Char('e') if control => InputRequest::GoToEnd,
+        Char('u') if control => InputRequest::DeleteLine,
+        Char('w') if control => InputRequest::DeletePrevWord,
+        Char('k') if control => InputRequest::DeleteTillEnd,
+        Char('h') if control => InputRequest::DeletePrevChar,
+        Char(_) if control || alt => return None,
+        Char(c) => InputRequest::InsertChar(c),
+        KeyCode::Backspace => InputRequest::DeletePrevChar,
+        KeyCode::Delete => InputRequest::DeleteNextChar,
+        KeyCode::Left => InputRequest::GoToPrevChar,
+        KeyCode::Right => InputRequest::GoToNextChar,
+        Home => InputRequest::GoToStart,
+        End => InputRequest::GoToEnd,
+        Enter => return Some(Action::Enter),
+        Esc => return Some(Action::Back),
+        Tab => return Some(Action::Complete(1)),
+        BackTab => return Some(Action::Complete(-1)),
+        _ => return None,
+    };
+    Some(Action::Edit(request))
+}
+
+// The keys of every table that can be sorted.
+const NEXT_COLUMN: Binding = binding(&[Char('>')], ">", "Sort by the next column", act(Action::SortBeside(1)));
+const PREVIOUS_COLUMN: Binding = binding(&[Char('<')], "<", "Sort by the previous column", act(Action::SortBeside(-1)));
+const REVERSE_ORDER: Binding = binding(&[Char('o')], "o", "Reverse the order", act(Action::TurnOrder));
+pub(crate) static SORT: [Binding; 3] = [NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER];
+const QUERY_BROKERS: Binding = binding(&[Char('r')], "r", "Query the brokers now", act(Action::Refresh));
+
+/// Keys of the table of partitions.
+pub static TABLE: [Binding; 7] = [
+    binding(&[Enter], "Enter", "Show the findings and segments of the partition", act(Action::Enter)),
+    binding(&[Char(' ')], "Space", "Mark or unmark the partition", act(Action::ToggleMark)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[Esc], "Esc", "Clear the filter, or go back to the overview", act(Action::Back)),
+];
+
+/// Keys of the segments pane.
+pub static SEGMENTS: [Binding; 6] = [
+    binding(&[Enter], "Enter", "Open the topic, the partition or the segment", act(Action::Enter)),
+    binding(&[Char('b')], "b", "Scale the map by bytes", act(Action::SetScale(MapScale::Bytes))),
+    binding(&[Char('e')], "e", "Show the topic's settings and their sources", act(Action::OpenSettings)),
+    binding(&[Char('t')], "t", "Scale the map by time", act(Action::SetScale(MapScale::Time))),
+    binding(&[Char('w')], "w", "Try other retention limits", act(Action::OpenWhatIf)),
+    binding(&[Esc], "Esc", "Go back", act(Action::Back)),
+];
+
+/// Keys of the whole cluster's log dirs.
+pub static CLUSTER_VOLUMES: [Binding; 3] = [
+    binding(&[Char('v')], "v", "Show this host's volumes", act(Action::ClusterVolumes)),
+    binding(&[Char('/')], "/", "Filter by dir, state or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
+    QUERY_BROKERS,
+];
+
+/// Keys of the volumes pane.
+pub static VOLUMES: [Binding; 9] = [
+    binding(&[Enter], "Enter", "Drill down to topics, partitions and files", act(Action::Enter)),
+    binding(&[Char('f')], "f", "Free disk space", act(Action::FreeSpace { target: None, dir: None })),
+    binding(&[Char(' ')], "Space", "Mark or unmark the row; F deletes marked rows first", act(Action::ToggleMark)),
+    binding(&[Char('v')], "v", "Show the log dirs of the whole cluster", act(Action::ClusterVolumes)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[Esc], "Esc", "Clear the filter, or go up one level", act(Action::Back)),
+];
+
+/// Keys of the table of replicas.
+pub static REPLICAS: [Binding; 6] = [
+    binding(&[Char('v')], "v", "Show all replicas, this broker's followers or its leaders", act(Action::NextScope)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[Char('/')], "/", "Filter by partition or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
+    QUERY_BROKERS,
+];
+
+/// Keys of an open partition.
+pub static DETAIL: [Binding; 1] = [binding(&[Esc], "Esc", "Go back to the table", act(Action::Back))];
+
+/// Keys of the overview.
+pub static OVERVIEW: [Binding; 1] = [binding(&[Enter], "Enter", "Open the focused pane", act(Action::Enter))];
+
+/// The keys that move the focus of the overview.
+pub(crate) static FOCUS: [Binding; 2] = [
+    binding(&[Tab, Down], "Tab ↓", "Focus the next pane", act(Action::BesidePane(1))),
+    binding(&[BackTab, Up], "Shift-Tab ↑", "Focus the previous pane", act(Action::BesidePane(-1))),
+];
+
+/// Keys of the mirror pane.
+pub static MIRROR: [Binding; 7] = [
+    binding(&[Enter], "Enter", "Open the selected row", act(Action::Enter)),
+    binding(&[Esc], "Esc", "Go back", act(Action::Back)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[Char('r')], "r", "Read the topics of MirrorMaker 2 again", act(Action::Refresh)),
+];

@@ -1,0 +1,94 @@
+//! The partition, topic, offset or log dir that the pane in front has selected.
+
+use std::path::PathBuf;
+
+use crate::dashboard::action::PaneId;
+use crate::dashboard::panes::recovery::state::detail::{Detail, DetailItem};
+use crate::dashboard::panes::replicas::state::table::ReplicaPage;
+use crate::dashboard::panes::volumes::state::items::UsageKey;
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::{LogId, LogRow};
+use crate::terms::Offset;
+
+/// Returns the partition with this dir name; the first one if two log dirs have it.
+pub fn find_log(name: &str, state: &State) -> Option<LogId> {
+    let dirs = 0..state.world.logs.dirs.len();
+    dirs.into_iter().find_map(|dir| state.world.logs.id(dir, name))
+}
+
+/// Returns the partition of this host that the viewer or the pane in front has selected.
+pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
+    let (view, world) = (&state.view, state.shown());
+    let find = |dir: &std::path::Path, name: &str| world.logs.row(world.logs.id(world.logs.dir_at(dir)?, name)?);
+    if let Some(viewer) = &view.dialogs.viewer {
+        return find(&viewer.partition.log_dir, &viewer.partition.name);
+    }
+    match view.pane {
+        PaneId::Recovery => state.selected_log(),
+        PaneId::Segments => {
+            let log = &view.segments.selected_log(world.retention.as_ref()?)?.facts;
+            find(&log.log_dir, &log.dir_name)
+        }
+        PaneId::Volumes if view.cluster_volumes.is_none() => {
+            let volumes = &view.volumes;
+            let selected = volumes.item_cursor().and_then(|at| volumes.items().get(at));
+            let mut keys = volumes.path.iter().chain(selected.map(|item| &item.key));
+            keys.find_map(|key| match key {
+                UsageKey::Log(name) => find(volumes.open.as_ref()?, name),
+                _ => None,
+            })
+        }
+        PaneId::Replicas if view.replicas.page() != ReplicaPage::Brokers => {
+            let name = view.replicas.selected(&world.cluster)?.partition.to_string();
+            world.logs.row(find_log(&name, state)?)
+        }
+        _ => None,
+    }
+}
+
+/// Returns the topic whose own row is selected.
+pub(super) fn selected_topic(state: &State) -> Option<String> {
+    let view = &state.view;
+    match view.pane {
+        _ if view.dialogs.viewer.is_some() => None,
+        PaneId::Segments => {
+            let facts = state.shown().retention.as_ref()?;
+            let is_topic = view.segments.selected_log(facts).is_none();
+            view.segments.topic(facts).filter(|_| is_topic)
+        }
+        PaneId::Volumes if view.cluster_volumes.is_none() => view.volumes.selected_topic().map(str::to_owned),
+        _ => None,
+    }
+}
+
+/// Returns the first offset of the selected segment, batch or record.
+pub(super) fn selected_offset(state: &State) -> Option<Offset> {
+    let (view, world, row) = (&state.view, state.shown(), selected_partition(state)?);
+    if let Some(viewer) = &view.dialogs.viewer {
+        return Some(viewer.selected()?.first);
+    }
+    match view.pane {
+        PaneId::Recovery => match *Detail::items(world, row).get(view.detail.as_ref()?.cursor)? {
+            DetailItem::Segment(index) => Some(world.planned(row)?.segments.get(index)?.base_offset),
+            DetailItem::Finding(_) => None,
+        },
+        PaneId::Segments => {
+            let (_, log) = view.segments.open_log(world.retention.as_ref()?)?;
+            let segment = log.facts.segments.get(view.segments.segment_cursor(log)?)?;
+            Some(segment.base_offset)
+        }
+        PaneId::Volumes => match view.volumes.items().get(view.volumes.item_cursor()?)?.key {
+            UsageKey::Segment(base) => Some(Offset(base)),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Returns the log dir that is selected in the Volumes pane, if that pane is in front.
+pub fn selected_volume(state: &State) -> Option<PathBuf> {
+    let facts = state.world.volumes.as_ref();
+    let facts = facts.filter(|_| state.view.pane == PaneId::Volumes)?;
+    let row = state.view.volumes.dir(&facts.report)?;
+    Some(row.facts.dir.clone())
+}

@@ -1,0 +1,367 @@
+//! Holds the newest report of the automatic check.
+//!
+//! A recording and the event loop of another program have no report. `compat` makes one from their rows.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use super::results::is_problem;
+use super::row::{LogId, LogRow};
+use super::status::Status;
+use super::{Check, Derived, HeldBan, Logs, RuleResults, Rules, Source};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::startup::StartupCheck;
+use crate::check::problems::{DiskDamage, PartitionFindings, partition_problems};
+use crate::check::report::{HostReport, Stage};
+use crate::check::step::NextStep;
+use crate::check::verdict::StartVerdict;
+use crate::dashboard::state::advice::Advice;
+use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
+use crate::dashboard::state::plan_request::PlanRequest;
+use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
+use crate::plan::RecoveryPlan;
+use crate::plan::preflight::{Problem, ProblemKind};
+use crate::present::crash_cost::CrashCost;
+use crate::present::startup::last_stop::LastStop;
+use crate::terms::Timestamp;
+
+impl HeldBan {
+    fn outlasts(&self, report: &HostReport) -> bool {
+        let is_repeated = report.verdict() == Some(StartVerdict::DoNotStart);
+        report.stage != Stage::Complete && (is_repeated || self.needs_scan && report.stage == Stage::Rules)
+    }
+}
+
+impl Check {
+    pub(super) fn invalidate(&mut self) {
+        self.cache.0.take();
+    }
+
+    pub(super) fn on_listed(&mut self) {
+        if self.rules == Rules::Outdated {
+            self.rules = Rules::FromListing;
+        }
+        self.invalidate();
+    }
+
+    /// Notes that a row has new results. One without problems changes no assessment.
+    pub(super) fn on_row_scanned(&mut self, id: LogId, has_problems: bool) {
+        self.outdated.remove(&id);
+        if has_problems {
+            self.invalidate();
+        }
+    }
+
+    pub(super) fn on_full_scan(&mut self, is_down: bool) {
+        if is_down && self.stage != CheckStage::Scanning {
+            self.stage = CheckStage::Done;
+        }
+        self.invalidate();
+    }
+
+    /// Discards the results of the rules and of the `changed` rows. A new check follows.
+    pub(super) fn on_disk_changed(&mut self, changed: Vec<LogId>) {
+        self.outdated.extend(changed);
+        (self.rules, self.ban) = (Rules::Outdated, None);
+        self.prepare();
+        self.invalidate();
+    }
+
+    fn prepare(&mut self) {
+        if self.stage != CheckStage::Scanning {
+            if let Source::Report(report) = &mut self.source {
+                *report = None;
+            }
+            self.advice = None;
+            self.stage = CheckStage::Preparing;
+        }
+    }
+}
+
+impl Logs {
+    /// Returns how far the automatic check is.
+    pub(crate) fn check_stage(&self) -> &CheckStage {
+        &self.results.check.stage
+    }
+
+    /// Checks whether the running scan is that of the automatic check.
+    pub(crate) fn is_check_scanning(&self) -> bool {
+        self.results.check.stage == CheckStage::Scanning
+    }
+
+    /// Checks whether the preflight rules and a scan have covered the host since its last change.
+    pub(crate) fn is_checked(&self) -> bool {
+        self.rule_results().is_some() && self.results.summary.is_some() && self.results.check.stage == CheckStage::Done
+    }
+
+    /// Checks whether the check has yet to give its verdict or its next step.
+    pub(crate) fn awaits_verdict(&self) -> bool {
+        match self.check_stage() {
+            CheckStage::Preparing | CheckStage::Scanning => true,
+            CheckStage::Done => self.awaits_step(),
+            CheckStage::Stopped | CheckStage::Failed(_) => false,
+        }
+    }
+
+    /// Returns what the preflight rules found, if they have run since the last change.
+    pub(crate) fn rule_results(&self) -> Option<&RuleResults> {
+        match &self.results.check.rules {
+            Rules::Known(rules) => Some(rules),
+            Rules::FromListing | Rules::Outdated => None,
+        }
+    }
+
+    /// Checks whether the check has yet to choose its next step.
+    pub(crate) fn awaits_step(&self) -> bool {
+        self.has_check() && self.advice().is_none()
+    }
+
+    /// Returns the report that has a verdict, and the reason for that.
+    pub(crate) fn judged(&self) -> Option<(&HostReport, &StartText)> {
+        let derived = self.derived();
+        self.report().or(derived.of_rows.as_ref()).zip(derived.text.as_ref())
+    }
+
+    /// Returns the verdict on starting the broker, as `preflight` gives it.
+    pub(crate) fn start_verdict(&self) -> Option<StartVerdict> {
+        self.judged()?.0.verdict()
+    }
+
+    /// Returns the way to open the report's next step.
+    pub(crate) fn advice(&self) -> Option<&Arc<Advice>> {
+        self.results.check.advice.as_ref()
+    }
+
+    /// Returns the newest report, unless the host may have changed since.
+    pub(crate) fn report(&self) -> Option<&HostReport> {
+        match &self.results.check.source {
+            Source::Report(report) => report.as_deref(),
+            Source::Rows => None,
+        }
+    }
+
+    /// Checks whether the next step is to wait until Kafka has moved or deleted segments.
+    pub(crate) fn is_kafka_freeing_space(&self) -> bool {
+        let code = self.report().and_then(|it| it.next.as_ref()?.code.as_deref());
+        code == Some(NextStep::FREEING_SPACE)
+    }
+
+    /// Makes the verdict wait for the reports of the check.
+    pub(crate) fn expect_reports(&mut self) {
+        self.results.check.source = Source::Report(None);
+    }
+
+    /// Checks whether a check sends its reports.
+    pub(crate) fn has_check(&self) -> bool {
+        matches!(self.results.check.source, Source::Report(_))
+    }
+
+    pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
+        let check = &mut self.results.check;
+        check.ban.take_if(|it| advice.is_some() || !it.outlasts(&report));
+        check.last_stop.clone_from(&report.last_stop);
+        check.recovered_dirs.clone_from(&report.recovered_dirs);
+        (check.source, check.advice) = (Source::Report(Some(report)), advice);
+        check.invalidate();
+    }
+
+    /// Keeps the `verdict` of a complete report for the time of the next check, if it forbids the start.
+    pub(crate) fn hold_ban(&mut self, verdict: HostVerdict) {
+        let forbids = |it: &&HostReport| it.stage == Stage::Complete && it.verdict() == Some(StartVerdict::DoNotStart);
+        if let Some(report) = self.report().filter(forbids) {
+            let needs_scan = report.assessment.problem.as_ref().is_some_and(|it| it.kind() == ProblemKind::Log);
+            self.results.check.ban = Some(HeldBan { verdict, needs_scan });
+        }
+    }
+
+    /// Returns the earlier verdict, until the running check has a step or shows that the cause is gone.
+    pub(crate) fn held_ban(&self) -> Option<&HostVerdict> {
+        Some(&self.results.check.ban.as_ref().filter(|_| self.awaits_verdict())?.verdict)
+    }
+
+    /// Returns what a start of the broker would lose, once the check knows it.
+    pub(crate) fn start_loss(&self) -> Option<&crate::plan::loss::LossAccount> {
+        Some(&self.report().filter(|it| it.stage > Stage::Rules && self.is_checked())?.loss)
+    }
+
+    /// Checks whether the leader is proved to have every record that Kafka's recovery would delete from `row`.
+    pub(crate) fn is_refetched(&self, row: &LogRow) -> bool {
+        matches!(row.status(), Status::NeedsDecision | Status::Postponed | Status::ToTrim)
+            && self.derived().refetched.contains(&row.dir_name)
+    }
+
+    pub(crate) fn is_at_gate(&self) -> bool {
+        self.results.check.is_at_gate
+    }
+
+    pub(crate) fn set_at_gate(&mut self, is_at_gate: bool) {
+        self.results.check.is_at_gate = is_at_gate;
+    }
+
+    /// Returns the damaged records that the scans of the rows have found.
+    pub(crate) fn damage_in_rows(&self) -> Option<&DiskDamage> {
+        self.derived().damage.as_ref()
+    }
+
+    /// Returns when the operator last dismissed the startup failures.
+    pub(crate) fn failures_dismissed_at(&self) -> Option<Timestamp> {
+        self.results.check.failures_dismissed_at
+    }
+
+    pub(crate) fn dismiss_failures(&mut self, at: Timestamp) {
+        self.results.check.failures_dismissed_at = Some(at);
+    }
+
+    /// Checks whether the clean shutdown marker of `dir` is krescue's.
+    pub(crate) fn has_own_marker(&self, dir: &Path) -> bool {
+        self.results.check.recovered_dirs.iter().any(|it| it == dir)
+    }
+
+    /// Returns why the stopped broker stopped.
+    pub(crate) fn last_stop(&self) -> Option<&LastStop> {
+        self.results.check.last_stop.as_ref()
+    }
+
+    /// Returns the last known phase of a process that held the log dirs.
+    pub(crate) fn lifecycle(&self) -> Option<Lifecycle> {
+        self.results.check.lifecycle
+    }
+
+    /// Returns the newest check of the current process's startup.
+    pub(crate) fn startup_check(&self) -> Option<&StartupCheck> {
+        let pid = self.lifecycle()?.pid;
+        self.results.check.startup.as_ref().filter(|it| it.pid == pid)
+    }
+
+    pub(crate) fn on_startup_checked(&mut self, check: StartupCheck) {
+        self.results.check.startup = Some(check);
+    }
+
+    pub(crate) fn diagnoses(&self) -> &[Diagnosis] {
+        &self.results.check.diagnoses
+    }
+
+    pub(crate) fn on_diagnosed(&mut self, found: Vec<Diagnosis>) {
+        self.results.check.diagnoses = found;
+    }
+
+    /// Returns what a crash would cost. It is known only while the Recovery pane shows a running broker.
+    pub(crate) fn crash_costs(&self) -> &[CrashCost] {
+        &self.results.check.crash_costs
+    }
+
+    pub(crate) fn on_crash_costs(&mut self, costs: Vec<CrashCost>) {
+        self.results.check.crash_costs = costs;
+    }
+
+    pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
+        let known = &mut self.results.check.lifecycle;
+        // A process that has closed its ports looks like a new one, but it launches only once.
+        let is_known = known.is_some_and(|it| it.pid == seen.pid);
+        if !(is_known && matches!(seen.phase, Phase::Launching(_))) {
+            *known = Some(seen);
+        }
+    }
+
+    /// Checks whether `at` is before the end of the last watched startup.
+    pub(crate) fn is_before_startup(&self, at: Timestamp) -> bool {
+        self.results.check.up_at.is_some_and(|up_at| at < up_at)
+    }
+
+    pub(crate) fn on_broker_up(&mut self, at: Timestamp) {
+        self.results.check.up_at = Some(at);
+    }
+
+    /// Returns when the partitions were read, if the verdict rests on that.
+    pub(crate) fn checked_at(&self) -> Option<Timestamp> {
+        self.results.check.checked_at.filter(|_| self.is_checked())
+    }
+
+    pub(crate) fn on_check_started(&mut self) {
+        self.results.check.prepare();
+        self.results.check.invalidate();
+    }
+
+    pub(crate) fn on_rules(&mut self, rules: Arc<RuleResults>) {
+        self.results.check.rules = Rules::Known(rules);
+        self.results.check.invalidate();
+    }
+
+    pub(crate) fn on_check_scan_started(&mut self, is_read_only: bool) {
+        self.results.is_read_only = is_read_only;
+        self.results.check.prepare();
+        self.begin_scan(&PlanRequest::default());
+        self.set_stage(CheckStage::Scanning);
+    }
+
+    pub(crate) fn on_check_scanned(&mut self, plan: &Arc<RecoveryPlan>, at: Timestamp) {
+        self.set_stage(CheckStage::Done);
+        self.results.check.checked_at = Some(at);
+        self.on_full_scan(plan, at, true);
+    }
+
+    pub(crate) fn on_check_failed(&mut self, cause: String) {
+        self.set_stage(CheckStage::Failed(cause));
+    }
+
+    /// Ends the scan of the automatic check, if it is running.
+    pub(crate) fn stop_check(&mut self) {
+        if self.is_check_scanning() {
+            self.set_stage(CheckStage::Stopped);
+            self.restore_unfinished();
+        }
+    }
+
+    /// Marks all results as outdated, because the broker started or stopped.
+    pub(crate) fn on_presence_changed(&mut self) {
+        let scanned = self.rows.iter().filter(|row| row.state.is_some());
+        let scanned: Vec<LogId> = scanned.map(|row| row.id).collect();
+        self.results.check.on_disk_changed(scanned);
+        self.results.check.last_stop = None;
+        self.results.check.recovered_dirs.clear();
+        self.results.check.diagnoses.clear();
+        self.results.summary = None;
+    }
+
+    fn set_stage(&mut self, stage: CheckStage) {
+        self.results.check.stage = stage;
+        self.results.check.invalidate();
+    }
+
+    fn derived(&self) -> &Derived {
+        self.results.check.cache.0.get_or_init(|| {
+            let of_rows = (!self.has_check()).then(|| crate::compat::row_verdict::report(self));
+            let report = self.report().or(of_rows.as_ref()).filter(|it| it.verdict().is_some());
+            Derived {
+                text: report.map(|it| StartText::of(self, it)),
+                damage: DiskDamage::of(&self.row_problems(&[])),
+                refetched: self.report().map(|it| it.loss.refetched_partitions()).unwrap_or_default(),
+                of_rows,
+            }
+        })
+    }
+
+    /// Checks whether the disk has changed since the log dirs were listed.
+    pub(crate) fn is_listing_outdated(&self) -> bool {
+        self.results.check.rules == Rules::Outdated
+    }
+
+    /// Returns the problems of the rows that still hold, and that the preflight rules have not `reported`.
+    pub(crate) fn row_problems(&self, reported: &[Problem]) -> Vec<Problem> {
+        let rows = self.rows().filter(|row| row.findings.iter().any(is_problem));
+        let mut problems = partition_problems(rows.filter_map(|row| self.findings_of(row)), reported);
+        problems.retain(|problem| self.is_current(problem));
+        problems
+    }
+
+    fn findings_of<'a>(&'a self, row: &'a LogRow) -> Option<PartitionFindings<'a>> {
+        Some(PartitionFindings { log_dir: &self.dir_of(row)?.path, dir_name: &row.dir_name, findings: &row.findings })
+    }
+
+    /// Of an outdated row, only the damage that a recovery leaves in place is still known.
+    fn is_current(&self, problem: &Problem) -> bool {
+        let dir = problem.dir.as_deref().and_then(|dir| self.dir_at(dir));
+        let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.id(dir, name));
+        problem.finding.survives_startup() || id.is_none_or(|id| !self.results.check.outdated.contains(&id))
+    }
+}

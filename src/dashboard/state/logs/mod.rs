@@ -1,0 +1,487 @@
+//! The log dirs and their partitions.
+
+mod check;
+pub(crate) mod partition_dir;
+mod rates;
+mod results;
+pub(crate) mod row;
+pub(crate) mod status;
+mod topics;
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::path::{Component, Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+
+use self::row::{Choice, DirRow, LogId, LogRow, Place};
+use super::advice::Advice;
+use super::lifecycle::Lifecycle;
+use super::plan_request::PlanRequest;
+use super::sample::HostSample;
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::startup::StartupCheck;
+use crate::check::problems::DiskDamage;
+use crate::check::report::HostReport;
+use crate::dashboard::kit::natural;
+use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
+use crate::engine::{DirProgress, JobEvent, LogState};
+use crate::log::{Finding, Severity};
+use crate::plan::RecoveryPlan;
+use crate::plan::cleanup::is_outside_dir;
+use crate::plan::loss::Count;
+use crate::plan::preflight::Problem;
+use crate::present::confirm::PlanSummary;
+use crate::present::crash_cost::CrashCost;
+use crate::present::facts::LogDirFacts;
+use crate::present::startup::last_stop::LastStop;
+use crate::terms::{Order, Timestamp};
+
+/// All log dirs and partitions of the broker.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Logs {
+    /// The log dirs, in the order of `log.dirs`.
+    pub dirs: Vec<DirRow>,
+    rows: Vec<LogRow>,
+    longest_name: usize,
+    /// The topics that were seen in this session, sorted.
+    topics: Arc<Vec<String>>,
+    has_mirror_topic: bool,
+    by_name: HashMap<(usize, String), LogId>,
+    results: Results,
+    /// The read rates of the running scan or startup.
+    pub(crate) rates: Rates,
+    /// The source of all sizes while the broker is running.
+    pub(crate) sample: Option<HostSample>,
+}
+
+impl Logs {
+    /// Returns all partitions, in the order of their ids.
+    pub fn rows(&self) -> impl Iterator<Item = &LogRow> + Clone {
+        self.rows.iter().filter(|row| row.place == Place::Listed)
+    }
+
+    /// Returns the number of partition dirs.
+    pub fn len(&self) -> u64 {
+        self.rows().count() as u64
+    }
+
+    /// Returns how many characters the longest name has.
+    pub fn longest_name(&self) -> usize {
+        self.longest_name
+    }
+
+    /// Checks whether there is no partition dir.
+    pub fn is_empty(&self) -> bool {
+        self.rows().next().is_none()
+    }
+
+    /// Returns the partition with this id.
+    pub fn row(&self, id: LogId) -> Option<&LogRow> {
+        self.rows.get(usize::try_from(id.0).ok()?)
+    }
+
+    /// Returns the partition with this id, mutably.
+    pub fn row_mut(&mut self, id: LogId) -> Option<&mut LogRow> {
+        self.rows.get_mut(usize::try_from(id.0).ok()?)
+    }
+
+    /// Returns the log dir of a partition.
+    pub fn dir_of(&self, row: &LogRow) -> Option<&DirRow> {
+        self.dirs.get(row.dir)
+    }
+
+    /// Returns the index of the log dir at `path`.
+    pub fn dir_at(&self, path: &Path) -> Option<usize> {
+        self.dirs.iter().position(|dir| dir.path == path)
+    }
+
+    /// Returns the id of the partition `dir_name` in the log dir `dir`.
+    pub fn id(&self, dir: usize, dir_name: &str) -> Option<LogId> {
+        self.by_name.get(&(dir, dir_name.to_owned())).copied()
+    }
+
+    /// Takes a new listing. Partitions that are gone lose their row; the others keep their id and their results.
+    pub fn on_listed(&mut self, listing: &[LogDirFacts]) {
+        for row in &mut self.rows {
+            row.place = Place::Gone;
+        }
+        self.forget_dirs_not_in(listing);
+        for facts in listing {
+            let dir = self.dir_at(&facts.path).unwrap_or_else(|| {
+                self.dirs.push(DirRow {
+                    path: facts.path.clone(),
+                    label: String::new(),
+                    stop: None,
+                    why: String::new(),
+                    findings: Vec::new(),
+                    progress: None,
+                    hand_over: None,
+                });
+                self.dirs.len() - 1
+            });
+            if let Some(row) = self.dirs.get_mut(dir) {
+                row.stop = facts.stop;
+                row.why.clone_from(&facts.why);
+                row.findings.clone_from(&facts.findings);
+            }
+            for partition in &facts.partitions {
+                let id = match self.id(dir, &partition.dir_name) {
+                    Some(id) => id,
+                    None => self.add(dir, &partition.dir_name),
+                };
+                if let Some(row) = self.row_mut(id) {
+                    row.place = Place::Listed;
+                    // A listing skips the metadata log and what Kafka cannot load, so its zeros are not sizes.
+                    let is_fatal = |it: &Finding| it.severity == Severity::Fatal;
+                    let is_skipped = row.is_metadata_log() || partition.findings.iter().any(is_fatal);
+                    let is_counted = partition.segments > 0 || !is_skipped;
+                    row.segments = is_counted.then_some(partition.segments);
+                    row.bytes = is_counted.then_some(partition.bytes);
+                    row.boot_reads = partition.boot_reads;
+                    if row.state.is_none() {
+                        row.findings.clone_from(&partition.findings);
+                    }
+                }
+            }
+        }
+        self.refresh_damage(listing);
+        self.name_dirs();
+    }
+
+    /// Gives the rows the sizes of the sample, and returns whether it has a new partition. A startup keeps the totals
+    /// that its progress is measured against.
+    pub(crate) fn take_sampled_sizes(&mut self, is_starting: bool) -> bool {
+        let mut has_new = false;
+        for sampled in self.sample.clone().iter().flat_map(|it| &it.dirs) {
+            let files = &sampled.files;
+            let Some(dir) = self.dir_at(&files.path) else { continue };
+            for row in self.rows.iter_mut().filter(|it| it.dir == dir && !is_starting) {
+                // The sample leaves out a dir with an invalid name, which has a row for its finding.
+                if row.severity() != Some(Severity::Fatal) && files.partition(&row.dir_name).is_none() {
+                    row.place = Place::Gone;
+                }
+            }
+            for log in files.partitions.iter().filter(|it| it.partition.is_some()) {
+                let known = self.id(dir, &log.usage.name);
+                let id = known.unwrap_or_else(|| self.add(dir, &log.usage.name));
+                let Some(row) = self.row_mut(id) else { continue };
+                has_new |= known.is_none() || row.place == Place::Gone;
+                (row.place, row.segments, row.bytes) = (Place::Listed, Some(log.usage.segments), Some(log.bytes()));
+                if !is_starting {
+                    row.boot_reads = Some(log.unflushed().map(|it| it.bytes).sum());
+                }
+            }
+        }
+        has_new
+    }
+
+    /// Removes the log dirs that the broker no longer has. Their rows keep their ids, and belong to no log dir.
+    fn forget_dirs_not_in(&mut self, listing: &[LogDirFacts]) {
+        let is_listed = |dir: &DirRow| listing.iter().any(|it| it.path == dir.path);
+        if self.dirs.iter().all(is_listed) {
+            return;
+        }
+        let old = std::mem::take(&mut self.dirs);
+        self.dirs = old.iter().filter(|it| is_listed(it)).cloned().collect();
+        let moved: Vec<_> = old.iter().map(|it| self.dir_at(&it.path)).collect();
+        self.by_name.clear();
+        for row in &mut self.rows {
+            let dir = moved.get(row.dir).copied().flatten();
+            row.dir = dir.unwrap_or(usize::MAX);
+            (self.by_name).extend(dir.map(|dir| ((dir, row.dir_name.clone()), row.id)));
+        }
+    }
+
+    /// Returns the listed rows by name. `ids` keeps the order from call to call, which makes sorting cheap.
+    pub(crate) fn sorted_by_name(&self, ids: &mut Vec<LogId>) -> Vec<&LogRow> {
+        if ids.len() != self.rows.len() {
+            *ids = self.rows.iter().map(|row| row.id).collect();
+        }
+        let mut rows: Vec<&LogRow> = ids.iter().filter_map(|&id| self.row(id)).collect();
+        rows.order_by(|a, b| natural(&a.dir_name, &b.dir_name).then(a.dir.cmp(&b.dir)));
+        *ids = rows.iter().map(|row| row.id).collect();
+        rows.retain(|row| row.place == Place::Listed);
+        rows
+    }
+
+    /// Returns all rows, mutably.
+    pub(super) fn rows_mut(&mut self) -> impl Iterator<Item = &mut LogRow> {
+        self.rows.iter_mut()
+    }
+
+    /// Takes one event of a scan or of a job, and returns whether the order of the rows may have changed.
+    pub fn on_event(&mut self, event: &JobEvent) -> bool {
+        match event {
+            JobEvent::Log { log_dir, dir_name, state, verdict } => {
+                if let Some(id) = self.find_or_add(log_dir, dir_name).map(|row| row.id) {
+                    self.on_state(id, *state, verdict.as_ref());
+                }
+                true
+            }
+            JobEvent::Segment { log_dir, dir_name, bytes, .. } => {
+                if let Some(row) = self.find_or_add(log_dir, dir_name)
+                    && !matches!(row.state, Some(LogState::Planned | LogState::Left))
+                {
+                    row.segments_read += 1;
+                    row.bytes_read += bytes;
+                }
+                false
+            }
+            JobEvent::Finding { log_dir, dir_name, finding } => {
+                match dir_name {
+                    Some(name) => {
+                        if let Some(id) = self.find_or_add(log_dir, name).map(|row| row.id) {
+                            self.on_finding(id, finding);
+                        }
+                    }
+                    // A partial scan counts only its own partitions in a log dir's harmless notes.
+                    None if !self.reaches_all() && finding.severity == Severity::Routine => {}
+                    None => {
+                        if let Some(dir) = self.dir_at(log_dir).and_then(|at| self.dirs.get_mut(at))
+                            && !dir.findings.contains(finding)
+                        {
+                            dir.findings.push(finding.clone());
+                        }
+                    }
+                }
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Takes the counters of a scan or job.
+    pub fn on_progress(&mut self, dirs: &[DirProgress]) {
+        for progress in dirs {
+            if let Some(dir) = self.dir_at(&progress.log_dir).and_then(|at| self.dirs.get_mut(at)) {
+                dir.progress = Some(progress.clone());
+            }
+        }
+    }
+
+    fn find_or_add(&mut self, log_dir: &Path, dir_name: &str) -> Option<&mut LogRow> {
+        if is_outside_dir(dir_name.as_ref()) {
+            return None;
+        }
+        let dir = self.dir_at(log_dir)?;
+        let id = match self.id(dir, dir_name) {
+            Some(id) => id,
+            None => self.add(dir, dir_name),
+        };
+        let row = self.row_mut(id)?;
+        row.place = Place::Listed;
+        Some(row)
+    }
+
+    fn add(&mut self, dir: usize, dir_name: &str) -> LogId {
+        self.add_topic(dir_name);
+        let id = LogId(u32::try_from(self.rows.len()).unwrap_or(u32::MAX));
+        self.rows.push(LogRow {
+            id,
+            dir,
+            dir_name: dir_name.to_owned(),
+            segments: None,
+            bytes: None,
+            boot_reads: None,
+            state: None,
+            segments_read: 0,
+            bytes_read: 0,
+            verdict: None,
+            findings: Vec::new(),
+            plan: None,
+            cuts: false,
+            choice: Choice::Open,
+            boot: None,
+            place: Place::Listed,
+        });
+        self.longest_name = self.longest_name.max(dir_name.chars().count());
+        self.by_name.insert((dir, dir_name.to_owned()), id);
+        id
+    }
+
+    /// Labels each log dir with the shortest unique suffix of its path.
+    fn name_dirs(&mut self) {
+        let ends = |path: &Path, parts: usize| -> String {
+            let names = path.components().map(Component::as_os_str);
+            let names: Vec<_> = names.map(std::ffi::OsStr::to_string_lossy).collect();
+            let shown = names.get(names.len().saturating_sub(parts)..);
+            shown.unwrap_or_default().join("/").replace("//", "/")
+        };
+        let paths: Vec<PathBuf> = self.dirs.iter().map(|dir| dir.path.clone()).collect();
+        for (index, dir) in self.dirs.iter_mut().enumerate() {
+            let longest = dir.path.components().count().max(1);
+            dir.label = (1..=longest)
+                .map(|parts| ends(&dir.path, parts))
+                .find(|label| {
+                    paths
+                        .iter()
+                        .enumerate()
+                        .all(|(other, path)| other == index || ends(path, label.split('/').count()) != *label)
+                })
+                .unwrap_or_else(|| dir.path.display().to_string());
+        }
+    }
+}
+
+/// What the preflight rules found on a host whose broker is stopped.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct RuleResults {
+    /// The problems, worst first, and one entry for each check that was skipped.
+    pub problems: Vec<Problem>,
+    /// Whether krescue runs as the broker's user, so that Kafka would meet the same permission errors.
+    pub is_broker_user: bool,
+}
+
+/// A byte counter at one moment.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct Reading {
+    at: Timestamp,
+    bytes: u64,
+}
+
+/// The measurements of the newest scan or startup.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(crate) struct Rates {
+    /// The first and the newest reading of each partition in progress.
+    partitions: HashMap<LogId, [Reading; 2]>,
+    /// The host's bytes per second, oldest first.
+    trend: Vec<u64>,
+    /// The time that the trend covers.
+    span_ms: i64,
+    /// The time between two samples once the resolution was halved, else 0.
+    interval_ms: i64,
+    /// The reading at the newest sample of the trend.
+    last: Option<Reading>,
+    /// When the measured scan began; `None` for a startup.
+    scan_started: Option<Timestamp>,
+    /// How long the watched startup took, once it has ended.
+    startup_ms: Option<i64>,
+    job: Option<Job>,
+    /// The records that the last finished job deleted. Its plan's summary cannot say that their number is a bound.
+    pub(crate) deleted: Option<Count>,
+}
+
+/// What the summary of the newest job needs after a new scan has replaced its rows.
+#[derive(Debug, Clone, PartialEq)]
+struct Job {
+    id: String,
+    elapsed_ms: i64,
+    /// The name and the size of each partition that it moves to the quarantine.
+    quarantined: Vec<(String, u64)>,
+}
+
+/// A row whose scan is not complete.
+#[derive(Debug, Clone, PartialEq)]
+struct Pending {
+    /// Its state before the scan.
+    state: Option<LogState>,
+    /// What the scan has found so far.
+    findings: Vec<Finding>,
+}
+
+/// How much of a partition a scan reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+enum Depth {
+    #[default]
+    AsStartup,
+    Everything,
+}
+
+/// Where the rows' results come from.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Results {
+    /// The request that the next scan serves.
+    requested: Option<PlanRequest>,
+    /// Whether the session is read-only, so that its scans record no damage in the state dir.
+    is_read_only: bool,
+    /// Whether the newest scan reads every segment, and not only those that startup reads.
+    depth: Depth,
+    /// The rows that the running scan or job may change; `None` for all.
+    reach: Option<HashSet<LogId>>,
+    pending: HashMap<LogId, Pending>,
+    /// The plan that each row's [`LogRow::plan`] points into.
+    plans: HashMap<LogId, Arc<RecoveryPlan>>,
+    /// When the last scan of all partitions ended.
+    scanned_at: Option<Timestamp>,
+    /// What startup would do to all partitions; `None` until all were scanned, and after a job changed any.
+    summary: Option<PlanSummary>,
+    /// Everything as it was before the running job, which may still be refused.
+    before_job: Option<Box<Logs>>,
+    check: Check,
+}
+
+/// What the verdict needs beside the rows.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Check {
+    stage: CheckStage,
+    rules: Rules,
+    source: Source,
+    /// Whether the gate is comparing a confirmed plan with the disk.
+    is_at_gate: bool,
+    advice: Option<Arc<Advice>>,
+    ban: Option<HeldBan>,
+    /// The rows whose files a job or a broker has changed since they were scanned.
+    outdated: HashSet<LogId>,
+    /// Startup failures before this time no longer decide the verdict.
+    failures_dismissed_at: Option<Timestamp>,
+    last_stop: Option<LastStop>,
+    recovered_dirs: Vec<PathBuf>,
+    lifecycle: Option<Lifecycle>,
+    startup: Option<StartupCheck>,
+    diagnoses: Vec<Diagnosis>,
+    crash_costs: Vec<CrashCost>,
+    /// When the last watched startup succeeded.
+    up_at: Option<Timestamp>,
+    /// When the last scan of the check ended.
+    checked_at: Option<Timestamp>,
+    cache: Cache,
+}
+
+/// A verdict that forbids the start. It stays on screen while the dashboard repeats the check by itself.
+#[derive(Debug, Clone, PartialEq)]
+struct HeldBan {
+    verdict: HostVerdict,
+    /// Whether only a scan can show that its cause is gone.
+    needs_scan: bool,
+}
+
+/// Where the verdict comes from.
+#[derive(Debug, Clone, PartialEq, Default)]
+enum Source {
+    #[default]
+    Rows,
+    /// The newest report, unless the host may have changed since.
+    Report(Option<Arc<HostReport>>),
+}
+
+/// Where the problems of the host and of its log dirs come from.
+#[derive(Debug, Clone, PartialEq, Default)]
+enum Rules {
+    /// The rules have not run, so the findings of the listing stand in. A recording has nothing else.
+    #[default]
+    FromListing,
+    /// The disk has changed since the rules ran and since the listing.
+    Outdated,
+    Known(Arc<RuleResults>),
+}
+
+/// What is derived from all rows. It is computed on first use after a change, and not in every frame.
+#[derive(Debug, Clone, Default)]
+struct Cache(OnceLock<Derived>);
+
+/// A cache is no part of the value.
+impl PartialEq for Cache {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+#[derive(Debug, Clone)]
+struct Derived {
+    /// The report that stands in where no check runs.
+    of_rows: Option<HostReport>,
+    /// The reason for the verdict, once there is one.
+    text: Option<StartText>,
+    /// The partitions whose damage costs no record, because Kafka refetches from the leader.
+    refetched: BTreeSet<String>,
+    damage: Option<DiskDamage>,
+}

@@ -1,0 +1,173 @@
+//! The read rates of a scan or a startup: of each partition in progress, and of the host over time.
+
+use super::row::LogId;
+use super::{Job, Logs, Rates, Reading};
+use crate::dashboard::state::work::{Work, WorkKind, per_second};
+use crate::engine::LogState;
+use crate::observe::BootReport;
+use crate::observe::server_log::BootPhase;
+use crate::plan::{OnLoss, Verdict};
+use crate::terms::Timestamp;
+
+/// The trend halves its resolution when it reaches this many samples, so that it always covers the whole run.
+const MAX_SAMPLES: usize = 512;
+/// The shortest time between two samples of the trend.
+const MIN_INTERVAL_MS: i64 = 200;
+/// Fewer samples than this show no trend.
+const MIN_SAMPLES: usize = 3;
+
+impl Rates {
+    /// Forgets the previous scan or startup.
+    pub(crate) fn restart(&mut self) {
+        *self = Self { job: self.job.take(), deleted: self.deleted, ..Self::default() };
+    }
+
+    /// Returns the mean bytes per second of a partition in progress; `None` until it has advanced.
+    pub(crate) fn of_partition(&self, id: LogId) -> Option<u64> {
+        let [first, last] = self.partitions.get(&id)?;
+        let bytes = last.bytes.saturating_sub(first.bytes);
+        per_second(bytes, last.at.0.saturating_sub(first.at.0)).filter(|&rate| rate > 0)
+    }
+
+    pub(crate) fn has_trend(&self) -> bool {
+        self.trend.len() >= MIN_SAMPLES && self.peak() > 0
+    }
+
+    pub(crate) fn peak(&self) -> u64 {
+        self.trend.iter().copied().max().unwrap_or(0)
+    }
+
+    /// Returns the throughput of the whole run as exactly `len` values.
+    pub(crate) fn trend(&self, len: usize) -> Vec<u64> {
+        let count = self.trend.len();
+        let bucket = |index: usize| {
+            let start = index * count / len;
+            let end = ((index + 1) * count / len).max(start + 1);
+            mean(self.trend.get(start..end).unwrap_or_default())
+        };
+        (0..len).map(bucket).collect()
+    }
+
+    pub(crate) fn startup_ms(&self) -> Option<i64> {
+        self.startup_ms
+    }
+
+    pub(crate) fn job_ms(&self, job: &str) -> Option<i64> {
+        self.job(job).map(|it| it.elapsed_ms)
+    }
+
+    /// Returns the name and the size of each partition that a job moved to the quarantine.
+    pub(crate) fn quarantined(&self, job: &str) -> &[(String, u64)] {
+        self.job(job).map(|it| it.quarantined.as_slice()).unwrap_or_default()
+    }
+
+    fn job(&self, id: &str) -> Option<&Job> {
+        self.job.as_ref().filter(|it| it.id == id)
+    }
+
+    /// Adds a sample if one is due. Without a `rate`, the sample is the slope since the previous one.
+    fn sample(&mut self, now: Reading, rate: Option<u64>) {
+        let last = *self.last.get_or_insert(now);
+        let elapsed = now.at.0.saturating_sub(last.at.0);
+        if elapsed < MIN_INTERVAL_MS.max(self.interval_ms) {
+            return;
+        }
+        let bytes = now.bytes.saturating_sub(last.bytes);
+        let slope = bytes.saturating_mul(1000) / elapsed.unsigned_abs();
+        self.trend.push(rate.unwrap_or(slope));
+        self.last = Some(now);
+        self.span_ms = self.span_ms.saturating_add(elapsed);
+        if self.trend.len() >= MAX_SAMPLES {
+            self.trend = self.trend.chunks(2).map(mean).collect();
+            self.interval_ms = self.span_ms / i64::try_from(self.trend.len()).unwrap_or(i64::MAX);
+        }
+    }
+}
+
+fn mean(values: &[u64]) -> u64 {
+    let sum = values.iter().copied().fold(0, u64::saturating_add);
+    sum.checked_div(values.len() as u64).unwrap_or(0)
+}
+
+impl Logs {
+    /// Takes the newest counters of a scan or a job.
+    pub(crate) fn measure(&mut self, work: &Work) {
+        match &work.kind {
+            WorkKind::Preflight => {}
+            WorkKind::Apply { job, .. } => {
+                let known = self.rates.job.take().filter(|it| it.id == *job);
+                let quarantined = known.map_or_else(|| self.to_quarantine(), |it| it.quarantined);
+                self.rates.job =
+                    Some(Job { id: job.clone(), elapsed_ms: work.at.0.saturating_sub(work.started.0), quarantined });
+            }
+            WorkKind::Scan | WorkKind::Verify => {
+                if self.rates.scan_started != Some(work.started) {
+                    self.rates.restart();
+                    self.rates.scan_started = Some(work.started);
+                }
+                let (at, bytes) = (work.at, work.progress.bytes().0);
+                self.rates.sample(Reading { at, bytes }, None);
+                self.measure_partitions(at);
+            }
+        }
+    }
+
+    /// Takes the newest report of a startup.
+    pub(crate) fn measure_startup(&mut self, report: &BootReport) {
+        let at = report.at;
+        // The end time is known only if an earlier report saw the startup in progress.
+        if report.end.is_some() && self.rates.last.is_some() {
+            self.rates.startup_ms = report.began.map(|began| at.0.saturating_sub(began.0));
+        }
+        if report.end.is_none() {
+            let bytes = report.progress.map_or(0, |it| it.bytes_done);
+            let rate = report.progress.and_then(|it| it.bytes_per_s);
+            let reading = Reading { at, bytes };
+            self.rates.last.get_or_insert(reading);
+            if report.phase == BootPhase::Loading && rate.is_some() {
+                self.rates.sample(reading, rate);
+            }
+        }
+        self.measure_partitions(at);
+    }
+
+    fn to_quarantine(&self) -> Vec<(String, u64)> {
+        let moved = self.rows().filter_map(|row| match &row.verdict {
+            Some(Verdict::Ask(ask)) if ask.accepted && ask.decided == OnLoss::SetAside => {
+                Some((row.dir_name.clone(), ask.lost_bytes))
+            }
+            _ => None,
+        });
+        moved.collect()
+    }
+
+    fn measure_partitions(&mut self, at: Timestamp) {
+        let before = std::mem::take(&mut self.rates.partitions);
+        for row in &self.rows {
+            if row.state == Some(LogState::Scanning) {
+                let bytes = row.bytes_read;
+                let now = Reading { at, bytes };
+                let first = before.get(&row.id).map_or(now, |[first, _]| *first);
+                self.rates.partitions.insert(row.id, [first, now]);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_trend_of_a_long_run_keeps_its_beginning() {
+        let mut rates = Rates::default();
+        for second in 0..=4000 {
+            let rate = if second <= 100 { 900 } else { 100 };
+            let at = Timestamp(second * 1000);
+            rates.sample(Reading { at, bytes: 0 }, Some(rate));
+        }
+        assert!(rates.trend.len() < MAX_SAMPLES);
+        let trend = rates.trend(100);
+        assert_eq!((trend.len(), trend[0], trend[99]), (100, 900, 100));
+    }
+}

@@ -1,0 +1,350 @@
+//! Decides which rows a scan, a plan or a job may change.
+//!
+//! The rows describe the host as it is on disk. A preview changes no row. A scan of some partitions changes only their
+//! rows, and each row keeps its old result until the new one is complete.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use super::row::{LogId, LogRow};
+use super::{Depth, Logs, Pending, Results};
+use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::engine::{JobEvent, LogState};
+use crate::log::{Finding, Severity};
+use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
+use crate::present::confirm::PlanSummary;
+use crate::present::facts::LogDirFacts;
+use crate::present::loss::decision;
+use crate::present::offline::effect::shortens;
+use crate::terms::Timestamp;
+
+/// The partition dir of the KRaft metadata log.
+const METADATA_LOG: &str = "__cluster_metadata-0";
+
+impl Logs {
+    /// Records the request that the next scan serves.
+    pub(crate) fn on_requested(&mut self, request: &PlanRequest, is_read_only: bool) {
+        self.results.requested = Some(request.clone());
+        self.results.is_read_only = is_read_only;
+    }
+
+    /// Marks the rows that a new scan covers as pending.
+    pub fn on_scan_started(&mut self) {
+        let request = self.results.requested.take().unwrap_or_default();
+        self.begin_scan(&request);
+    }
+
+    pub(super) fn begin_scan(&mut self, request: &PlanRequest) {
+        self.results.depth = if request.verifies { Depth::Everything } else { Depth::AsStartup };
+        let is_preview = request.truncation.is_some() || request.on_loss != OnLoss::Ask;
+        self.results.reach = match &request.scope {
+            Scope::All if !is_preview => None,
+            Scope::Logs(logs) if !is_preview => {
+                let ids = logs.iter().map(|(dir, name)| self.id(self.dir_at(dir)?, name));
+                Some(ids.flatten().collect())
+            }
+            _ => Some(HashSet::new()),
+        };
+        self.results.pending.clear();
+        for row in &mut self.rows {
+            if self.results.reaches(row.id) {
+                let state = row.state.replace(LogState::Waiting);
+                let findings = Vec::new();
+                self.results.pending.insert(row.id, Pending { state, findings });
+                row.boot = None;
+                (row.segments_read, row.bytes_read) = (0, 0);
+            }
+        }
+        for dir in &mut self.dirs {
+            dir.progress = None;
+        }
+    }
+
+    /// Forgets what the last requested scan was for.
+    pub(crate) fn on_request_ended(&mut self) {
+        self.results.requested = None;
+    }
+
+    /// Restores the rows that a scan did not finish.
+    pub(crate) fn restore_unfinished(&mut self) {
+        for (id, pending) in std::mem::take(&mut self.results.pending) {
+            if let Some(row) = self.row_mut(id) {
+                row.state = pending.state;
+            }
+        }
+    }
+
+    /// Takes a row's new state. The end of its scan replaces its findings.
+    pub(super) fn on_state(&mut self, id: LogId, state: LogState, verdict: Option<&Verdict>) {
+        if !self.results.reaches(id) {
+            return;
+        }
+        let is_complete = matches!(state, LogState::Planned | LogState::Left);
+        let complete = is_complete.then(|| self.results.pending.remove(&id));
+        let keeps_damage = self.results.is_read_only && self.results.depth == Depth::AsStartup;
+        let Some(row) = self.row_mut(id) else { return };
+        if state == LogState::Scanning && row.state != Some(LogState::Scanning) {
+            (row.segments_read, row.bytes_read) = (0, 0);
+        }
+        row.state = Some(state);
+        if let Some(verdict) = verdict {
+            row.verdict = Some(verdict.clone());
+        }
+        if let Some(Pending { findings, .. }) = complete.flatten() {
+            let had_problems = row.findings.iter().any(is_problem);
+            row.cuts = findings.iter().any(truncates);
+            let before = std::mem::replace(&mut row.findings, findings);
+            if keeps_damage {
+                keep_damage(row, before);
+            }
+            self.results.check.on_row_scanned(id, had_problems);
+        }
+    }
+
+    /// Adds a finding to a row.
+    pub(super) fn on_finding(&mut self, id: LogId, finding: &Finding) {
+        if !self.results.reaches(id) {
+            return;
+        }
+        if is_problem(finding) {
+            self.results.check.invalidate();
+        }
+        if let Some(pending) = self.results.pending.get_mut(&id) {
+            pending.findings.push(finding.clone());
+        }
+        if let Some(row) = self.row_mut(id)
+            && !row.findings.contains(finding)
+        {
+            row.cuts |= truncates(finding);
+            row.findings.push(finding.clone());
+        }
+    }
+
+    /// Checks whether `event` repeats what the preflight rules have reported about a log dir.
+    pub(crate) fn is_repeated(&self, event: &JobEvent) -> bool {
+        let JobEvent::Finding { log_dir, dir_name: None, finding } = event else {
+            return false;
+        };
+        let mut dirs = self.dirs.iter();
+        dirs.any(|dir| dir.path == *log_dir && is_reported(&dir.findings, finding))
+    }
+
+    /// Checks whether the running scan or job covers every partition.
+    pub(crate) fn reaches_all(&self) -> bool {
+        self.results.reach.is_none()
+    }
+
+    /// Copies the verdict, the findings and the plan index of each partition in a plan to its row.
+    pub fn on_plan(&mut self, plan: &RecoveryPlan) {
+        self.take_rows(&Arc::new(plan.clone()), |_, _| true);
+        self.take_dirs(plan);
+    }
+
+    /// Takes what a plan that is not applied shows about the host. Only a recovery plan shows what startup would do.
+    pub(crate) fn on_preview(&mut self, plan: &Arc<RecoveryPlan>) {
+        if !is_recovery(plan) {
+            return;
+        }
+        // A decision changes nothing until it is applied.
+        self.take_rows(plan, |row, log| {
+            !(decision(log).is_some() && row.verdict.as_ref().is_some_and(Verdict::is_unresolved))
+        });
+        if self.results.summary.is_some() {
+            self.results.summary = Some(self.sum_rows());
+        }
+    }
+
+    /// Takes a recovery plan of all partitions. While a broker is running, it says nothing about the next startup.
+    pub(crate) fn on_full_scan(&mut self, plan: &Arc<RecoveryPlan>, at: Timestamp, is_down: bool) {
+        self.on_preview(plan);
+        if is_recovery(plan) {
+            self.take_dirs(plan);
+            self.results.scanned_at = Some(at);
+            self.results.summary = is_down.then(|| PlanSummary::of(plan));
+            self.results.check.on_full_scan(is_down);
+        }
+    }
+
+    /// Marks the rows that a job changes as pending.
+    pub(crate) fn on_job_started(&mut self, plan: &Arc<RecoveryPlan>) {
+        self.results.before_job = None;
+        self.results.before_job = Some(Box::new(self.clone()));
+        // A repair or a cleanup says nothing about what startup does to a partition that was scanned.
+        if matches!(plan.act, PlanKind::Mend | PlanKind::Metadata(_) | PlanKind::CleanUp) {
+            let unscanned = self.rows().filter(|row| row.verdict.is_none());
+            self.results.reach = Some(unscanned.map(|row| row.id).collect());
+            return;
+        }
+        let ids = self.take_rows(plan, |_, _| true);
+        for row in self.rows.iter_mut().filter(|row| ids.contains(&row.id)) {
+            if row.verdict.as_ref().is_some_and(Verdict::is_applied) {
+                row.state = Some(LogState::Waiting);
+            }
+        }
+        self.results.reach = Some(ids);
+        self.results.summary = None;
+    }
+
+    /// Marks the partitions of the newest plan as pending.
+    pub fn on_apply_started(&mut self) {
+        (self.results.reach, self.results.summary) = (None, None);
+        for row in &mut self.rows {
+            if row.verdict.as_ref().is_some_and(Verdict::is_applied) {
+                row.state = Some(LogState::Waiting);
+            }
+        }
+    }
+
+    /// Ends a job. One that was refused changed nothing on disk, so the rows are restored.
+    pub(crate) fn on_job_ended(&mut self, was_refused: bool) {
+        let before = self.results.before_job.take();
+        if was_refused {
+            if let Some(before) = before {
+                *self = *before;
+            }
+            return;
+        }
+        let changed = self.rows.iter().filter(|row| {
+            let is_applied = row.verdict.as_ref().is_some_and(Verdict::is_applied);
+            is_applied && self.results.reaches(row.id)
+        });
+        let changed: Vec<LogId> = changed.map(|row| row.id).collect();
+        self.results.check.on_disk_changed(changed);
+    }
+
+    /// Replaces the damage that startup leaves in place with what a new listing has from the state dir.
+    pub(super) fn refresh_damage(&mut self, listing: &[LogDirFacts]) {
+        self.results.check.on_listed();
+        if self.results.is_read_only {
+            return;
+        }
+        for dir in listing {
+            for log in &dir.partitions {
+                if let Some(row) = self.find_or_add(&dir.path, &log.dir_name)
+                    && row.state.is_some()
+                {
+                    row.findings.retain(|finding| !finding.survives_startup());
+                    let known = log.findings.iter().filter(|it| it.survives_startup());
+                    row.findings.extend(known.cloned());
+                }
+            }
+        }
+    }
+
+    /// Returns what startup would do to all partitions, if all were scanned since the last change.
+    pub(crate) fn startup_summary(&self) -> Option<PlanSummary> {
+        self.results.summary
+    }
+
+    /// Returns when all partitions were last scanned.
+    pub(crate) fn scanned_at(&self) -> Option<Timestamp> {
+        self.results.scanned_at
+    }
+
+    /// Returns the newest plan of a row.
+    pub(crate) fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
+        let (dir, index) = row.plan?;
+        let plan = self.results.plans.get(&row.id)?;
+        plan.log_dirs.get(dir)?.partitions.get(index)
+    }
+
+    fn sum_rows(&self) -> PlanSummary {
+        PlanSummary::of_partitions(self.rows().filter_map(|row| self.planned(row)))
+    }
+
+    /// Copies the selected partitions of a plan to the rows that `accepts` them, and returns these rows.
+    fn take_rows(
+        &mut self,
+        plan: &Arc<RecoveryPlan>,
+        accepts: impl Fn(&LogRow, &PartitionPlan) -> bool,
+    ) -> HashSet<LogId> {
+        let mut ids = HashSet::new();
+        let keeps_damage = self.results.is_read_only;
+        for (dir_index, dir) in plan.log_dirs.iter().enumerate() {
+            for (index, log) in dir.partitions.iter().enumerate() {
+                let row = self.find_or_add(&dir.path, &log.dir_name);
+                let Some(row) = row.filter(|row| is_selected(log) && accepts(row, log)) else {
+                    continue;
+                };
+                row.plan = Some((dir_index, index));
+                let before = std::mem::take(&mut row.findings);
+                take_partition(row, log);
+                if keeps_damage {
+                    keep_damage(row, before);
+                }
+                let id = row.id;
+                self.results.plans.insert(id, Arc::clone(plan));
+                self.results.check.on_row_scanned(id, true);
+                ids.insert(id);
+            }
+        }
+        ids
+    }
+
+    /// Copies the log dirs of a full plan. A scan does not run the preflight rules, so their findings stay.
+    fn take_dirs(&mut self, plan: &RecoveryPlan) {
+        self.results.check.invalidate();
+        for planned in &plan.log_dirs {
+            let Some(dir) = self.dirs.iter_mut().find(|dir| dir.path == planned.path) else {
+                continue;
+            };
+            dir.stop = Some(planned.stop);
+            dir.hand_over = Some(planned.hand_over);
+            dir.findings.retain(|it| is_problem(it) && !planned.findings.contains(it));
+            let new = planned.findings.iter().filter(|it| !is_reported(&dir.findings, it));
+            let new: Vec<Finding> = new.cloned().collect();
+            dir.findings.splice(..0, new);
+        }
+    }
+}
+
+impl Results {
+    fn reaches(&self, id: LogId) -> bool {
+        self.reach.as_ref().is_none_or(|ids| ids.contains(&id))
+    }
+}
+
+fn take_partition(row: &mut LogRow, log: &PartitionPlan) {
+    row.state = Some(LogState::Planned);
+    row.verdict = Some(log.verdict.clone());
+    row.findings.clone_from(&log.findings);
+    row.cuts = shortens(log);
+    // A plan that did not list the segments does not know their sizes.
+    if !log.segments.is_empty() {
+        row.segments = Some(log.segments.len() as u64);
+        row.bytes = Some(log.segments.iter().map(|segment| segment.bytes).sum());
+        row.boot_reads = Some(log.scan_bytes);
+        row.segments_read = log.segments.iter().filter(|it| it.scanned).count() as u64;
+    }
+}
+
+/// Keeps the damage that a verify found where startup does not read. A read-only session cannot record it in the state
+/// dir, so a later scan does not report it again.
+fn keep_damage(row: &mut LogRow, mut before: Vec<Finding>) {
+    before.retain(|old| old.survives_startup() && row.findings.iter().all(|new| new.damage != old.damage));
+    row.findings.extend(before);
+}
+
+/// Checks whether `known` has a finding about the same file with the same severity. The rules word theirs differently.
+fn is_reported(known: &[Finding], finding: &Finding) -> bool {
+    let is_same = |it: &Finding| (&it.file, it.severity) == (&finding.file, finding.severity);
+    is_problem(finding) && finding.file.is_some() && known.iter().any(is_same)
+}
+
+pub(super) fn is_problem(finding: &Finding) -> bool {
+    finding.severity > Severity::Routine
+}
+
+fn is_recovery(plan: &RecoveryPlan) -> bool {
+    plan.act == PlanKind::Recover && plan.undoes.is_none()
+}
+
+/// Checks whether a plan covers a partition. Every plan skips the metadata log, so that entry is never stale.
+fn is_selected(log: &PartitionPlan) -> bool {
+    !matches!(log.verdict, Verdict::Skipped { .. }) || !log.segments.is_empty() || log.dir_name == METADATA_LOG
+}
+
+/// Checks whether a finding shows that startup removes bytes, before the plan's steps are known.
+fn truncates(finding: &Finding) -> bool {
+    finding.lost_bytes > 0 && !finding.survives_startup()
+}

@@ -1,0 +1,228 @@
+//! The facts about one log dir, and about one partition.
+
+use std::path::PathBuf;
+
+use crate::engine::{DirProgress, LogState};
+use crate::log::{Finding, Severity};
+use crate::plan::{HandOver, OnLoss, StopState, Verdict};
+use crate::present::startup::status::TroubleText;
+
+/// What a startup does with a partition.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct BootRow {
+    /// The segments that Kafka reads; `None` if that is unknown.
+    pub segments: Option<u64>,
+    /// The bytes that Kafka reads; `None` if that is unknown.
+    pub bytes: Option<u64>,
+    /// The keyword for what happened to it.
+    pub word: Option<&'static str>,
+    /// The most severe event.
+    pub worst: Option<(Severity, String)>,
+}
+
+impl BootRow {
+    /// Takes an event of the partition.
+    pub fn record_event(&mut self, severity: Severity, told: &TroubleText) {
+        let word = match told.code {
+            "cut" => "cut",
+            "segment_emptied" => "EMPTIED",
+            "segments_deleted" | "all_deleted" => "LOST",
+            "stray" => "STRAY",
+            "log_failed" => "FAILED",
+            "recreated_empty" => "RE-CREATED",
+            _ => return,
+        };
+        if self.worst.as_ref().is_none_or(|(worst, _)| severity >= *worst) {
+            self.word = Some(word);
+            self.worst = Some((severity, told.text.clone()));
+        }
+    }
+}
+
+/// The partition dir of the KRaft metadata log.
+const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
+
+/// Identifies a partition dir for the whole session, wherever its row moves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct LogId(pub u32);
+
+/// What the operator chose for a partition that needs a decision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Choice {
+    /// The operator has not chosen yet.
+    #[default]
+    Open,
+    /// The operator postponed the decision.
+    Leave,
+}
+
+/// Whether the newest listing contains a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Place {
+    /// The listing contains it.
+    Listed,
+    /// The dir is gone. Its id is not reused.
+    Gone,
+}
+
+/// The state of one log dir in the dashboard.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DirRow {
+    /// The path of the log dir.
+    pub path: PathBuf,
+    /// The shortest suffix of its path that is unique among the log dirs.
+    pub label: String,
+    /// How its broker stopped; `None` if that is unknown.
+    pub stop: Option<StopState>,
+    /// The evidence for `stop`.
+    pub why: String,
+    /// The findings about the log dir itself, and those of preflight.
+    pub findings: Vec<Finding>,
+    /// Its newest counters, from the scan or job that ran last.
+    pub progress: Option<DirProgress>,
+    /// What the newest plan does after recovery.
+    pub hand_over: Option<HandOver>,
+}
+
+/// The state of one partition dir in the dashboard.
+#[derive(Debug, Clone, PartialEq)]
+pub struct LogRow {
+    /// The id, which is stable for the session.
+    pub id: LogId,
+    /// The index of its log dir in [`Logs::dirs`].
+    pub dir: usize,
+    /// The name of the partition dir, such as `orders-0`.
+    pub dir_name: String,
+    /// The number of `.log` files, if they were counted.
+    pub segments: Option<u64>,
+    /// The size of the `.log` files.
+    pub bytes: Option<u64>,
+    /// The bytes of them that Kafka reads at startup.
+    pub boot_reads: Option<u64>,
+    /// Its state in the newest scan, job or startup; `None` before the first.
+    pub state: Option<LogState>,
+    /// Segments read by the scan that runs.
+    pub segments_read: u64,
+    /// Bytes read by the scan that runs.
+    pub bytes_read: u64,
+    /// The verdict of its newest plan.
+    pub verdict: Option<Verdict>,
+    /// Its findings.
+    pub findings: Vec<Finding>,
+    /// Its indexes in the newest plan: log dir, then partition.
+    pub plan: Option<(usize, usize)>,
+    /// Whether its plan shortens the log.
+    pub cuts: bool,
+    /// Whether the operator chose to postpone the decision.
+    pub choice: Choice,
+    /// What the broker's startup does with it.
+    pub boot: Option<BootRow>,
+    /// Whether the newest listing has it.
+    pub place: Place,
+}
+
+impl LogRow {
+    /// Checks whether this is the KRaft metadata log, which preflight checks and a scan skips.
+    pub(crate) fn is_metadata_log(&self) -> bool {
+        self.dir_name == METADATA_LOG_DIR
+    }
+
+    /// Returns the keyword of its state, which the filter matches. The screen shows a plainer label.
+    pub fn word(&self) -> &'static str {
+        if let Some(word) = self.boot.as_ref().and_then(|boot| boot.word) {
+            return word;
+        }
+        match (self.state, &self.verdict) {
+            (None, _) => "not read",
+            (Some(LogState::Waiting), _) => "waiting",
+            (Some(LogState::Scanning), _) => "scanning",
+            (Some(LogState::Applying), _) => "applying",
+            (Some(LogState::Done), Some(Verdict::Recover)) if self.cuts => "cut",
+            (Some(LogState::Done), Some(Verdict::Ask(ask))) if ask.accepted => match ask.decided {
+                OnLoss::Leave => "kept",
+                OnLoss::SetAside => "aside",
+                _ => "cut",
+            },
+            (Some(LogState::Done), Some(Verdict::Truncate(_))) => "truncated",
+            (Some(LogState::Done), Some(Verdict::Delete(_))) => "deleted",
+            (Some(LogState::Done), _) => "done",
+            (Some(_), Some(verdict)) => self.planned_keyword(verdict),
+            (Some(LogState::Left), None) => "left",
+            (Some(LogState::Planned), None) => "read",
+        }
+    }
+
+    fn planned_keyword(&self, verdict: &Verdict) -> &'static str {
+        match verdict {
+            Verdict::Nothing => "no change",
+            Verdict::Recover if self.cuts => "would cut",
+            Verdict::Recover => "rebuild",
+            Verdict::Mend => "mend",
+            Verdict::TakeBack => "take back",
+            Verdict::Truncate(_) => "truncate",
+            Verdict::Delete(_) => "delete",
+            Verdict::Move(_) => "move",
+            Verdict::Salvage(_) => "salvage",
+            Verdict::Ask(ask) if ask.accepted => match ask.decided {
+                OnLoss::Leave => "would keep",
+                OnLoss::SetAside => "set aside",
+                _ => "would cut",
+            },
+            Verdict::Ask(_) if self.choice == Choice::Leave => "ASK: left",
+            Verdict::Ask(_) => "ASK",
+            Verdict::Refused { .. } => "REFUSED",
+            Verdict::Unreadable { .. } => "UNREADABLE",
+            Verdict::Skipped { .. } => "skipped",
+        }
+    }
+
+    /// Returns the urgency of its keyword; 0 is the most urgent.
+    pub fn rank(&self) -> u8 {
+        match self.word() {
+            "ASK" => 0,
+            "REFUSED" => 1,
+            "UNREADABLE" => 2,
+            "LOST" | "EMPTIED" | "FAILED" | "STRAY" | "RE-CREATED" => 3,
+            "ASK: left" => 4,
+            "applying" => 5,
+            "scanning" => 6,
+            "would cut" | "would keep" | "set aside" => 7,
+            "cut" | "kept" | "aside" => 8,
+            "rebuild" | "take back" => 9,
+            "waiting" => 10,
+            "not read" | "read" => 11,
+            "left" | "done" => 12,
+            "skipped" => 14,
+            _ => 13,
+        }
+    }
+
+    /// Returns the first of its most severe findings.
+    pub fn worst(&self) -> Option<&Finding> {
+        self.findings.iter().reduce(|worst, finding| if finding.severity > worst.severity { finding } else { worst })
+    }
+
+    /// Returns the severity of its worst finding.
+    pub fn severity(&self) -> Option<Severity> {
+        self.worst().map(|finding| finding.severity)
+    }
+
+    /// Checks whether a repair was chosen but is not applied yet.
+    pub fn is_decided_only(&self) -> bool {
+        let decided = matches!(&self.verdict, Some(Verdict::Ask(ask)) if ask.accepted);
+        decided && self.state != Some(LogState::Done)
+    }
+
+    /// Returns the decision that it needs, if any.
+    pub fn open_ask(&self) -> Option<&crate::plan::LossDecision> {
+        match &self.verdict {
+            Some(Verdict::Ask(ask)) if !ask.accepted && self.state != Some(LogState::Done) => Some(ask),
+            _ => None,
+        }
+    }
+}
+
+/// Checks whether a file name is that of a segment's `.log` file.
+pub fn is_log(file: &str) -> bool {
+    file.strip_suffix(".log").is_some()
+}

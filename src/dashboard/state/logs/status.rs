@@ -1,0 +1,239 @@
+//! What happens to a partition, or would happen at startup, and what that loses.
+
+use std::cmp::Reverse;
+
+use super::Logs;
+use super::row::{Choice, LogId, LogRow};
+use crate::engine::LogState;
+use crate::log::{Finding, Severity};
+use crate::plan::loss::{Cause, Count};
+use crate::plan::{OnLoss, Verdict};
+
+/// The state of a partition, most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Status {
+    NeedsDecision,
+    CannotLoad,
+    Unreadable,
+    /// A startup deleted records or failed to load the partition.
+    Lost,
+    /// Records are corrupt or missing, and startup does not repair that.
+    Damaged,
+    Postponed,
+    InProgress,
+    ToTrim,
+    /// A plan that is not applied yet changes the partition.
+    ToChange,
+    Trimmed,
+    Changed,
+    Warning,
+    Ok,
+    Waiting,
+    NotScanned,
+    Skipped,
+    MetadataLog,
+}
+
+impl Status {
+    /// Checks whether the operator must deal with the partition.
+    pub(crate) fn is_problem(self) -> bool {
+        self <= Self::Postponed
+    }
+}
+
+/// What Kafka or a plan removes from the `.log` files of a partition. Indexes never count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(crate) struct Loss {
+    /// The records; `None` if they could not be counted.
+    pub(crate) records: Option<u64>,
+    pub(crate) bytes: u64,
+}
+
+impl Logs {
+    /// Returns the loss of `row`. What Kafka would cut has the numbers of the verdict's loss account.
+    pub(crate) fn loss_of(&self, row: &LogRow) -> Loss {
+        let own = row.loss();
+        let is_open = matches!(row.status(), Status::NeedsDecision | Status::Postponed);
+        if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
+            return own;
+        }
+        let entries = self.report().map(|it| it.loss.entries.as_slice()).unwrap_or_default();
+        let key = (Cause::StartupRecovery, &row.dir_name);
+        let rest = entries.iter().skip(entries.partition_point(|it| (it.cause, &it.partition) < key));
+        let cuts = rest.take_while(|it| (it.cause, &it.partition) == key);
+        match Count::total(cuts.clone()).number() {
+            records @ (None | Some(1..)) if is_open => Loss { records, bytes: cuts.map(|it| it.bytes).sum() },
+            _ if !self.has_check() || is_open && !self.awaits_verdict() => own,
+            // The row counts only valid records, so its number would differ from the account's.
+            _ => {
+                let cuts = row.findings.iter().filter(|it| it.is_cut());
+                Loss { records: None, bytes: own.bytes.max(cuts.map(|it| it.lost_bytes).sum()) }
+            }
+        }
+    }
+
+    /// Returns what Kafka would cut from `rows`, or the records without a proved copy if the verdict counts any.
+    pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<Loss> {
+        let losses = rows.iter().filter_map(|id| Some(self.loss_of(self.row(*id)?)));
+        let sum = losses.reduce(|sum, loss| Loss {
+            records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
+            bytes: sum.bytes.saturating_add(loss.bytes),
+        })?;
+        let cuts = self.report().into_iter().flat_map(|it| it.loss.of_cause(Cause::StartupRecovery));
+        let lost = Count::total(cuts.filter(|it| it.is_data_loss())).number();
+        Some(Loss { records: lost.filter(|it| *it > 0).or(sum.records), ..sum })
+    }
+}
+
+impl LogRow {
+    pub(crate) fn status(&self) -> Status {
+        let status = self.startup_status().unwrap_or_else(|| self.scan_status());
+        if self.is_metadata_log() && !status.is_problem() && status != Status::Trimmed {
+            Status::MetadataLog
+        } else {
+            status
+        }
+    }
+
+    /// Returns the state during and after a startup, which makes the results of earlier scans obsolete.
+    fn startup_status(&self) -> Option<Status> {
+        let boot = self.boot.as_ref()?;
+        Some(match (boot.word, self.state) {
+            (Some("cut") | None, Some(LogState::Scanning)) => Status::InProgress,
+            (Some("cut"), _) => Status::Trimmed,
+            (Some(_), _) => Status::Lost,
+            (None, Some(LogState::Waiting)) => Status::Waiting,
+            (None, _) if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
+            (None, Some(LogState::Done)) => Status::Ok,
+            (None, _) => Status::NotScanned,
+        })
+    }
+
+    fn scan_status(&self) -> Status {
+        let by_findings = |otherwise| match self.severity() {
+            _ if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
+            Some(Severity::Fatal | Severity::Loss) => Status::Damaged,
+            Some(Severity::Warning) => Status::Warning,
+            Some(Severity::Routine) | None => otherwise,
+        };
+        match (self.state, &self.verdict) {
+            (None, _) => by_findings(Status::NotScanned),
+            (Some(LogState::Waiting), _) => Status::Waiting,
+            (Some(LogState::Scanning | LogState::Applying), _) => Status::InProgress,
+            (Some(LogState::Done), Some(Verdict::Recover)) if self.cuts => Status::Trimmed,
+            (Some(LogState::Done), Some(Verdict::Recover | Verdict::Nothing) | None) => Status::Ok,
+            (Some(LogState::Done), Some(_)) => Status::Changed,
+            (_, Some(Verdict::Ask(ask))) if ask.accepted => Status::ToChange,
+            (_, Some(Verdict::Ask(_))) if self.choice == Choice::Leave => Status::Postponed,
+            (_, Some(Verdict::Ask(_))) => Status::NeedsDecision,
+            (_, Some(Verdict::Refused { .. })) => Status::CannotLoad,
+            (_, Some(Verdict::Unreadable { .. })) => Status::Unreadable,
+            (_, Some(Verdict::Recover)) => match by_findings(Status::Ok) {
+                Status::Damaged if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
+                _ if self.cuts => Status::ToTrim,
+                status => status,
+            },
+            (_, Some(Verdict::Nothing) | None) => by_findings(Status::Ok),
+            // While the broker is running, a scan reads a partition but plans nothing for it.
+            (_, Some(Verdict::Skipped { .. })) if self.segments_read > 0 => by_findings(Status::Ok),
+            (_, Some(Verdict::Skipped { .. })) => by_findings(Status::Skipped),
+            (_, Some(_)) => Status::ToChange,
+        }
+    }
+
+    /// Returns the key of the default order: by state, then the largest loss first.
+    pub(crate) fn priority(&self) -> (Status, Reverse<Loss>) {
+        let status = self.status();
+        // Rows in progress stay in place while their findings arrive.
+        let loss = match status {
+            Status::InProgress | Status::Waiting => Loss::default(),
+            _ => self.loss(),
+        };
+        (status, Reverse(loss))
+    }
+
+    /// Returns the state for the screen.
+    pub(crate) fn label(&self) -> &'static str {
+        match self.status() {
+            Status::NeedsDecision => "Needs decision",
+            Status::CannotLoad => "Cannot load",
+            Status::Unreadable => "Unreadable",
+            Status::Lost => match self.word() {
+                "STRAY" => "Stray",
+                "FAILED" => "Failed to load",
+                "RE-CREATED" => "Recreated empty",
+                _ => "Lost records",
+            },
+            Status::Damaged => "Damaged",
+            Status::Postponed => "Postponed",
+            Status::InProgress if self.boot.is_some() => "Recovering",
+            Status::InProgress if self.state == Some(LogState::Applying) => "Applying",
+            Status::InProgress => "Scanning",
+            Status::ToTrim => "To trim",
+            Status::Trimmed => "Trimmed",
+            Status::ToChange => self.change_labels()[0],
+            Status::Changed => self.change_labels()[1],
+            Status::Warning => "Warning",
+            Status::Ok => "OK",
+            Status::Waiting => "Waiting",
+            Status::NotScanned => "Not scanned",
+            Status::Skipped => "Skipped",
+            Status::MetadataLog => "Metadata log",
+        }
+    }
+
+    /// Returns the labels of its planned change before and after the apply.
+    fn change_labels(&self) -> [&'static str; 2] {
+        match &self.verdict {
+            Some(Verdict::Ask(ask)) => match ask.decided {
+                OnLoss::Leave => ["To keep as is", "Kept as is"],
+                OnLoss::SetAside => ["To quarantine", "Quarantined"],
+                _ => ["To truncate", "Truncated"],
+            },
+            Some(Verdict::Truncate(_)) => ["To truncate", "Truncated"],
+            Some(Verdict::Delete(_)) => ["To clean up", "Cleaned up"],
+            Some(Verdict::Salvage(_)) => ["To salvage", "Salvaged"],
+            Some(Verdict::Move(_)) => ["To move", "Moved"],
+            Some(Verdict::TakeBack) => ["To restore", "Restored"],
+            _ => ["To repair", "Repaired"],
+        }
+    }
+
+    pub(crate) fn loss(&self) -> Loss {
+        let (records, bytes) = match &self.verdict {
+            _ if self.boot.is_some() => (Some(0), 0),
+            Some(Verdict::Ask(ask)) => (ask.lost_records, ask.lost_bytes),
+            Some(Verdict::Truncate(cut)) => (cut.lost_records, cut.lost_bytes),
+            Some(Verdict::Salvage(salvage)) => (Some(salvage.lost_records()), salvage.lost_bytes()),
+            Some(Verdict::Delete(deletion)) => (deletion.lost_offsets, deletion.lost_bytes),
+            _ => {
+                let removed = self.findings.iter().filter(|it| !it.survives_startup());
+                let bytes = removed.map(|it| it.lost_bytes).fold(0, u64::saturating_add);
+                (Some(0), bytes)
+            }
+        };
+        Loss { records, bytes }
+    }
+
+    /// Returns how many records the corrupt batch at the trimmed end had, by its header. More may follow it.
+    pub(crate) fn corrupt_records(&self) -> Option<u64> {
+        let mut places = self.findings.iter().filter_map(|it| it.damage);
+        let damage = places.find(|it| !it.survives_startup && it.resume_offset.is_none())?;
+        let delta = damage.last_offset?.0.checked_sub(damage.first_offset.0)?;
+        u64::try_from(delta).ok()?.checked_add(1)
+    }
+
+    /// Returns the bytes that the running scan or startup reads of this partition; `None` if that is unknown.
+    pub(crate) fn bytes_to_read(&self, reads_everything: bool) -> Option<u64> {
+        let planned = match &self.boot {
+            Some(boot) => boot.bytes,
+            None if reads_everything => self.bytes,
+            None => self.boot_reads,
+        };
+        // A scan that finds damage also reads the segments after it.
+        match planned? {
+            planned if self.bytes_read > planned => self.bytes.max(Some(self.bytes_read)),
+            planned => Some(planned),
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! The state of a session. Every screen is drawn from it.
+
+pub(crate) mod advice;
+pub(crate) mod boot;
+pub(crate) mod event_clock;
+pub(crate) mod lifecycle;
+pub(crate) mod logs;
+pub(crate) mod notice;
+pub(crate) mod plan_request;
+pub(crate) mod sample;
+mod sample_age;
+pub(crate) mod session;
+pub(crate) mod view;
+pub(crate) mod work;
+pub(crate) mod world;
+
+use jiff::tz::TimeZone;
+
+use self::logs::row::LogRow;
+use self::session::Session;
+use self::view::View;
+use self::world::World;
+use crate::dashboard::action::{Action, PaneId};
+use crate::present::admin::freeing::Freeing;
+use crate::terms::Timestamp;
+
+/// The settings with which a session starts.
+#[derive(Debug, Clone)]
+pub struct Setup {
+    /// The host's name.
+    pub host: String,
+    /// The time zone that times are shown in.
+    pub zone: TimeZone,
+    /// The reason why write mode can never be enabled in this session.
+    pub forbidden: Option<String>,
+    /// Whether the session starts in write mode.
+    pub armed: bool,
+    /// The time at which the session starts.
+    pub now: Timestamp,
+    /// Whether the screen shows a host or a recording.
+    pub subject: Subject,
+}
+
+/// The source of the facts on screen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Subject {
+    /// The screen shows the current state of a host.
+    Host,
+    /// The screen replays a recording.
+    Recording,
+}
+
+/// A snapshot that the screen shows while it is frozen.
+#[derive(Debug, Clone)]
+pub struct Frozen {
+    /// The facts at the time of the freeze.
+    pub world: World,
+    /// When it was frozen.
+    pub since: Timestamp,
+}
+
+/// Everything that a screen is drawn from.
+#[derive(Debug, Clone)]
+pub struct State {
+    /// The settings with which the session started.
+    pub setup: Setup,
+    /// The current time, as of the last event.
+    pub now: Timestamp,
+    /// The write mode of the session.
+    pub session: Session,
+    /// The current facts.
+    pub world: World,
+    /// The snapshot, while the screen is frozen.
+    pub frozen: Option<Box<Frozen>>,
+    /// What the user has selected, opened and filtered.
+    pub view: View,
+}
+
+impl State {
+    /// Returns the state of a new session, which has no facts yet.
+    pub fn new(setup: Setup) -> Self {
+        let mut session = Session::new(setup.forbidden.clone());
+        if setup.armed && session.arm(setup.now).is_err() {
+            session.disarm();
+        }
+        Self { now: setup.now, session, world: World::default(), frozen: None, view: View::default(), setup }
+    }
+
+    /// Sorts the rows again where the facts have changed. Call it before each frame.
+    pub fn refresh(&mut self) {
+        let world = match &self.frozen {
+            Some(frozen) => &frozen.world,
+            None => &self.world,
+        };
+        self.view.table.refresh(&world.logs);
+        self.view.replicas.refresh(&world.cluster);
+        self.view.mirror.refresh(world.mirror.as_ref());
+        let retention = self.shown().retention.clone();
+        self.view.segments.refresh(retention.as_ref());
+        self.view.volumes.set_retention(retention.as_ref());
+        let volumes = self.shown().volumes.clone();
+        self.view.volumes.refresh(volumes.as_deref());
+    }
+
+    /// Has `action` run once the current handler returns. A pane or a form thus needs no import of the dispatcher.
+    pub(crate) fn follow_with(&mut self, action: Action) {
+        self.view.dialogs.follow_up = Some(action);
+    }
+
+    /// Returns the facts on screen: the current ones, or the snapshot while the screen is frozen.
+    pub fn shown(&self) -> &World {
+        self.frozen.as_ref().map_or(&self.world, |frozen| &frozen.world)
+    }
+
+    /// Returns the space that a live plan has freed so far; `None` before the first measurement.
+    pub fn freeing(&self, hash: &str) -> Option<&Freeing> {
+        self.shown().freeing.iter().find(|of| of.hash == hash)
+    }
+
+    /// Returns the panes that have a tab. The Mirror pane has one only if there is a sign of a mirror.
+    pub(crate) fn tabs(&self) -> Vec<PaneId> {
+        let has_mirror = self.view.pane == PaneId::Mirror
+            || self.view.mirror.reading
+            || self.world.mirror.is_some()
+            || self.world.logs.has_mirror_topic();
+        let all = PaneId::ALL.into_iter();
+        all.filter(|it| *it != PaneId::Mirror || has_mirror).collect()
+    }
+
+    /// Returns the partition that is open or under the cursor.
+    pub fn selected_log(&self) -> Option<&LogRow> {
+        let open = self.view.detail.as_ref().map(|detail| detail.log);
+        self.shown().logs.row(open.or(self.view.table.selected())?)
+    }
+}

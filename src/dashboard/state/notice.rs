@@ -1,0 +1,28 @@
+//! A message that the footer shows for a few seconds.
+
+use crate::terms::Timestamp;
+
+/// The level of a notice or a log line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Level {
+    /// The message is informational.
+    Note,
+    /// Something was refused or did not work.
+    Warn,
+    /// Something failed.
+    Error,
+}
+
+/// Milliseconds for which a notice is shown.
+pub const NOTICE_MS: i64 = 8_000;
+
+/// A message that is shown for a few seconds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notice {
+    /// The severity.
+    pub level: Level,
+    /// The message.
+    pub text: String,
+    /// The time at which it appeared.
+    pub at: Timestamp,
+}

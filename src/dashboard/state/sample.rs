@@ -1,0 +1,45 @@
+//! The newest sample of a running broker's files.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::dashboard::panes::segments::state::facts::LogKey;
+use crate::dashboard::panes::volumes::state::items::FilesOfLog;
+use crate::plan::sample::LogDirSample;
+use crate::plan::volumes::SpaceFacts;
+use crate::present::crash_cost::CrashCost;
+use crate::terms::Timestamp;
+
+/// One log dir, as it was at one time.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct SampledDir {
+    pub(crate) at: Timestamp,
+    pub(crate) files: LogDirSample,
+    pub(crate) space: Option<SpaceFacts>,
+    /// These two are read only while the screen shows them.
+    pub(crate) crash_cost: Option<CrashCost>,
+    pub(crate) open_files: Option<FilesOfLog>,
+}
+
+/// The newest sample of each log dir. A disk that hangs or fails keeps its last one.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct HostSample {
+    pub(crate) dirs: Vec<Arc<SampledDir>>,
+    /// The time at which retention is judged.
+    pub(crate) now: Timestamp,
+}
+
+impl HostSample {
+    pub(crate) fn dir(&self, path: &Path) -> Option<&SampledDir> {
+        self.dirs.iter().map(Arc::as_ref).find(|it| it.files.path.as_os_str() == path.as_os_str())
+    }
+}
+
+/// What the screen needs from a sample besides the sizes.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) enum SampleDetail {
+    #[default]
+    Nothing,
+    CrashCost,
+    Partition(LogKey),
+}

@@ -1,0 +1,197 @@
+//! The facts about the host and the cluster.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::boot::Boot;
+use super::logs::Logs;
+use super::logs::row::LogRow;
+use super::plan_request::PlanRequest;
+use super::work::Work;
+use crate::check::health::cluster::ClusterHealth;
+use crate::dashboard::forms::plan::admin_state::{LiveWork, TemporaryChange};
+use crate::dashboard::panes::replicas::state::ClusterView;
+use crate::dashboard::panes::segments::state::facts::RetentionFacts;
+use crate::dashboard::panes::volumes;
+use crate::engine::JobOutcome;
+use crate::observe::History;
+use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::present::admin::freeing::Freeing;
+use crate::present::confirm::PlanSummary;
+use crate::present::facts::{BrokerChoice, BrokerFacts, Presence};
+use crate::present::mirror::MirrorRead;
+use crate::present::offline::has_work;
+use crate::present::volumes::VolumesFacts;
+use crate::terms::Timestamp;
+
+/// A plan that was made and stored.
+#[derive(Debug, Clone)]
+pub struct ShownPlan {
+    /// The plan.
+    pub plan: Arc<RecoveryPlan>,
+    /// The totals of the plan.
+    pub sum: PlanSummary,
+    /// The hash that identifies the plan.
+    pub hash: String,
+    /// The request that the plan answers.
+    pub request: PlanRequest,
+    /// When it was made.
+    pub made: Timestamp,
+    /// Why the plan is not stored, so that it cannot be applied.
+    pub unstored: Option<String>,
+    /// Whether a process used the log dirs during the scan. Such a plan cannot be applied.
+    pub beside: BrokerActivity,
+    /// Whether the plan was applied. It cannot be applied twice.
+    pub applied: bool,
+}
+
+/// Whether a running broker used the log dirs while they were read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BrokerActivity {
+    /// No process used the log dirs.
+    Nobody,
+    /// A broker used the log dirs, or may have.
+    LiveBroker,
+}
+
+impl ShownPlan {
+    /// Checks whether applying the plan would change nothing.
+    pub fn changes_nothing(&self) -> bool {
+        !has_work(&self.plan)
+    }
+
+    /// Returns a label for the status of the plan.
+    pub fn fate(&self) -> &'static str {
+        match self.applied {
+            true => "applied",
+            false if self.beside == BrokerActivity::LiveBroker => "read while the broker is running",
+            false if self.changes_nothing() => "nothing to do",
+            false => "not applied",
+        }
+    }
+}
+
+/// A job that has ended. It is kept until the session ends.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FinishedJob {
+    /// The id of the job.
+    pub job: String,
+    /// How the job ended.
+    pub outcome: JobOutcome,
+    /// The totals of the job's plan; `None` for a job of another session.
+    pub did: Option<PlanSummary>,
+    /// The state in which the job left the log dirs for the next startup.
+    pub hand_over: Option<HandOver>,
+    /// The quarantine dir that holds the removed bytes.
+    pub quarantine: Option<PathBuf>,
+    /// When the job ended.
+    pub at: Timestamp,
+}
+
+/// A job whose process ended without reporting an outcome.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KilledJob {
+    /// The id of the job.
+    pub job: String,
+    /// The kind of the job's plan; `None` if the plan is no longer stored.
+    pub act: Option<PlanKind>,
+    /// The hash of its plan.
+    pub plan: String,
+    /// The hash of the plan that the job was undoing.
+    pub undoes: Option<String>,
+    /// When krescue noticed that the process was gone.
+    pub at: Timestamp,
+}
+
+/// The facts about the host and the cluster.
+#[derive(Debug, Clone, Default)]
+pub struct World {
+    /// The brokers that were found.
+    pub choices: Vec<BrokerChoice>,
+    /// The broker that the dashboard shows.
+    pub broker: Option<BrokerFacts>,
+    /// The broker's log dirs and partitions.
+    pub logs: Logs,
+    /// When the log dirs were last listed.
+    pub listed: Option<Timestamp>,
+    /// The error if the last listing failed.
+    pub list_error: Option<String>,
+    /// The newest plan.
+    pub plan: Option<ShownPlan>,
+    /// The scan or job that runs or ran last.
+    pub work: Option<Work>,
+    /// The job that ended last.
+    pub ended: Option<FinishedJob>,
+    /// The job that was killed before this session, if nothing newer ran on these log dirs.
+    pub killed: Option<KilledJob>,
+    /// The facts for the Segments pane.
+    pub retention: Option<Arc<RetentionFacts>>,
+    /// The volumes that hold the log dirs.
+    pub volumes: Option<Arc<VolumesFacts>>,
+    /// The startup that is being watched, or the last one.
+    pub boot: Option<Boot>,
+    /// The startup history, as read when the broker was last found stopped.
+    pub past_boots: Option<History>,
+    /// The running cluster.
+    pub cluster: ClusterView,
+    /// The request to the cluster that is in progress.
+    pub live_work: Option<LiveWork>,
+    /// The temporary changes to the cluster that are not restored yet, oldest first.
+    pub in_force: Vec<TemporaryChange>,
+    /// The live changes of this session that make Kafka delete segments, oldest first.
+    pub freeing: Vec<Freeing>,
+    /// The state of MirrorMaker 2; `None` until the first read ends.
+    pub mirror: Option<MirrorRead>,
+    /// The measured scan rate on this host, in bytes per second.
+    pub measured_rate: Option<u64>,
+    /// The sums of the newest sample of the cluster, which the verdict reads in every frame.
+    pub health: ClusterHealth,
+}
+
+impl World {
+    /// Checks whether a change was made to another cluster than the open broker's. A failover always is, so it never counts.
+    pub(crate) fn is_of_another_cluster(&self, change: &TemporaryChange) -> bool {
+        let cluster_id = self.broker.as_ref().and_then(|it| it.cluster_id.as_deref());
+        change.plan.restore_request().is_some() && change.plan.is_for_another(cluster_id)
+    }
+
+    /// Returns the startup history if the broker is stopped and a startup has failed.
+    pub fn failed_boots(&self) -> Option<&History> {
+        let history = self.past_boots.as_ref()?;
+        let supervision = &history.supervision;
+        let restarts = supervision.unit.as_ref().and_then(|unit| unit.restarts);
+        let tells = !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
+        (tells && matches!(self.presence(), Some(Presence::Down))).then_some(history)
+    }
+
+    /// Returns whether the broker runs, as far as that is known.
+    pub fn presence(&self) -> Option<&Presence> {
+        self.broker.as_ref().map(|broker| &broker.presence)
+    }
+
+    /// Checks whether the running broker has taken a log dir offline.
+    pub(crate) fn is_offline(&self, dir: &std::path::Path) -> bool {
+        let row = (self.volumes.as_ref()).and_then(|it| volumes::state::row_of(&it.report, dir));
+        row.is_some_and(|it| it.state == crate::plan::volumes::DirState::Offline)
+    }
+
+    /// Returns the newest plan of a partition.
+    pub fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
+        self.logs.planned(row)
+    }
+
+    /// Returns the startup that is in progress.
+    pub fn booting(&self) -> Option<&Boot> {
+        self.boot.as_ref().filter(|boot| boot.goes_on())
+    }
+
+    /// Returns the work if it still runs.
+    pub fn running(&self) -> Option<&Work> {
+        self.work.as_ref().filter(|work| work.runs())
+    }
+
+    /// Returns the running scan or job that the operator asked for. The automatic check blocks nothing, so it does not count.
+    pub(crate) fn busy(&self) -> Option<&Work> {
+        self.running().filter(|_| !self.logs.is_check_scanning())
+    }
+}

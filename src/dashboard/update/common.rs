@@ -1,0 +1,117 @@
+//! The small changes of the state that many panes and forms make.
+
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::{AppEffect, Effects, Target};
+use crate::dashboard::forms::command;
+use crate::dashboard::forms::command::state::CommandLine;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::kit::Filter;
+use crate::dashboard::panes::cluster_volumes;
+use crate::dashboard::query::Question;
+use crate::dashboard::state::notice::{Level, NOTICE_MS};
+use crate::dashboard::state::{Frozen, State};
+
+/// Checks whether the pane in front shows answers of the cluster.
+pub(super) fn shows_cluster(state: &State) -> bool {
+    let is_open = state.world.broker.is_some() || state.world.list_error.is_some();
+    state.view.pane == PaneId::Replicas
+        || (state.view.pane == PaneId::Overview && is_open)
+        || cluster_volumes::rows::is_in_front(state)
+}
+
+pub(super) fn expire_notice(state: &mut State) {
+    let (now, notice) = (state.now, &mut state.view.notice);
+    notice.take_if(|it| now.0.saturating_sub(it.at.0) > NOTICE_MS);
+}
+
+/// Shows a notice and writes it to the log.
+pub(crate) fn notify(state: &mut State, effects: &mut Effects, level: Level, text: &str) {
+    state.view.tell(level, text, state.now);
+    effects.push(AppEffect::Log { target: Target::Krescue, level, text: text.to_owned() });
+}
+
+pub(super) fn open_help(state: &mut State) {
+    state.view.overlays.push(Overlay::Help { input: tui_input::Input::default(), scroll: 0 });
+}
+
+/// Saves the screen, unless the viewer's records are on it.
+pub(crate) fn save_screen(state: &mut State, effects: &mut Effects) {
+    if state.view.dialogs.viewer.is_none() {
+        return effects.push(AppEffect::SaveScreen);
+    }
+    let text = "A saved screen never holds records. Press E in the viewer to export them.";
+    state.view.tell(Level::Warn, text, state.now);
+}
+
+/// Opens the command line.
+pub(crate) fn open_command(state: &mut State) {
+    let candidates = command::parse::complete("", state);
+    let line = CommandLine { candidates, ..CommandLine::default() };
+    state.view.overlays.push(Overlay::Command(line));
+}
+
+/// Hides rows that do not fit.
+pub(super) fn set_filter(state: &mut State, text: &str) {
+    apply_filter(state, Filter::new(text));
+}
+
+/// Gives the table of the pane in front a filter.
+pub(super) fn apply_filter(state: &mut State, filter: Filter) {
+    let view = &mut state.view;
+    match view.pane {
+        PaneId::Replicas => {
+            view.replicas.filter = filter;
+            view.replicas.touch();
+        }
+        PaneId::Segments => {
+            view.segments.filter = filter;
+            view.segments.touch();
+        }
+        PaneId::Volumes => {
+            view.volumes.filter = filter;
+            view.volumes.touch();
+        }
+        PaneId::Mirror => {
+            view.mirror.filter = filter;
+            view.mirror.touch();
+        }
+        _ => {
+            view.table.filter = filter;
+            view.table.touch();
+        }
+    }
+}
+
+pub(super) fn filter(state: &State) -> &Filter {
+    match state.view.pane {
+        PaneId::Replicas => &state.view.replicas.filter,
+        PaneId::Segments => &state.view.segments.filter,
+        PaneId::Volumes => &state.view.volumes.filter,
+        PaneId::Mirror => &state.view.mirror.filter,
+        _ => &state.view.table.filter,
+    }
+}
+
+/// Quits, or asks what to do with the running work.
+pub(crate) fn quit(state: &mut State, effects: &mut Effects) {
+    if state.world.busy().is_none() {
+        effects.push(AppEffect::Quit);
+    } else if !matches!(state.view.top(), Some(Overlay::Quit)) {
+        state.view.overlays.push(Overlay::Quit);
+    }
+}
+
+pub(crate) fn freeze(state: &mut State) {
+    state.frozen = match state.frozen.take() {
+        Some(_) => None,
+        None => Some(Box::new(Frozen { world: state.world.clone(), since: state.now })),
+    };
+    state.view.table.touch();
+    state.view.replicas.touch();
+    state.view.volumes.touch();
+    state.view.mirror.touch();
+}
+
+pub(crate) fn ask(question: Question, effects: &mut Effects) {
+    effects.push(AppEffect::Ask(question));
+}

@@ -1,0 +1,287 @@
+//! Dispatches an action to the open dialog, to the pane in front, or to the keys that all panes share.
+
+use super::common::{filter, freeze, notify, open_command, open_help, quit, save_screen, set_filter};
+use super::{common, operations, sorting, tasks};
+use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
+use crate::dashboard::forms::{
+    command, free_space, menu, next_step, plan, retention, service, shell_commands, truncate,
+};
+use crate::dashboard::kit::cursor;
+use crate::dashboard::panes::records::keys;
+use crate::dashboard::panes::recovery::state::detail::Detail;
+use crate::dashboard::panes::recovery::update::read_bytes;
+use crate::dashboard::panes::volumes::state::items::UsageKey;
+use crate::dashboard::panes::{mirror, records, recovery, replicas, segments, volumes};
+use crate::dashboard::recording::known;
+use crate::dashboard::selection;
+use crate::dashboard::state::State;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::verdict::details::{VERDICT_KEY, details};
+use crate::present::deleted::SAVE_KEY;
+use crate::present::records::Grain;
+use crate::present::service::ServiceAction;
+
+/// Handles an action without regard to open dialogs.
+pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects) {
+    let is_handled = keys::on_action(state, &action, effects)
+        || match state.view.pane {
+            _ if state.view.dialogs.viewer.is_some() => false,
+            PaneId::Overview => on_overview(state, &action, effects),
+            PaneId::Recovery => recovery::update::on_action(state, &action, effects),
+            PaneId::Segments => segments::update::on_action(state, &action),
+            PaneId::Volumes => volumes::update::on_action(state, &action, effects),
+            PaneId::Replicas => replicas::update::on_action(state, &action, effects),
+            PaneId::Mirror => mirror::update::on_action(state, &action, effects),
+            PaneId::Log => false,
+        };
+    if is_handled {
+        return;
+    }
+    match action {
+        Action::Choose('V') => records::update::open_selected(state, effects),
+        Action::Choose(START_KEY) => service::update::open_service(state, ServiceAction::Start, effects),
+        Action::Choose(STOP_KEY) => service::update::open_service(state, ServiceAction::Stop, effects),
+        Action::Choose(VERDICT_KEY) => {
+            let dialog = details(state);
+            state.view.overlays.push(dialog);
+        }
+        Action::Choose(SAVE_KEY) => tasks::save(state, Vec::new(), effects),
+        Action::Choose('M') => tasks::run(state, command::tasks::Task::Mouse, effects),
+        Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
+        Action::ShowPane(pane) => show(state, pane, effects),
+        Action::BesidePane(step) => {
+            let pane = cursor::neighbor(&state.tabs(), state.view.pane, step);
+            show(state, pane, effects);
+        }
+        Action::MoveBy(rows) => move_by(state, rows, effects),
+        Action::First => move_by(state, isize::MIN / 2, effects),
+        Action::Last => move_by(state, isize::MAX / 2, effects),
+        Action::Enter => enter(state, effects),
+        Action::Back => back(state),
+        Action::SetScale(scale) => state.view.segments.scale = scale,
+        Action::OpenWhatIf => open_form(state, FormKind::Retention, effects),
+        Action::OpenForm(kind) => open_form(state, kind, effects),
+        Action::ShowFreed => plan::admin_update::show_freed(state, effects),
+        Action::JumpTo(name) => jump(state, &name, effects),
+        Action::ToggleMark if state.view.pane == PaneId::Volumes => volumes::update::toggle_mark(state),
+        Action::ToggleMark => state.view.table.toggle_mark(),
+        Action::FreeSpace { target, dir } => free_space::update::open(state, target, dir, effects),
+        Action::SortBeside(_)
+        | Action::SortBy { .. }
+        | Action::SortReplicas { .. }
+        | Action::SortVolumes { .. }
+        | Action::SortMirror(_)
+        | Action::NextScope
+        | Action::TurnOrder => sorting::on_action(state, &action),
+        Action::SetFilter(text) => set_filter(state, &text),
+        Action::OpenFilter => open_filter(state, effects),
+        Action::OpenCommand => open_command(state),
+        Action::OpenHelp => open_help(state),
+        Action::OpenActs => state.view.overlays.push(menu::items::dialog(state)),
+        Action::OpenLines => shell_commands::update::open_commands(state, shell_commands::text::lines(state), effects),
+        Action::OpenSettings => segments::update::open_settings(state),
+        Action::ClusterVolumes => volumes::update::toggle_cluster(state),
+        Action::Refresh if common::shows_cluster(state) && state.view.pane != PaneId::Overview => {
+            effects.push(AppEffect::AskCluster);
+        }
+        Action::Failover => mirror::update::failover(state, effects),
+        Action::Refresh if state.view.pane == PaneId::Mirror => mirror::update::read(state, effects),
+        Action::Refresh => refresh(state, effects),
+        Action::Freeze => freeze(state),
+        Action::SaveScreen => save_screen(state, effects),
+        Action::Record(file) => effects.push(AppEffect::Record { file, known: known(&state.world) }),
+        Action::Quit => quit(state, effects),
+        Action::Do(act) => operations::on_operation(state, act, effects),
+        Action::SetHandOver(hand_over) => operations::on_hand_over(state, hand_over, effects),
+    }
+}
+
+/// Handles the keys that move the focus of the overview or open the focused pane.
+fn on_overview(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
+    match *action {
+        Action::BesidePane(steps) | Action::MoveBy(steps) => state.view.focus.step(steps),
+        Action::First => state.view.focus.set(PaneId::Recovery),
+        Action::Last => state.view.focus.set(PaneId::Replicas),
+        Action::Enter => show(state, state.view.focus.pane(), effects),
+        Action::Choose('d') => dispatch(state, Action::Choose(VERDICT_KEY), effects),
+        _ => return false,
+    }
+    true
+}
+
+/// Lists the log dirs again, and reads the facts of the pane in front.
+fn refresh(state: &mut State, effects: &mut Effects) {
+    if state.world.broker.is_none() && state.world.list_error.is_none() {
+        return;
+    }
+    effects.push(AppEffect::List);
+    let pane = state.view.pane;
+    if matches!(pane, PaneId::Segments | PaneId::Overview) {
+        segments::reading::read(state, effects);
+    }
+    if matches!(pane, PaneId::Volumes | PaneId::Overview) {
+        volumes::update::read(state, effects);
+    }
+    if pane == PaneId::Overview {
+        effects.push(AppEffect::AskCluster);
+    }
+}
+
+/// Opens the dialog of an action for the selected row.
+fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
+    let partition = match state.view.pane {
+        PaneId::Recovery => recovery::update::selected_partition(state),
+        PaneId::Segments => segments::update::selected_partition(state),
+        PaneId::Volumes => volumes::update::selected_partition(state),
+        PaneId::Replicas => replicas::update::selected_partition(state),
+        PaneId::Overview | PaneId::Mirror | PaneId::Log => None,
+    };
+    match kind {
+        FormKind::Recover => next_step::update::open_recover(state, partition, effects),
+        FormKind::Truncate => {
+            // On the row of a topic, the form lists its partitions.
+            let of_topic = selection::selected_topic(state).map(|it| format!("{it}-"));
+            truncate::update::open_truncate(state, of_topic.or(partition), effects);
+        }
+        FormKind::Retention => retention::update::open_form(state, partition, None, effects),
+        FormKind::FreeSpace => free_space::update::open(state, None, None, effects),
+        FormKind::AcceptLoss => next_step::update::open_accept_loss(state, effects),
+        FormKind::Evacuate => next_step::update::open_evacuation(state, effects),
+        FormKind::Elect => replicas::update::elect(state, partition.as_deref(), effects),
+        FormKind::ElectAll => replicas::update::elect(state, None, effects),
+        FormKind::Undo => operations::on_operation(state, Operation::ListKept, effects),
+    }
+}
+
+/// Opens the filter of the pane that has the focus.
+fn open_filter(state: &mut State, effects: &mut Effects) {
+    if state.view.pane == PaneId::Overview {
+        show(state, state.view.focus.pane(), effects);
+    }
+    match state.view.pane {
+        PaneId::Log => {
+            let text = "The log has no text filter. Press v to choose the levels.";
+            return state.view.tell(Level::Note, text, state.now);
+        }
+        PaneId::Recovery => state.view.detail = None,
+        PaneId::Segments => state.view.segments.open = None,
+        _ => {}
+    }
+    let before = filter(state).clone();
+    state.view.overlays.push(Overlay::Filter { input: tui_input::Input::default(), before });
+}
+
+pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
+    // The partition that is open in the Recovery pane opens in the Segments pane too.
+    if pane == PaneId::Segments && state.view.pane == PaneId::Recovery && state.view.detail.is_some() {
+        let world = state.shown();
+        let key = state.selected_log().and_then(|row| {
+            let dir = world.logs.dir_of(row)?;
+            Some((dir.path.clone(), row.dir_name.clone()))
+        });
+        if let Some(key) = key {
+            segments::update::open(state, key);
+        }
+    }
+    state.view.focus.set(pane);
+    state.view.pane = pane;
+    match pane {
+        PaneId::Segments => segments::reading::read_if_missing(state, effects),
+        PaneId::Volumes => volumes::update::read_if_missing(state, effects),
+        _ => {}
+    }
+}
+
+fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
+    if state.view.pane == PaneId::Mirror {
+        return mirror::update::move_by(state, rows);
+    }
+    if state.view.pane == PaneId::Segments {
+        return segments::update::move_by(state, rows);
+    }
+    if state.view.pane == PaneId::Volumes {
+        return volumes::update::move_by(state, rows);
+    }
+    if state.view.pane == PaneId::Replicas {
+        let cluster = match &state.frozen {
+            Some(frozen) => &frozen.world.cluster,
+            None => &state.world.cluster,
+        };
+        return state.view.replicas.move_by(cluster, rows);
+    }
+    let Some(detail) = &state.view.detail else {
+        state.view.table.move_by(rows);
+        return;
+    };
+    let world = state.shown();
+    let Some(row) = world.logs.row(detail.log) else {
+        return;
+    };
+    let cursor = cursor::moved(detail.cursor, rows, Detail::items(world, row).len());
+    if let Some(detail) = &mut state.view.detail
+        && detail.cursor != cursor
+    {
+        detail.cursor = cursor;
+        read_bytes(state, effects);
+    }
+}
+
+fn enter(state: &mut State, effects: &mut Effects) {
+    if records::update::open_row(state, Grain::Batches, effects) {
+        return;
+    }
+    match state.view.pane {
+        PaneId::Segments => segments::update::enter(state),
+        // Below the files of a partition are its records.
+        PaneId::Volumes if matches!(state.view.volumes.path.last(), Some(UsageKey::Log(_))) => {
+            records::update::open_selected(state, effects);
+        }
+        PaneId::Volumes => volumes::update::enter(state, effects),
+        PaneId::Recovery if state.view.detail.is_none() => {
+            state.view.detail = state.view.table.selected().map(Detail::new);
+            if let Some(detail) = &state.view.detail {
+                state.view.table.select(detail.log);
+            }
+            read_bytes(state, effects);
+        }
+        PaneId::Mirror => state.view.mirror.enter(),
+        PaneId::Overview | PaneId::Recovery | PaneId::Replicas | PaneId::Log => {}
+    }
+}
+
+fn back(state: &mut State) {
+    let went_out = match state.view.pane {
+        PaneId::Segments => segments::update::back(state),
+        PaneId::Volumes => volumes::update::back(state),
+        _ => false,
+    };
+    if went_out {
+        return;
+    }
+    let view = &mut state.view;
+    match view.pane {
+        PaneId::Recovery if view.detail.is_some() => view.detail = None,
+        PaneId::Recovery if view.table.filter.is_active() => set_filter(state, ""),
+        PaneId::Replicas if view.replicas.filter.is_active() => set_filter(state, ""),
+        PaneId::Mirror if view.mirror.back() => {}
+        PaneId::Overview => {}
+        _ => view.pane = PaneId::Overview,
+    }
+}
+
+fn jump(state: &mut State, name: &str, effects: &mut Effects) {
+    let Some(id) = selection::find_log(name, state) else {
+        notify(state, effects, Level::Warn, &format!("There is no partition named {name} on this host."));
+        return;
+    };
+    state.view.pane = PaneId::Recovery;
+    if !state.view.table.order().contains(&id) {
+        set_filter(state, "");
+    }
+    state.view.table.select(id);
+    state.view.detail = Some(Detail::new(id));
+    read_bytes(state, effects);
+}

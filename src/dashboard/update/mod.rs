@@ -1,0 +1,208 @@
+//! Passes each event to the pane or the form that handles it.
+
+mod boot;
+mod check;
+mod clicks;
+pub(crate) mod common;
+mod forms;
+mod keys;
+mod operations;
+mod overlays;
+pub(crate) mod sample;
+mod sorting;
+mod tasks;
+mod work;
+
+use self::common::{expire_notice, notify, shows_cluster};
+use crate::dashboard::action::Action;
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::{free_space, plan, retention, service, undo};
+use crate::dashboard::panes::recovery::state::detail::BytesView;
+use crate::dashboard::panes::{mirror, records, recovery, replicas, segments, volumes};
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::LogId;
+use crate::dashboard::state::notice::Level;
+use crate::present::facts::{BrokerChoice, LogDirFacts, Presence};
+use crate::terms::Timestamp;
+
+/// Applies one event to the state, and returns the effects that the event loop must run.
+///
+/// Thousands of events may arrive between two frames, so rows are sorted by [`State::refresh`] and not here.
+pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
+    let mut effects = Effects::new();
+    let was_watching = watches_cluster(state);
+    dispatch(state, event, &mut effects);
+    while let Some(action) = state.view.dialogs.follow_up.take() {
+        keys::dispatch(state, action, &mut effects);
+    }
+    records::update::after_event(state, &mut effects);
+    forms::after_event(state, &mut effects);
+    let is_watching = watches_cluster(state);
+    if is_watching != was_watching {
+        effects.push(AppEffect::WatchCluster(is_watching));
+    }
+    effects
+}
+
+fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
+    let dialogs = &mut state.view.dialogs;
+    match event {
+        AppEvent::Action { action, at } => on_action(state, action, at, effects),
+        AppEvent::Tick(now) => on_tick(state, now, effects),
+        AppEvent::Found(choices) => on_found(state, choices, effects),
+        AppEvent::Opened(broker) => check::on_opened(state, *broker, effects),
+        AppEvent::Present(at) => {
+            if let Some(broker) = &mut state.world.broker {
+                broker.at = at;
+            }
+        }
+        AppEvent::Listed(listing) => on_listed(state, &listing, effects),
+        AppEvent::ListFailed(cause) => list_failed(state, cause, effects),
+        AppEvent::Bytes { log, view } => on_bytes(state, log, view),
+        AppEvent::Retention(read) => segments::reading::on_read(state, read, effects),
+        AppEvent::Volumes(read) => {
+            volumes::update::on_read(state, read, effects);
+            free_space::update::start_if_waiting(state, effects);
+        }
+        AppEvent::Files { dir, name, files } => volumes::update::on_files(state, dir, name, files),
+        AppEvent::FreeOffer(offer) => free_space::update::on_offer(state, offer, effects),
+        AppEvent::Kept(items) => undo::update::show_applied_plans(state, items, effects),
+        AppEvent::Boot(report) => boot::on_report(state, *report, effects),
+        AppEvent::PastBoots(history) => state.world.past_boots = Some(*history),
+        AppEvent::Cluster(facts) => {
+            check::on_cluster_sample(state, &facts, effects);
+            replicas::update::on_sample(state, *facts);
+        }
+        AppEvent::HiddenTopics(hidden) => state.world.cluster.hidden = hidden,
+        AppEvent::ClusterLost { cause, at } => {
+            check::on_cluster_lost(state, &cause, effects);
+            replicas::update::on_lost(state, cause, at);
+        }
+        AppEvent::StoredReplicas(stored) => replicas::update::on_stored(state, stored),
+        AppEvent::Mirror(read) => mirror::update::on_read(state, read),
+        AppEvent::Notice { level, text } => notify(state, effects, level, &text),
+        AppEvent::RecheckDue => check::on_recheck_due(state),
+        AppEvent::CheckStarted => check::on_started(state),
+        AppEvent::RulesRan(rules) => check::on_rules(state, rules, effects),
+        AppEvent::CheckScanStarted(at) => check::on_scan_started(state, at),
+        AppEvent::CheckScanned(plan) => check::on_scanned(state, &plan, effects),
+        AppEvent::CheckStopped => check::on_stopped(state, effects),
+        AppEvent::CheckFailed(cause) => check::on_failed(state, cause, effects),
+        AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
+        AppEvent::Diagnosed(found) => check::on_diagnosed(state, found, effects),
+        AppEvent::Sampled(new) => sample::on_sample(state, new),
+        AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
+        AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
+        AppEvent::ProjectionBegun => state.view.volumes.loads.on_walk_begun(),
+        AppEvent::Pressures(all) => state.view.volumes.loads.on_walked(&all),
+        AppEvent::RowClicked { pane, index, name } => {
+            clicks::on_row(state, pane, index, &name, effects);
+        }
+        AppEvent::HostChanged => {
+            state.view.segments.last_read.is_outdated = true;
+            volumes::update::read(state, effects);
+        }
+        AppEvent::SpaceFreed(bytes) => {
+            if let Some(work) = &mut state.world.work {
+                work.freed = Some(bytes);
+            }
+        }
+        AppEvent::GateStarted => state.world.logs.set_at_gate(true),
+        AppEvent::PlanFacts(facts) => dialogs.facts = Some(facts),
+        AppEvent::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
+        AppEvent::PlanRefused(refused) => forms::on_refused(state, refused, effects),
+        AppEvent::AppliedTitles(titles) => dialogs.applied_titles = titles,
+        AppEvent::ChangePlanned(checked) => plan::admin_update::show(state, &checked, effects),
+        AppEvent::ChangeNotPlanned(cause) => plan::admin_update::on_plan_failed(state, &cause, effects),
+        AppEvent::ChangeEnded { hash, result } => plan::admin_update::on_applied(state, &hash, result, effects),
+        AppEvent::ChangeFreed(freeing, brokers) => plan::admin_update::on_freed(state, *freeing, brokers, effects),
+        AppEvent::ChangesListed(changes) => plan::admin_update::on_active_changes(state, changes),
+        AppEvent::Checklist(request, lines) => mirror::update::show_checklist(state, &request, lines),
+        AppEvent::Service(event) => service::update::on_service(state, event, effects),
+        AppEvent::Answered(answer) => tasks::on_answer(state, answer),
+        AppEvent::CleanupCandidates(candidates) => free_space::update::on_candidates(state, candidates),
+        AppEvent::CleanupAlternatives(offer) => free_space::update::on_alternatives(state, *offer),
+        AppEvent::FreeFacts(facts) => free_space::update::on_facts(state, *facts, effects),
+        AppEvent::BackupPlace(place) => state.view.segments.backup_place = Some(place),
+        AppEvent::FormAnswered(submission, result) => forms::on_result(state, submission, *result, effects),
+        AppEvent::StoredUsage(samples) => volumes::update::on_stored_usage(state, samples),
+        AppEvent::SpaceMeasured { at, dirs } => volumes::update::on_space(state, at, &dirs),
+        AppEvent::Reclaimable(bytes) => volumes::update::on_reclaimable(state, bytes),
+        event => {
+            work::on_event(state, event, effects);
+            recovery::update::read_bytes(state, effects);
+        }
+    }
+}
+
+fn on_action(state: &mut State, action: Action, at: Timestamp, effects: &mut Effects) {
+    state.now = at;
+    state.session.on_key(at);
+    // A key refers to the rows in their current order.
+    state.refresh();
+    check::on_action(state, &action);
+    expire_notice(state);
+    if let Some(action) = overlays::on_action(state, action, effects) {
+        keys::dispatch(state, action, effects);
+    }
+}
+
+fn on_found(state: &mut State, choices: Vec<BrokerChoice>, effects: &mut Effects) {
+    let several = choices.len() > 1;
+    state.world.choices = choices;
+    if several {
+        state.view.overlays.push(Overlay::Chooser { cursor: 0 });
+    } else {
+        effects.push(AppEffect::OpenBroker(0));
+    }
+}
+
+fn on_listed(state: &mut State, listing: &[LogDirFacts], effects: &mut Effects) {
+    state.world.logs.on_listed(listing);
+    state.world.listed = Some(state.now);
+    state.world.list_error = None;
+    sample::join_rows(state);
+    volumes::update::read_if_missing(state, effects);
+    segments::reading::on_listed(state, effects);
+}
+
+fn on_bytes(state: &mut State, log: LogId, view: BytesView) {
+    if let Some(detail) = &mut state.view.detail
+        && detail.log == log
+        && detail.asked.as_ref().is_some_and(|(file, at)| *file == view.file && *at == view.position)
+    {
+        detail.bytes = Some(view);
+    }
+}
+
+/// Checks whether the cluster must be polled. The verdict depends on it in every pane.
+fn watches_cluster(state: &State) -> bool {
+    let is_judged = |presence: &Presence| state.world.logs.has_check() || matches!(presence, Presence::Running { .. });
+    shows_cluster(state) || state.world.presence().is_some_and(is_judged)
+}
+
+/// Advances the clock, and expires write mode and the notice.
+fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
+    state.now = now;
+    if state.session.on_tick(now) {
+        let text = "The session is read-only again after 10 minutes without a key press.";
+        notify(state, effects, Level::Note, text);
+    }
+    free_space::update::start_if_waiting(state, effects);
+    volumes::update::on_tick(state, now, effects);
+    retention::update::drop_stale_form(state);
+    segments::reading::on_tick(state, now, effects);
+    // The result of a job waits for a key, however long the next check takes.
+    let (world, notice) = (&state.world, state.view.notice.as_ref());
+    let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(it, job)| it.at == job.at);
+    if !is_result || world.presence() != Some(&Presence::Down) {
+        expire_notice(state);
+    }
+}
+
+fn list_failed(state: &mut State, cause: String, effects: &mut Effects) {
+    notify(state, effects, Level::Error, &cause);
+    state.world.list_error = Some(cause);
+}

@@ -1,0 +1,245 @@
+//! Starts actions. An action that changes files only opens a plan; the plan dialog applies it.
+
+use super::common::notify;
+use crate::dashboard::action::{Action, FormKind, Operation, PaneId, Target};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::command::state::CommandLine;
+use crate::dashboard::forms::command::tasks;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::plan::request::{
+    clean_up, is_planned, plan, recovery_request, request_without_hand_over, send,
+};
+use crate::dashboard::forms::{command, free_space, plan, recover, truncate};
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::{Choice, LogId};
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::dashboard::state::view::{HandOverChoice, Pending};
+use crate::dashboard::state::work::WorkKind;
+use crate::dashboard::state::world::ShownPlan;
+use crate::dashboard::{operation, selection, update};
+use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::{AdminRequest, HandOver, PlanKind, StopState, TruncationTarget};
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+use crate::present::facts::Presence;
+use crate::present::offline::effect::startup_text;
+
+/// Starts an action, or reports why it is not available.
+pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effects) {
+    if let Some(why) = operation::rules::refusal(state, &act) {
+        notify(state, effects, Level::Warn, &why);
+        return;
+    }
+    match act {
+        Operation::Scan => {
+            let request = recovery_request(state, Scope::All);
+            scan(state, request, effects);
+        }
+        Operation::Verify(target) => verify(state, &target, effects),
+        Operation::Preflight => {
+            state.view.pane = PaneId::Recovery;
+            let text = "Checking for problems that would stop startup.";
+            notify(state, effects, Level::Note, text);
+            effects.push(AppEffect::Preflight);
+        }
+        Operation::Mend => plan(state, request_without_hand_over(Scope::Mends), effects),
+        Operation::RepairMetadata => {
+            plan(state, request_without_hand_over(Scope::Metadata), effects);
+        }
+        Operation::Recover(target) => recover(state, &target, effects),
+        Operation::Decide(id, on_loss) => {
+            let request = PlanRequest {
+                scope: operation::rules::scope(state, &Target::Log(id)),
+                on_loss,
+                hand_over: state.view.hand_over.unless_clean(),
+                ..PlanRequest::default()
+            };
+            plan(state, request, effects);
+        }
+        Operation::Balance => balance(state, effects),
+        Operation::AskFree => free_space::update::open(state, None, None, effects),
+        Operation::CleanUp(ask) => {
+            let copies = match &ask {
+                CleanupAsk::Shorten(of) => of.copies,
+                _ => Copies::Kept,
+            };
+            let on = selection::selected_volume(state);
+            clean_up(state, CleanupRequest { ask, on, copies }, effects);
+        }
+        Operation::Live(request) => request::plan_change(state, request, effects),
+        Operation::Failover(request) => request::ask_brokers(state, AppEffect::PlanFailover(request), effects),
+        Operation::AskLive(line) => run_command(state, line, effects),
+        Operation::ListKept => {
+            state.view.pending = Pending::ShowKept;
+            let text = "Reading the applied plans…";
+            state.view.tell(Level::Note, text, state.now);
+            effects.push(AppEffect::ListKept);
+        }
+        Operation::Undo(plan) => undo(state, plan, effects),
+        Operation::AskTruncate(id) => {
+            let name = state.world.logs.row(id).map(|row| row.dir_name.clone());
+            truncate::update::open_truncate(state, name, effects);
+        }
+        Operation::Truncate(id, to) => truncate(state, id, to, effects),
+        Operation::Leave(id) => postpone(state, id, effects),
+        Operation::ShowPlan => plan::open::open_offline(state, effects),
+        Operation::Stop => stop(state, effects),
+        Operation::Arm => plan::update::enable_by_command(state, effects),
+        Operation::Disarm => {
+            state.session.disarm();
+            notify(state, effects, Level::Note, "This session is read-only again.");
+        }
+        Operation::ReadOnly => {
+            state.session.forbid("this session was locked with :read-only");
+            let text = "This session stays read-only until you quit krescue.";
+            notify(state, effects, Level::Note, text);
+        }
+    }
+}
+
+/// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
+fn balance(state: &mut State, effects: &mut Effects) {
+    if matches!(state.world.presence(), Some(Presence::Down)) {
+        return plan(state, request_without_hand_over(Scope::Balance), effects);
+    }
+    let Some(broker) = state.world.broker.as_ref().and_then(|it| it.node_id) else {
+        return notify(state, effects, Level::Warn, "The id of this broker is unknown.");
+    };
+    let tolerance = DEFAULT_TOLERANCE;
+    let request = AdminRequest::Balance { broker, tolerance };
+    on_operation(state, Operation::Live(request), effects);
+}
+
+/// Runs a command. If it lacks values, opens their form, or else the command line with the start of the command.
+fn run_command(state: &mut State, line: String, effects: &mut Effects) {
+    if let Some(Ok(task)) = tasks::parse_task(&line, state) {
+        return update::tasks::run(state, task, effects);
+    }
+    if operation::admin::opens_retention_form(state, &line) {
+        return state.follow_with(Action::OpenForm(FormKind::Retention));
+    }
+    state.view.overlays.push(Overlay::Command(CommandLine {
+        candidates: command::parse::complete(&line, state),
+        input: tui_input::Input::new(line),
+        ..CommandLine::default()
+    }));
+}
+
+fn postpone(state: &mut State, id: LogId, effects: &mut Effects) {
+    if let Some(row) = state.world.logs.row_mut(id) {
+        row.choice = Choice::Leave;
+        let text = format!("{} stays undecided. Kafka would still delete records from it at startup.", row.dir_name);
+        notify(state, effects, Level::Note, &text);
+    }
+    state.view.table.touch();
+}
+
+/// Returns the partitions of `target`, or reports that there are none.
+fn scope(state: &mut State, target: &Target, effects: &mut Effects) -> Option<Scope> {
+    let scope = operation::rules::scope(state, target);
+    if !matches!(&scope, Scope::Logs(logs) if logs.is_empty()) {
+        return Some(scope);
+    }
+    let text = match target {
+        Target::Marked => "No partition is marked. Press Space in the Recovery pane to mark one.",
+        _ => "That log dir has no partitions.",
+    };
+    notify(state, effects, Level::Warn, text);
+    None
+}
+
+fn verify(state: &mut State, target: &Target, effects: &mut Effects) {
+    if let Some(scope) = scope(state, target, effects) {
+        let request = PlanRequest { verifies: true, ..request_without_hand_over(scope) };
+        scan(state, request, effects);
+    }
+}
+
+/// Plans a truncation. A log dir that was shut down cleanly stays marked as clean.
+fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Effects) {
+    let logs = &state.world.logs;
+    let stop = logs.row(id).and_then(|row| logs.dir_of(row)?.stop);
+    let request = PlanRequest {
+        scope: operation::rules::scope(state, &Target::Log(id)),
+        hand_over: match stop {
+            Some(StopState::Clean) => HandOver::Clean,
+            _ => state.view.hand_over.unless_clean(),
+        },
+        truncation: Some(to),
+        ..PlanRequest::default()
+    };
+    plan(state, request, effects);
+}
+
+/// Plans the undo of an applied plan.
+fn undo(state: &mut State, hash: String, effects: &mut Effects) {
+    let request = PlanRequest { undoes: Some(hash), ..request_without_hand_over(Scope::All) };
+    plan(state, request, effects);
+}
+
+/// Chooses the state in which a recovery leaves the log dirs, and plans the newest recovery again.
+pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Effects) {
+    state.view.hand_over = HandOverChoice(hand_over);
+    let is_recovery = |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
+    let Some(shown) = state.world.plan.as_ref().filter(is_recovery).cloned() else {
+        let text = format!("Set for the next recovery. {}", startup_text(hand_over));
+        notify(state, effects, Level::Note, &text);
+        return;
+    };
+    let refusal = if shown.request.undoes.is_some() {
+        Some("An undo restores the checkpoints as they were, so there is nothing to choose.".to_owned())
+    } else if hand_over == HandOver::Clean && shown.request.scope != Scope::All {
+        Some("Only a recovery of the whole broker can mark a clean shutdown. Type :recover for that.".to_owned())
+    } else {
+        operation::rules::refusal(state, &Operation::Recover(Target::All))
+    };
+    if let Some(text) = refusal {
+        notify(state, effects, Level::Warn, &text);
+    } else if let Some(request) = state.view.dialogs.request_of(&shown.hash).cloned() {
+        recover::update::plan_choices_again(state, request, effects);
+    } else {
+        let request = PlanRequest { hand_over, ..shown.request };
+        plan(state, request, effects);
+    }
+}
+
+fn recover(state: &mut State, target: &Target, effects: &mut Effects) {
+    let Some(scope) = scope(state, target, effects) else {
+        return;
+    };
+    let request = recovery_request(state, scope);
+    if is_planned(state, &request) {
+        plan::open::open_offline(state, effects);
+    } else {
+        plan(state, request, effects);
+    }
+}
+
+/// Reads partitions and shows the result in the Recovery pane.
+fn scan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
+    state.view.pending = Pending::Nothing;
+    state.view.pane = PaneId::Recovery;
+    state.view.overlays.clear();
+    send(state, request, effects);
+}
+
+/// Shows the plan that was requested, or passes it to the recovery form that waits for it.
+pub(super) fn show_plan(state: &mut State, effects: &mut Effects) {
+    if !recover::update::on_scanned(state, effects) {
+        plan::open::open_offline(state, effects);
+    }
+}
+
+/// Stops a job after its current step, or a scan at once.
+pub(super) fn stop(state: &mut State, effects: &mut Effects) {
+    let Some(work) = state.world.work.as_mut().filter(|work| work.runs()) else {
+        return;
+    };
+    work.stopping = true;
+    effects.push(match &work.kind {
+        WorkKind::Scan | WorkKind::Verify | WorkKind::Preflight => AppEffect::CancelPlan,
+        WorkKind::Apply { job, .. } => AppEffect::StopJob { job: job.clone() },
+    });
+    state.view.tell(Level::Note, "Stopping…", state.now);
+}

@@ -1,0 +1,80 @@
+//! Gives all panes the sizes of one sample.
+//!
+//! Settings, findings and the state of a volume arrive at other times. They are joined with the newest sample before they
+//! are drawn, so no screen has two sizes for a partition.
+
+use std::sync::Arc;
+
+use crate::dashboard::state::State;
+use crate::dashboard::state::sample::HostSample;
+use crate::plan::volumes::{DirState, VolumeFacts, VolumeReport};
+use crate::present::facts::Presence;
+
+pub(super) fn on_sample(state: &mut State, sample: HostSample) {
+    if state.world.presence().is_none_or(|it| *it == Presence::Down) {
+        return;
+    }
+    if let Some(shown) = &mut state.view.volumes.files
+        && state.frozen.is_none()
+        && let Some(new) = sample.dir(&shown.dir).and_then(|it| it.open_files.as_ref())
+        && new.name == shown.name
+    {
+        shown.clone_from(new);
+    }
+    state.world.logs.on_crash_costs(sample.dirs.iter().filter_map(|it| it.crash_cost.clone()).collect());
+    state.world.logs.sample = Some(sample);
+    join_rows(state);
+    join_segments(state);
+    join_volumes(state);
+}
+
+pub(super) fn join_rows(state: &mut State) {
+    let is_starting = state.world.booting().is_some();
+    // A new partition has no row on the map until its settings are read.
+    state.view.segments.last_read.is_outdated |= state.world.logs.take_sampled_sizes(is_starting);
+    state.view.table.touch();
+}
+
+pub(crate) fn join_segments(state: &mut State) {
+    let (Some(sample), Some(facts)) = (&state.world.logs.sample, &mut state.world.retention) else {
+        return;
+    };
+    let facts = Arc::make_mut(facts);
+    facts.host.now = facts.host.now.max(sample.now);
+    facts.sources.checkpoints.extend(sample.dirs.iter().map(|it| (it.files.path.clone(), it.files.checkpoints)));
+    facts.host.logs.retain_mut(|log| {
+        let Some(dir) = sample.dir(&log.facts.log_dir) else { return true };
+        match dir.files.partition(&log.facts.dir_name) {
+            Some(sampled) if sampled.partition.is_some() => sampled.apply_to(&mut log.facts),
+            Some(_) => {}
+            None => return dir.at < facts.at,
+        }
+        true
+    });
+}
+
+pub(crate) fn join_volumes(state: &mut State) {
+    let (Some(sample), Some(facts)) = (&state.world.logs.sample, &mut state.world.volumes) else {
+        return;
+    };
+    let (report, view) = (&mut Arc::make_mut(facts).report, &mut state.view.volumes);
+    let of = |dirs: Vec<VolumeFacts>| VolumeReport::of(dirs, &[], report.at, report.full_at);
+    let dirs = report.rows.iter_mut().map(|row| {
+        let Some(dir) =
+            sample.dir(&row.facts.dir).filter(|_| !matches!(row.state, DirState::Missing | DirState::Unknown))
+        else {
+            return row.facts.clone();
+        };
+        row.facts.usage.logs.clear();
+        // What is not Kafka's is a difference, so the space must be from the same moment as the files.
+        let mut facts = VolumeFacts { space: dir.space, ..row.facts.clone() };
+        facts.usage.logs = dir.files.partitions.iter().map(|it| it.usage.clone()).collect();
+        facts
+    });
+    let counted = of(dirs.collect());
+    for (row, new) in report.rows.iter_mut().zip(counted.rows) {
+        (row.facts.usage, row.kinds, row.foreign) = (new.facts.usage, new.kinds, new.foreign);
+        (row.imbalance, row.takes_next) = (new.imbalance, new.takes_next);
+    }
+    view.on_sampled(report);
+}

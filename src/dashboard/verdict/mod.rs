@@ -1,0 +1,148 @@
+//! The verdict on the whole host, and the next step. Every screen shows both.
+//!
+//! It is computed in every frame, so it reads only sums that are kept when the facts change.
+
+pub(crate) mod changes;
+pub(crate) mod details;
+pub(crate) mod host;
+pub(crate) mod jobs;
+mod running;
+pub(crate) mod starting;
+mod step;
+pub(crate) mod stopped;
+pub(crate) mod wording;
+
+use std::mem::{Discriminant, discriminant};
+
+use crate::check::health::{HealthCause, PartitionState};
+use crate::check::label::Label;
+use crate::check::verdict::{Assessment, StartCause};
+use crate::log::FindingCode;
+use crate::present::urgency::Urgency;
+
+/// How far the automatic check of a stopped broker is.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) enum CheckStage {
+    /// The log dirs are being listed, or the preflight rules are running.
+    #[default]
+    Preparing,
+    Scanning,
+    Done,
+    /// The scan was stopped before its end.
+    Stopped,
+    /// The scan failed for this reason.
+    Failed(String),
+}
+
+/// The verdict on the whole host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct HostVerdict {
+    /// One of a fixed set of labels, such as `DO NOT START`.
+    pub(crate) label: &'static str,
+    pub(crate) kind: Label,
+    pub(crate) cause: Option<CauseKind>,
+    pub(crate) urgency: Urgency,
+    /// Why, in full sentences.
+    pub(crate) sentences: Vec<String>,
+    /// The part of the reason that the header shows.
+    pub(crate) brief: String,
+    /// Whether a problem that `brief` leaves out also forbids the start.
+    pub(crate) has_more_problems: bool,
+    /// The words after `Next:`. They are empty if there is no step.
+    pub(crate) step: String,
+    /// The key that takes the step.
+    pub(crate) key: Option<char>,
+}
+
+impl HostVerdict {
+    pub(crate) fn new(label: Label, reason: impl Into<String>) -> Self {
+        Self::of_sentences(label, vec![reason.into()])
+    }
+
+    fn of_sentences(label: Label, sentences: Vec<String>) -> Self {
+        Self {
+            label: label.text(),
+            kind: label,
+            cause: None,
+            urgency: label.urgency(),
+            brief: sentences.join(" "),
+            sentences,
+            has_more_problems: false,
+            step: String::new(),
+            key: None,
+        }
+    }
+
+    /// Returns the whole reason.
+    pub(crate) fn reason(&self) -> String {
+        self.sentences.join(" ")
+    }
+
+    /// Sets a step that only the dashboard has.
+    pub(crate) fn with_words(self, words: impl Into<String>, key: Option<char>) -> Self {
+        Self { step: words.into(), key, ..self }
+    }
+
+    pub(crate) fn with_label(self, label: Label) -> Self {
+        Self { label: label.text(), kind: label, urgency: label.urgency(), ..self }
+    }
+
+    pub(crate) fn is(&self, label: Label) -> bool {
+        self.kind == label
+    }
+
+    fn with_urgency(self, urgency: Urgency) -> Self {
+        Self { urgency, ..self }
+    }
+
+    /// Puts `sentence` before the reason.
+    pub(crate) fn after(mut self, sentence: &str) -> Self {
+        self.sentences.insert(0, sentence.to_owned());
+        Self { brief: format!("{sentence} {}", self.brief), ..self }
+    }
+
+    /// Puts `sentence` after the reason.
+    fn before(self, sentence: &str) -> Self {
+        let brief = format!("{} {sentence}", self.brief);
+        Self { brief, ..self }.with_detail(sentence)
+    }
+
+    /// Puts `sentence` after the reason, but not into the header.
+    fn with_detail(mut self, sentence: &str) -> Self {
+        self.sentences.push(sentence.to_owned());
+        self
+    }
+}
+
+/// The reason for the verdict of a report, as the screen shows it.
+#[derive(Debug, Clone)]
+pub(crate) struct StartText {
+    sentences: Vec<String>,
+    /// The main statement and its cause. A verdict that allows the start also names a loss that comes with it.
+    brief: String,
+}
+
+/// The cause of a verdict, without its numbers and names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CauseKind {
+    Start(Discriminant<StartCause>, Option<FindingCode>),
+    Health(Discriminant<HealthCause>),
+    Diagnosed(&'static str),
+    Partitions(Discriminant<HealthCause>, Discriminant<PartitionState>),
+}
+
+impl CauseKind {
+    pub(super) fn of_start(assessment: &Assessment) -> Self {
+        Self::Start(discriminant(&assessment.cause), assessment.problem.as_ref().map(|it| it.finding.code))
+    }
+
+    pub(super) fn of_health(cause: &HealthCause) -> Self {
+        match cause {
+            HealthCause::Diagnosed(found) => Self::Diagnosed(found.code),
+            HealthCause::Unavailable(effect) | HealthCause::PeerFault { effect, .. } => {
+                Self::Partitions(discriminant(cause), discriminant(effect))
+            }
+            other => Self::Health(discriminant(other)),
+        }
+    }
+}

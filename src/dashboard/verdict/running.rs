@@ -1,0 +1,159 @@
+//! Gives the rules of a starting or running broker the dashboard's newest samples, and words their verdict.
+
+use super::wording::dir_label;
+use super::{CauseKind, HostVerdict, step};
+use crate::check::health::cluster::{ClusterHealth, Membership};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::{
+    ClusterAnswer, DirSample, EmergencySetting, HealthCause, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
+};
+use crate::check::judge_process;
+use crate::check::label::Label;
+use crate::dashboard::panes::replicas::scope::local_broker;
+use crate::dashboard::panes::volumes::text::pressure;
+use crate::dashboard::state::boot::Boot;
+use crate::dashboard::state::lifecycle::Phase;
+use crate::dashboard::state::world::World;
+use crate::dashboard::state::{State, Subject};
+use crate::observe::CatchUp;
+use crate::present::admin::report::readable_description;
+use crate::present::facts::Presence;
+use crate::present::health::{cause_step, health_sentences, statement};
+use crate::present::text::{clock, recent_age};
+use crate::present::urgency::Urgency;
+use crate::terms::Timestamp;
+
+/// The ms after a startup in which the cluster need not have answered yet.
+const ANSWER_MS: i64 = 15_000;
+/// A shutdown that takes longer than this many ms needs attention.
+const SLOW_STOP_MS: i64 = 300_000;
+
+/// Returns the phase of the process that holds the log dirs now.
+pub(super) fn phase(state: &State) -> Option<Phase> {
+    let world = state.shown();
+    let seen = world.logs.lifecycle()?;
+    let is_current = world.presence() == Some(&Presence::Running { pid: seen.pid });
+    let is_over = match seen.phase {
+        Phase::Launching(at) => {
+            state.now.0 - at.0 > MAX_LAUNCH_MS || world.boot.as_ref().is_some_and(|it| it.seen >= at)
+        }
+        Phase::Running => true,
+        Phase::Stopping(_) | Phase::OtherKrescue(_) => false,
+    };
+    (is_current && !is_over).then_some(seen.phase)
+}
+
+/// Returns the sums, unless the cluster has stopped answering or the broker was still starting when it answered.
+fn health(world: &World) -> Option<&ClusterHealth> {
+    let facts = world.cluster.facts.as_ref()?;
+    (world.cluster.lost.is_none() && !world.logs.is_before_startup(facts.at)).then_some(&world.health)
+}
+
+/// Returns what the local metadata log shows about a broker that has just started.
+fn catch_up(world: &World) -> Option<&CatchUp> {
+    let boot = world.boot.as_ref().filter(|boot| boot.is_up())?;
+    boot.report.catch_up.as_ref()
+}
+
+/// Returns the header's state of a broker whose process is alive.
+pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
+    let is_fenced_on_disk = catch_up(world).is_some_and(|seen| seen.fenced == Some(true));
+    match health(world).map(|health| health.membership) {
+        Some(Membership::Fenced) => ("PROCESS UP, FENCED", Urgency::Danger),
+        Some(Membership::Silent) => ("PROCESS UP, NOT ANSWERING", Urgency::Danger),
+        None if is_fenced_on_disk => ("PROCESS UP, FENCED", Urgency::Danger),
+        _ => ("RUNNING", Urgency::Fine),
+    }
+}
+
+pub(super) fn verdict(state: &State) -> HostVerdict {
+    let (world, facts) = (state.shown(), samples(state));
+    let health = judge_process(&facts, world.logs.report().map(|it| it.problems.as_slice()));
+    let mut verdict = HostVerdict::of_sentences(health.label, health_sentences(&health, &state.setup.zone));
+    verdict.cause = Some(CauseKind::of_health(&health.cause));
+    if matches!(health.cause, HealthCause::EmergencySetting { .. }) && health.startup_losses == 0 {
+        verdict.brief = statement(&health.cause, &state.setup.zone);
+    }
+    let step = step::specific(state, cause_step(&health.cause));
+    let (cause, step) = health.prerequisite(&step).map_or((&health.cause, step), |first| (first, cause_step(first)));
+    let verdict = match (state.view.dialogs.due_reports.first(), cause.diagnosis()) {
+        (Some(command), _) if health.label == Label::Healthy && !facts.is_remote => {
+            verdict.with_words(format!("type :{command} to check what the lost records have affected."), None)
+        }
+        (_, Some(Diagnosis { on_screen: Some((key, words)), .. })) => verdict.with_words(words, *key),
+        (_, Some(found)) => verdict.with_words(found.step_text(), None),
+        (_, None) => verdict.with_step(state, &step),
+    };
+    let verdict = verdict.with_urgency(health.urgency);
+    let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
+    if let Some(Phase::Stopping(at)) = phase(state) {
+        let (time, ago) = (clock(at, &state.setup.zone), recent_age(at, state.now));
+        let slow = (state.now.0 - at.0 > SLOW_STOP_MS).then_some(Urgency::Work);
+        let verdict = verdict.with_urgency(slow.unwrap_or(health.urgency));
+        verdict.before(&format!("krescue first saw that at {time}, {ago}."))
+    } else if is_unrecorded && world.boot.as_ref().is_some_and(Boot::is_up) {
+        let reason = "Kafka has started. The recording holds no answer from the cluster.";
+        HostVerdict::new(Label::Started, reason)
+    } else if is_unrecorded {
+        let reason = "The broker is running. The recording has no answer from the cluster up to this point.";
+        HostVerdict::new(Label::Unknown, reason)
+    } else {
+        verdict
+    }
+}
+
+fn samples(state: &State) -> HealthFacts<'_> {
+    let (world, phase) = (state.shown(), phase(state));
+    let is_current = |it: &&Boot| phase.is_none() && (it.is_up() || it.goes_on());
+    let boot = world.boot.as_ref().filter(is_current);
+    // No broker answers while the only one is starting.
+    let asked_at = Timestamp(state.now.0 - ANSWER_MS);
+    let lost = world.cluster.lost.as_ref().filter(|_| !world.logs.is_before_startup(asked_at));
+    let volumes = world.volumes.iter().map(|it| &it.report);
+    let dirs = volumes.flat_map(|all| &all.rows).map(|row| DirSample {
+        path: row.facts.dir.clone(),
+        name: dir_label(world, &row.facts.dir),
+        state: row.state,
+        free: row.facts.space.map(|it| it.free),
+        pressure: pressure(state, row),
+    });
+    let settings = state.emergency_settings();
+    let settings = settings.map(|it| EmergencySetting {
+        plan: it.plan.hash(),
+        since: it.since,
+        seen_at: state.now,
+        description: readable_description(&it.plan),
+    });
+    HealthFacts {
+        phase: match phase {
+            Some(Phase::Launching(_)) => ProcessPhase::Launching,
+            Some(Phase::Stopping(_)) => ProcessPhase::Stopping,
+            Some(Phase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
+            Some(Phase::Running) | None => ProcessPhase::Running,
+        },
+        startup: world.booting().map(|it| Startup {
+            report: &it.report,
+            history: &it.history,
+            problems: &it.once.troubles,
+            watched_since: it.seen,
+            now: state.now,
+        }),
+        check: world.logs.startup_check(),
+        startup_losses: boot.map_or(0, Boot::losses),
+        dirs: dirs.collect(),
+        is_projecting: state.view.volumes.loads.is_awaited,
+        cluster: match health(world) {
+            Some(health) => ClusterAnswer::Current(health),
+            None => lost.map_or(ClusterAnswer::Awaited, |(_, why)| ClusterAnswer::Unreachable(why)),
+        },
+        is_remote: world.broker.is_none(),
+        has_hidden_topics: world.cluster.hidden.affects_verdict(),
+        in_sync_in: local_broker(state).map(|broker| broker.eta),
+        replicas: world.cluster.facts.as_ref().map(|it| &*it.rows).unwrap_or_default(),
+        volumes: world.cluster.facts.as_ref().map(|it| &*it.volumes).unwrap_or_default(),
+        diagnoses: world.logs.diagnoses(),
+        catch_up: catch_up(world).cloned(),
+        emergency_settings: settings.collect(),
+        damage: world.logs.damage_in_rows(),
+    }
+}

@@ -1,0 +1,248 @@
+//! Words the verdict on a stopped broker. It is that of `preflight`, and so is its next step.
+
+use super::step::{advised, start_command};
+use super::wording::{dir_label, gist, place, sentence, work_progress};
+use super::{CauseKind, CheckStage, HostVerdict, StartText, jobs, starting};
+use crate::check::label::{CheckProgress, Label};
+use crate::check::report::{HostReport, Stage, StartRisk};
+use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::{Impact, StartCause, StartVerdict};
+use crate::dashboard::state::logs::Logs;
+use crate::dashboard::state::work::WorkKind;
+use crate::dashboard::state::world::World;
+use crate::dashboard::state::{State, Subject};
+use crate::log::FindingCode;
+use crate::plan::loss::{LossEntry, Unchecked};
+use crate::plan::preflight::{ProblemKind, StartupEffect};
+use crate::present::prescan::{skipped_text, unused_text};
+use crate::present::pressure::{cause_text, filled_text};
+use crate::present::start_verdict::start_statements;
+use crate::present::text::{bytes, finding_sentence};
+use crate::terms::rights;
+
+pub(super) fn verdict(state: &State) -> HostVerdict {
+    starting::with_failures(state, jobs::with_last_job(state, of_disk(state)))
+}
+
+/// Returns the verdict when it is unknown whether a broker uses the log dirs. No batch is read then.
+pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
+    let unknown = "It is unknown whether the broker is running.";
+    let label = Label::of_check(state.shown().logs.start_verdict(), CheckProgress::Incomplete);
+    if label == Label::DO_NOT_START {
+        return of_disk(state).after(unknown);
+    }
+    let verdict = HostVerdict::new(label, unknown).before(&sentence(why));
+    match advised(state) {
+        Some(step) => verdict.with_step(state, step),
+        None => verdict.with_words(
+            rights::by_user("run krescue as root or as the broker's user.", "check the .lock file of each log dir."),
+            None,
+        ),
+    }
+}
+
+/// Returns the verdict of the newest report, or else how far the check is.
+pub(crate) fn of_disk(state: &State) -> HostVerdict {
+    let (world, progress) = (state.shown(), progress(state));
+    let (logs, job) = (&world.logs, jobs::unfinished(world));
+    if let Some(ban) = logs.held_ban() {
+        return ban.clone().before(&format!("Still checking{}.", progress.unwrap_or_default()));
+    }
+    let so_far = logs.start_verdict();
+    let label = |progress| Label::of_check(so_far, progress);
+    let check_again = NextStep::from(StepKind::CheckAgain { has_cause: false });
+    match (logs.judged(), progress, logs.check_stage()) {
+        (Some(judged), Some(progress), _) if so_far == Some(StartVerdict::DoNotStart) => {
+            let verdict = of_report(world, judged).before(&format!("Still checking{progress}."));
+            match advised(state) {
+                Some(step) => verdict.with_step(state, step),
+                None => verdict.with_words("wait for the end of the check.", None),
+            }
+        }
+        (Some(judged), None, _) if so_far == Some(StartVerdict::DoNotStart) => assessed(state, judged),
+        (_, Some(progress), _) => {
+            let is_unjudged = job.as_ref().is_some_and(|it| it.needs_check) && !logs.is_checked();
+            let verdict = checking(
+                state,
+                label(if is_unjudged { CheckProgress::AfterUnfinishedJob } else { CheckProgress::Running }),
+                &progress,
+            );
+            if job.is_some_and(|it| it.needs_command) { verdict.with_words(jobs::SEE_JOBS, None) } else { verdict }
+        }
+        _ if logs.dirs.is_empty() => {
+            HostVerdict::new(label(CheckProgress::Impossible), "No log dir is known, so nothing was checked.")
+                .with_words("name the broker with --config FILE or --log-dirs DIR.", None)
+        }
+        (_, None, CheckStage::Stopped) => HostVerdict::new(
+            label(CheckProgress::Incomplete),
+            "The check was stopped, so some partitions may be damaged.",
+        )
+        .with_step(state, &check_again),
+        (_, None, CheckStage::Failed(cause)) => HostVerdict::new(label(CheckProgress::Incomplete), "The check failed.")
+            .before(&sentence(cause))
+            .with_step(state, &check_again),
+        (Some(judged), None, _) => assessed(state, judged),
+        (None, None, _) => {
+            with_next_step(state, HostVerdict::new(label(CheckProgress::Done), "Not everything was checked."))
+        }
+    }
+}
+
+/// Returns the verdict of a finished check.
+fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVerdict {
+    let mut verdict = with_next_step(state, of_report(state.shown(), (report, text)));
+    let second = second_problem(report);
+    verdict.has_more_problems |= second.is_some();
+    if let Some((stop, text)) = state.shown().logs.last_stop().and_then(|it| Some((it, it.brief.as_ref()?))) {
+        let brief = stop.exception.as_ref().unwrap_or(text);
+        if report.assessment.cause == StartCause::LastStop {
+            verdict.brief.clone_from(brief);
+        } else if stop.is_error && !stop.is_cause_gone {
+            verdict.brief = format!("{} {brief}", verdict.brief);
+        }
+        verdict = verdict.with_detail(text);
+    }
+    let details = [
+        second,
+        filled_volume(report),
+        unused_text(&report.saved_scan),
+        skipped_text(&report.saved_scan, "type :scan."),
+    ];
+    details.into_iter().flatten().fold(verdict, |verdict, detail| verdict.with_detail(&detail))
+}
+
+fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVerdict {
+    let fatal = report.assessment.problem.as_ref().filter(|it| Impact::of(it) == Impact::Fatal);
+    let brief = match fatal.filter(|it| it.finding.code == FindingCode::NoSpace).and_then(|it| it.dir.as_ref()) {
+        Some(dir) => {
+            let mut rows = world.volumes.iter().flat_map(|it| &it.report.rows);
+            let state = if rows.any(|it| it.facts.dir == *dir && it.is_exhausted()) {
+                "is full"
+            } else {
+                "has too little free space"
+            };
+            format!("Log dir {} {state}.", dir_label(world, dir))
+        }
+        None => text.brief.clone(),
+    };
+    HostVerdict {
+        brief,
+        cause: Some(CauseKind::of_start(&report.assessment)),
+        has_more_problems: fatal.is_some() && report.problems.iter().any(|it| Impact::of(it) == Impact::DataLoss),
+        ..HostVerdict::of_sentences(
+            Label::of_check(Some(report.assessment.verdict), CheckProgress::Done),
+            text.sentences.clone(),
+        )
+    }
+}
+
+impl StartText {
+    pub(crate) fn of(logs: &Logs, report: &HostReport) -> Self {
+        let statements = start_statements(&report.assessment, &report.loss);
+        let mut sentences: Vec<_> = statements.iter().map(|it| sentence(it)).collect();
+        let is_safe = report.assessment.verdict == StartVerdict::SafeToStart;
+        // The banner has no list of problems below it, so the problem itself follows the main statement.
+        sentences.splice(1..1, problem_text(logs, report));
+        sentences.extend(is_safe.then(|| startup_cost(logs)).flatten());
+        let has_loss = logs.start_loss().is_some_and(|it| {
+            it.unchecked.contains(&Unchecked::LostWrites) || it.entries.iter().any(LossEntry::is_data_loss)
+        });
+        let shown = match report.assessment.problem.as_ref().map(|it| (it.kind(), Impact::of(it))) {
+            Some((ProblemKind::Log, Impact::DataLoss)) => 1,
+            Some((_, Impact::Fatal | Impact::DataLoss)) => 2,
+            Some(_) => 2 + usize::from(has_loss),
+            None => 1 + usize::from(has_loss),
+        };
+        // The label already says that no problem was found.
+        let skipped = usize::from(has_loss && is_safe && sentences.len() > 1);
+        let brief: Vec<_> = sentences.iter().take(shown).skip(skipped).cloned().collect();
+        Self { brief: brief.join(" "), sentences }
+    }
+}
+
+/// Returns what the problem behind the verdict is, unless the statements about its records say enough.
+fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
+    let problem = report.assessment.problem.as_ref()?;
+    let is_in_account = problem.at_boot != StartupEffect::MarksStray
+        && logs.start_loss().is_some_and(|it| it.entries.iter().any(LossEntry::is_data_loss));
+    let is_refetched = |name: &String| logs.start_loss().is_some_and(|it| it.refetched_partitions().contains(name));
+    let text = finding_sentence(problem.finding.statement());
+    match (problem.kind(), Impact::of(problem), place(problem)) {
+        (ProblemKind::Log, Impact::DataLoss | Impact::Damage, _) | (ProblemKind::LastStop, ..) => None,
+        (_, Impact::DataLoss, _) if is_in_account => None,
+        (ProblemKind::Log, Impact::Warning, _) if problem.partition.as_ref().is_some_and(is_refetched) => None,
+        (ProblemKind::Refills, ..) => Some(problem.finding.text.clone()),
+        (_, Impact::Warning, Some(place)) => Some(format!("{place}: {text}")),
+        _ => Some(text),
+    }
+}
+
+fn startup_cost(logs: &Logs) -> Option<String> {
+    let reads = logs.startup_summary().map(|sum| sum.boot_reads).filter(|it| *it > 0)?;
+    Some(format!("Startup will read {}.", bytes(reads)))
+}
+
+/// Says what has filled a volume. It leaves out what the verdict says already.
+fn filled_volume(report: &HostReport) -> Option<String> {
+    let volume = report.filled_volume()?;
+    let mut cause = report.assessment.problem.iter();
+    let refills = cause.any(|it| it.kind() == ProblemKind::Refills && it.dir.iter().any(|dir| volume.holds(dir)));
+    if refills && volume.fastest().is_some() {
+        return None;
+    }
+    let is_named = refills || report.full_dir().is_some_and(|dir| volume.holds(dir));
+    let text = if is_named { cause_text(volume) } else { filled_text(volume) };
+    (!text.is_empty()).then_some(text)
+}
+
+/// Describes another problem that forbids the start, besides the one that the verdict is about.
+fn second_problem(report: &HostReport) -> Option<String> {
+    let first = report.assessment.problem.as_ref()?;
+    let second = report.problems.iter().find(|it| {
+        Impact::of(it) == Impact::Fatal && it.kind() != ProblemKind::Log && it.finding.code != first.finding.code
+    })?;
+    let place = place(second).map_or_else(String::new, |place| format!(" in {place}"));
+    Some(format!("Also{place}: {}", gist(&second.finding)))
+}
+
+/// Returns the progress of the check, or of a requested scan of all partitions. Returns `None` if neither is under way.
+pub(crate) fn progress(state: &State) -> Option<String> {
+    let world = state.shown();
+    let scan = world.running().filter(|work| work.kind != WorkKind::Preflight);
+    if let Some(work) = scan.filter(|_| world.logs.reaches_all()) {
+        return Some(work_progress(work));
+    }
+    let is_due = state.setup.subject == Subject::Host || world.listed.is_none();
+    let is_complete = world.logs.report().is_some_and(|it| it.stage == Stage::Complete);
+    (is_due && !is_complete && *world.logs.check_stage() == CheckStage::Preparing).then(String::new)
+}
+
+fn checking(state: &State, label: Label, progress: &str) -> HostVerdict {
+    let world = state.shown();
+    let reason = match world.running().map_or(0, |work| work.progress.logs().1) {
+        _ if world.listed.is_none() => "Listing the log dirs.".to_owned(),
+        0 => "Checking the configuration and the files.".to_owned(),
+        _ => format!("Scanning the partitions for damage{progress}."),
+    };
+    let risk = world.logs.report().and_then(|it| it.start_risk);
+    let step = match risk {
+        Some(StartRisk::Nothing) => format!("wait for the verdict, or {}", start_command(state)),
+        _ => "wait for the verdict.".to_owned(),
+    };
+    let verdict = HostVerdict::new(label, reason).with_words(step, None);
+    risk.into_iter().fold(verdict, |verdict, risk| verdict.before(&risk.text()))
+}
+
+fn with_next_step(state: &State, verdict: HostVerdict) -> HostVerdict {
+    let logs = &state.shown().logs;
+    if let Some(step) = advised(state) {
+        return verdict.with_step(state, step);
+    }
+    let kind = match logs.check_stage() {
+        CheckStage::Stopped | CheckStage::Failed(_) => StepKind::CheckAgain { has_cause: false },
+        _ if logs.awaits_step() => StepKind::Plain("wait. krescue is trying the possible steps.".to_owned()),
+        _ if verdict.is(Label::DO_NOT_START) => StepKind::CheckAgain { has_cause: true },
+        _ => StepKind::Start(None),
+    };
+    verdict.with_step(state, &kind.into())
+}
