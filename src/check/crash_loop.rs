@@ -354,14 +354,10 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
     }
     Some(match offline {
         Some(offline) if offline < left => format!(
-            "recovering offline is faster: {offline_text} instead of {}. Stop the broker, run {} and start it again. {stop}",
-            text::duration(left),
+            "recovering offline is faster: it takes {offline_text}. Stop the broker, run {} and start it again. {stop}",
             CommandLine::recover().hand_over("clean")
         ),
-        _ => format!(
-            "wait: the startup needs {} more, and an offline recovery takes {offline_text}. {stop}",
-            text::duration(left)
-        ),
+        _ => format!("wait: an offline recovery takes {offline_text}. {stop}"),
     })
 }
 
@@ -458,10 +454,10 @@ mod tests {
         let history = History::default();
         // 11 min with the restart.
         let long = forecast(&prospect(&history, 90)).advice.unwrap();
-        assert!(long.starts_with("recovering offline is faster: about 11 min instead of 1 h 30 min"), "{long}");
+        assert!(long.starts_with("recovering offline is faster: it takes about 11 min"), "{long}");
         let short = forecast(&prospect(&history, 5)).advice.unwrap();
         assert!(
-            short.starts_with("wait: the startup needs 5 min more")
+            short.starts_with("wait: an offline recovery takes about 11 min")
                 && short.ends_with("Stopping discards all progress (assumed: 1 min to stop and start)"),
             "{short}"
         );

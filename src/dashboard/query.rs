@@ -9,6 +9,7 @@ use crate::plan::salvage::choices::SalvageChoices;
 use crate::present::records::{Anchor, Grain, Window};
 use crate::present::service::{ServiceAction, ServiceOrder};
 use crate::terms::Offset;
+use crate::terms::TopicPartition;
 
 /// A request that belongs to no form, and does not cancel that of a form.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +56,7 @@ impl Report {
     }
 }
 
-/// A salvage or an evacuation with options.
+/// A salvage, an evacuation or a move with options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rescue {
     pub(crate) subject: RescueSubject,
@@ -69,4 +70,6 @@ pub(crate) enum RescueSubject {
     Partition(PartitionDir),
     /// A log dir, and the dirs to copy it to.
     LogDir(PathBuf, Vec<PathBuf>),
+    /// A partition, and the log dir to move it to.
+    Move(TopicPartition, String),
 }

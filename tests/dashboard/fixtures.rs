@@ -44,6 +44,15 @@ impl Host {
         Self { session, event_loop }
     }
 
+    /// Reads the facts of the Segments pane.
+    pub(super) fn with_segments(mut self) -> Self {
+        self.event_loop.dashboard.run_effect(AppEffect::ReadRetention);
+        self.event_loop.run_until(|world| world.retention.is_some());
+        let facts = self.event_loop.dashboard.state.world.retention.clone().unwrap();
+        self.session.event(AppEvent::Retention(Ok(facts)));
+        self
+    }
+
     /// Presses keys, and waits for the answers to what they request.
     pub(super) fn press(&mut self, keys: &str) {
         self.session.type_keys(keys);

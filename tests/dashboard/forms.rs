@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use crossterm::event::KeyCode;
+use ratatui::style::Modifier;
 
 use super::fixtures::{Host, Plan, crashed, hash, keep, with_plan};
 use super::screen_text::shows_whole;
@@ -11,7 +12,7 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::PROMPT_GUARD_MS;
-use crate::plan::TruncationTarget;
+use crate::plan::{TruncationTarget, Verdict};
 use crate::terms::Offset;
 
 #[test]
@@ -216,5 +217,33 @@ fn every_dialog_is_drawn_at_any_size_and_keeps_what_was_typed() {
             host.session.screen(width, height);
         }
         assert_eq!(host.session.screen(100, 30), before, "{steps:?}");
+    }
+}
+
+#[test]
+fn a_stopped_broker_moves_a_partition_through_a_form() {
+    let mut host = Host::crashed();
+    host.press("2:orders-1\n");
+    host.press("xm");
+    assert!(host.line("│ › /").contains("/data2"));
+    host.press("\n");
+    let plan = &host.session.state.world.plan.as_ref().unwrap().plan;
+    let moved = plan.partitions().filter_map(|log| match &log.verdict {
+        Verdict::Move(relocation) => Some((log.dir_name.as_str(), relocation.to.ends_with("data2"))),
+        _ => None,
+    });
+    assert_eq!(moved.collect::<Vec<_>>(), [("orders-1", true)]);
+    host.session.press(KeyCode::Esc);
+    host.session.assert_readable("TO LOG DIR");
+}
+
+#[test]
+fn the_panes_stay_visible_and_dimmed_behind_a_dialog() {
+    let mut session = crashed();
+    session.type_keys("R");
+    for (width, height) in [(80, 24), (160, 45)] {
+        let row = session.screen(width, height).lines().position(|line| line.starts_with("┌ 2 Recovery")).unwrap();
+        let buffer = session.buffer(width, height);
+        assert_eq!(buffer[(4, u16::try_from(row).unwrap())].modifier, Modifier::DIM);
     }
 }

@@ -21,6 +21,7 @@ mod sampler;
 #[path = "../it/support/screen_text.rs"]
 mod screen_text;
 mod screens;
+mod segment_map;
 #[path = "../it/dashboard/session.rs"]
 mod session;
 #[path = "../it/support/skip.rs"]

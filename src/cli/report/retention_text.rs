@@ -123,7 +123,7 @@ fn write_segments(
     .indented(2);
     for (index, segment) in facts.segments.iter().enumerate() {
         let style = match Fate::of(judged, index) {
-            Fate::Delete => Style::Danger,
+            Fate::Delete | Fate::Damaged | Fate::StartCut | Fate::PlanCut => Style::Danger,
             Fate::Soon | Fate::Blocked | Fate::Unknown => Style::Warning,
             Fate::Compact | Fate::Keep | Fate::Active => Style::Plain,
         };
@@ -151,7 +151,7 @@ fn write_segments(
             Fate::Soon => "expiring within 24 h",
             Fate::Compact => "to compact",
             Fate::Keep => "kept",
-            Fate::Blocked | Fate::Unknown | Fate::Active => fate_label(fate),
+            _ => fate_label(fate),
         };
         (segments > 0).then(|| format!("{segments} {label} ({})", text::bytes(bytes)))
     };

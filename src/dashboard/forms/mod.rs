@@ -5,6 +5,7 @@ mod forecast;
 pub(crate) mod free_space;
 pub(crate) mod help;
 pub(crate) mod menu;
+pub(crate) mod move_replica;
 pub(crate) mod next_step;
 pub(crate) mod overlay;
 pub(crate) mod plan;

@@ -4,6 +4,7 @@ use tui_input::Input;
 
 use super::command::state::CommandLine;
 use super::free_space::state::FreeDialog;
+use super::move_replica::state::MoveForm;
 use super::next_step::state::VersionForm;
 use super::plan::admin_state::LiveDialog;
 use super::plan::state::{PlanControls, PlanDialog};
@@ -121,6 +122,7 @@ pub(crate) enum OpenForm {
     Planning,
     Recover(RecoverForm),
     Truncate(TruncateForm),
+    Move(MoveForm),
     Version(VersionForm),
     /// No plan could be made, but another request leads on.
     Refused(Refused),

@@ -34,7 +34,7 @@ pub(crate) enum Submission {
     Evacuate(PathBuf),
     /// Plans a cleanup with rows that are neither stale files nor old segments.
     Cleanup(CleanupSelection),
-    /// Plans a salvage or an evacuation with options.
+    /// Plans a salvage, an evacuation or a move with options.
     Rescue(Rescue),
 }
 

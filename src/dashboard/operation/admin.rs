@@ -13,6 +13,7 @@ use crate::plan::{
 use crate::present::admin::restoring;
 use crate::present::confirm::class_word;
 use crate::present::facts::BackupFacts;
+use crate::present::facts::Presence;
 use crate::present::text::with_period;
 use crate::terms::{Offset, TopicPartition};
 
@@ -62,7 +63,7 @@ fn subject(state: &State) -> LiveSubject {
         }
         _ => selection::selected_partition(state)
             .and_then(|row| parse_partition(&row.dir_name).ok())
-            .map_or_else(LiveSubject::default, of_partition),
+            .map_or_else(|| LiveSubject { broker: here, ..LiveSubject::default() }, of_partition),
     }
 }
 
@@ -140,6 +141,24 @@ fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, 
         }
     };
     Ok(AdminRequest::DeleteRecords { partition, to })
+}
+
+/// Returns the partition and the broker of a `move` command that names no log dir.
+pub(crate) fn replica_to_move(name: &str, words: &[String], state: &State) -> Option<(TopicPartition, i32)> {
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let subject = (name == "move").then(|| subject(state))?;
+    let broker = subject.broker?;
+    let (partition, rest) = named(&words, &["to", "cancel"], subject).ok()?;
+    matches!(rest, [] | ["to"]).then_some((partition, broker))
+}
+
+/// Checks whether the selection belongs to this host's broker, and that broker is stopped.
+pub(crate) fn is_stopped_here(state: &State) -> bool {
+    state
+        .world
+        .broker
+        .as_ref()
+        .is_some_and(|here| here.presence == Presence::Down && here.node_id == subject(state).broker)
 }
 
 fn move_replica(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
@@ -224,9 +243,11 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
         let line = format!("delete-records {partition} delete-before ");
         add('z', ask(line), format!("Delete the oldest records of {partition}"), class_word(Some(Class::C)));
         if let Some(broker) = subject.broker {
-            let line = format!("move {partition} to ");
-            let text = format!("Move {partition} to another dir of broker {broker}");
-            add('m', ask(line), text, class_word(Some(Class::A)));
+            // In the other panes, the menu of a partition has this row.
+            if state.view.pane == PaneId::Replicas {
+                let text = format!("Move {partition} to another log dir of broker {broker}");
+                add('m', ask(format!("move {partition} to ")), text, class_word(Some(Class::A)));
+            }
             let request = AdminRequest::Move { partition: partition.clone(), broker, to: None };
             let text = format!("Cancel the move of {partition} on broker {broker}");
             add('N', Operation::Live(request), text, class_word(Some(Class::A)));

@@ -173,6 +173,7 @@ pub fn refusal(state: &State, act: &Operation) -> Option<String> {
         Operation::AskLive(line) => match line.split_whitespace().next().unwrap_or_default() {
             "mouse" => None,
             "salvage" | "evacuate" => offline(),
+            "move" if admin::is_stopped_here(state) => offline(),
             "records" | "export" | "audit" | "jobs" | "quarantine" | "preflight" | "explain" | "groups"
             | "transactions" => {
                 (state.setup.subject == Subject::Recording).then(|| "A recording does not hold this.".to_owned())

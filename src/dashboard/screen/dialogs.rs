@@ -5,6 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 
 use super::keymap::Binding;
+use crate::dashboard::forms::move_replica;
 use crate::dashboard::forms::overlay::{OpenForm, Overlay};
 use crate::dashboard::forms::{
     command, free_space, help, menu, next_step, plan, recover, retention, service, shell_commands, truncate, undo,
@@ -54,6 +55,7 @@ pub(super) fn render(
             OpenForm::Planning => recover::view::planning(state, theme, screen),
             OpenForm::Recover(form) => recover::view::dialog(form, state, theme, screen),
             OpenForm::Truncate(form) => truncate::view::dialog(form, state, theme),
+            OpenForm::Move(form) => move_replica::view::dialog(form, theme, screen),
             OpenForm::Version(form) => next_step::view::version(form, state, theme),
             OpenForm::Service(form) => service::view::dialog(form, state, theme),
             OpenForm::Commands(page) => shell_commands::view::commands(page, theme),

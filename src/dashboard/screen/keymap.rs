@@ -100,15 +100,15 @@ pub(crate) static FORMS: [Binding; 9] = [
 pub(crate) static ROW: [Binding; 5] = [
     binding(&[Enter], "Enter → l", "Go one level down", act(Action::Enter)),
     binding(&[Char('d')], "d", "Show the details of the selected row", act(Action::Choose('d'))),
-    binding(
-        &[Char(VERDICT_KEY)],
-        "D",
-        "Show the whole verdict (on the overview also d)",
-        act(Action::Choose(VERDICT_KEY)),
-    ),
+    binding(&[Char(VERDICT_KEY)], "D", "Show the whole verdict", act(Action::Choose(VERDICT_KEY))),
     binding(&[Char('V')], "V", "Show the records of the selected row", act(Action::Choose('V'))),
     binding(&[Char('M')], "M", "Turn the mouse off to select text, or on again", act(Action::Choose('M'))),
 ];
+
+/// Checks whether a pane's key repeats one that works everywhere. It keeps working, but only the common key is shown.
+pub(crate) fn is_alias(binding: &Binding) -> bool {
+    matches!(binding.does, KeyEffect::Act(Action::OpenWhatIf | Action::OpenSettings | Action::FreeSpace { .. }))
+}
 
 /// Returns Enter for → and `l`, Esc for ← and `h`, and any other key as it is.
 pub(super) fn level_key(key: KeyEvent) -> KeyEvent {

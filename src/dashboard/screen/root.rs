@@ -122,8 +122,7 @@ impl Root {
         let text_area = |area: Rect| area.inner(Margin::new(1, 0));
         let width = text_area(area).width;
         let mut verdict = Banner::new(state, &theme, text_area(area));
-        let is_covered = state.view.overlays.iter().any(hides_pane);
-        if is_covered || matches!(state.view.top(), Some(Overlay::WhatIf)) {
+        if state.view.overlays.iter().any(takes_step_keys) {
             verdict = verdict.without_keys();
         }
         let message = footer::message(state, &theme);
@@ -139,11 +138,10 @@ impl Root {
 
         header::render_title(state, &theme, title, buf);
         verdict.render(text_area(verdict_area), buf);
-        if !is_covered {
-            header::render_tabs(state, &theme, tabs, buf);
-            verdict.render_more(text_area(verdict_area.union(tabs)), buf);
-            self.pane_mut(state).render(state, &theme, pane, buf);
-        }
+
+        header::render_tabs(state, &theme, tabs, buf);
+        verdict.render_more(text_area(verdict_area.union(tabs)), buf);
+        self.pane_mut(state).render(state, &theme, pane, buf);
         message.render(text_area(message_area), buf);
         let hints = self.pane(state).key_hints(state);
         footer::render_keys(state, &hints, &theme, text_area(keys), buf);
@@ -193,7 +191,7 @@ impl Root {
     }
 }
 
-/// Checks whether a dialog is shown alone. The others act on the pane, or show their effect in it.
-fn hides_pane(overlay: &Overlay) -> bool {
-    !matches!(overlay, Overlay::Command(_) | Overlay::Filter { .. } | Overlay::Acts { .. } | Overlay::WhatIf)
+/// Checks whether the keys of the next step are out of reach while a dialog is open.
+fn takes_step_keys(overlay: &Overlay) -> bool {
+    !matches!(overlay, Overlay::Command(_) | Overlay::Filter { .. } | Overlay::Acts { .. })
 }

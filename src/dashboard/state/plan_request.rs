@@ -39,3 +39,14 @@ pub struct PlanRequest {
     /// Whether every segment of the scope is verified. No plan results then.
     pub verifies: bool,
 }
+
+impl PlanRequest {
+    /// Returns the choice that follows this request's. Only a recovery of the whole broker can mark a clean shutdown.
+    pub(crate) fn next_hand_over(&self) -> HandOver {
+        match self.hand_over {
+            HandOver::Verify if self.scope == Scope::All => HandOver::Clean,
+            HandOver::Verify | HandOver::Clean => HandOver::None,
+            HandOver::None => HandOver::Verify,
+        }
+    }
+}

@@ -144,6 +144,7 @@ pub(super) fn on_report(
     }
     state.view.volumes.loads.on_pressures(&report.pressure);
     state.world.logs.on_report(report, advice);
+    state.view.table.touch();
     next_step::update::on_advised(state, effects);
 }
 

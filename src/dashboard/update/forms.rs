@@ -3,6 +3,7 @@
 use super::common::notify;
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::move_replica;
 use crate::dashboard::forms::next_step::state::Resume;
 use crate::dashboard::forms::overlay::{OpenForm, Overlay};
 use crate::dashboard::forms::plan::update::step_back;
@@ -22,6 +23,7 @@ fn waits_for_plan(form: &OpenForm) -> bool {
         OpenForm::Planning => true,
         OpenForm::Recover(form) => form.step == Step::Scanning,
         OpenForm::Truncate(_)
+        | OpenForm::Move(_)
         | OpenForm::Version(_)
         | OpenForm::Refused(_)
         | OpenForm::Service(_)
@@ -53,6 +55,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         OpenForm::Commands(page) => shell_commands::update::on_action(state, page, action, effects),
         OpenForm::Recover(form) => recover::update::on_action(state, form, action, effects),
         OpenForm::Truncate(form) => truncate::update::on_action(state, form, action, effects),
+        OpenForm::Move(form) => move_replica::update::on_action(state, form, action, effects),
         OpenForm::Version(form) => next_step::update::on_version_action(state, form, action, effects),
         OpenForm::Refused(refused) => {
             if let (Some(step), Action::Enter | Action::Choose('R')) = (refused.step, action) {

@@ -4,6 +4,7 @@ use super::common::ask;
 use crate::dashboard::action::{Action, Operation};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::command::tasks::Task;
+use crate::dashboard::forms::move_replica;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::submission::Submission;
@@ -40,6 +41,7 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Effects) {
             request::plan_change(state, request, effects);
         }
         Task::Admin(request) => state.follow_with(Action::Do(Operation::Live(request))),
+        Task::Move(partition, broker) => move_replica::update::open(state, partition, broker),
         Task::Mouse => {
             let is_off = &mut state.view.dialogs.is_mouse_off;
             *is_off = !*is_off;

@@ -102,12 +102,8 @@ fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVer
         }
         verdict = verdict.with_detail(text);
     }
-    let details = [
-        second,
-        filled_volume(report),
-        unused_text(&report.saved_scan),
-        skipped_text(&report.saved_scan, "type :scan."),
-    ];
+    let details =
+        [second, filled_volume(report), unused_text(&report.saved_scan), skipped_text(&report.saved_scan, "press S.")];
     details.into_iter().flatten().fold(verdict, |verdict, detail| verdict.with_detail(&detail))
 }
 

@@ -4,7 +4,8 @@ use std::ops::AddAssign;
 
 use crate::plan::retention::{Amount, LogRetention, RetainedLog, RetentionReason, RetentionVerdict};
 
-/// What the map shows for a segment. Each segment has exactly one fate. The most urgent fate sorts first.
+/// What the map shows for a segment. Each segment has exactly one fate. Of those that retention gives, the most urgent sorts
+/// first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fate {
     /// The next retention check deletes the segment.
@@ -20,13 +21,29 @@ pub(crate) enum Fate {
     Keep,
     /// The segment takes the appends and has not expired.
     Active,
+    /// A scan found damage in the segment. This fate and the next two are drawn over that of retention.
+    Damaged,
+    /// Kafka would truncate or delete the segment at its next startup.
+    StartCut,
+    /// The open plan deletes records of the segment.
+    PlanCut,
 }
 
 impl Fate {
-    pub(crate) const ALL: [Self; 7] =
-        [Self::Delete, Self::Soon, Self::Blocked, Self::Unknown, Self::Compact, Self::Keep, Self::Active];
+    pub(crate) const ALL: [Self; 10] = [
+        Self::Delete,
+        Self::Soon,
+        Self::Blocked,
+        Self::Unknown,
+        Self::Compact,
+        Self::Keep,
+        Self::Active,
+        Self::Damaged,
+        Self::StartCut,
+        Self::PlanCut,
+    ];
 
-    /// Returns the fate of segment `index`.
+    /// Returns what retention does with segment `index`.
     pub(crate) fn of(judged: &LogRetention, index: usize) -> Self {
         let Some(segment) = judged.segments.get(index) else {
             return Self::Unknown;
@@ -60,14 +77,23 @@ impl Tally {
     pub(crate) fn of(log: &RetainedLog, judged: &LogRetention) -> Self {
         let mut tally = Self { unknown_partitions: u64::from(!log.limits.evidence.is_sufficient()), ..Self::default() };
         for (index, segment) in log.facts.segments.iter().enumerate() {
-            if let Some(amount) = tally.amounts.get_mut(Fate::of(judged, index) as usize) {
-                *amount += Amount { segments: 1, bytes: segment.bytes };
-            }
+            tally.add(Fate::of(judged, index), Amount { segments: 1, bytes: segment.bytes });
         }
         if judged.log_start_offset <= log.facts.log_start_offset {
             tally.before_log_start = tally.get(Fate::Delete).bytes;
         }
         tally
+    }
+
+    pub(crate) fn add(&mut self, fate: Fate, more: Amount) {
+        if let Some(amount) = self.amounts.get_mut(fate as usize) {
+            *amount += more;
+        }
+    }
+
+    /// Returns the bytes of the records that retention deletes now. The verdict counts the same bytes.
+    pub(crate) fn expired(&self) -> u64 {
+        self.get(Fate::Delete).bytes - self.before_log_start
     }
 
     pub(crate) fn get(&self, fate: Fate) -> Amount {
@@ -99,6 +125,14 @@ impl AddAssign<&Self> for Tally {
     }
 }
 
+impl std::iter::Sum for Tally {
+    fn sum<I: Iterator<Item = Self>>(parts: I) -> Self {
+        let mut sum = Self::default();
+        parts.for_each(|part| sum += &part);
+        sum
+    }
+}
+
 /// Returns the name of a fate in the legend.
 pub(crate) fn fate_label(fate: Fate) -> &'static str {
     match fate {
@@ -109,5 +143,8 @@ pub(crate) fn fate_label(fate: Fate) -> &'static str {
         Fate::Compact => "compact",
         Fate::Keep => "keep",
         Fate::Active => "active",
+        Fate::Damaged => "damaged",
+        Fate::StartCut => "start deletes",
+        Fate::PlanCut => "plan deletes",
     }
 }

@@ -2,17 +2,20 @@
 
 use std::sync::Arc;
 
+use crate::client::{KafkaError, LogDirReport};
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::admin_state::TemporaryChange;
 use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
 use crate::dashboard::kit::PROMPT_GUARD_MS;
+use crate::observe::cluster::BrokerVolume;
 use crate::plan::{
     AdminPlan, AdminRequest, BrokerFreed, BrokerResult, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss,
     LiveMirrors, LivePlan, MirrorBelow, PlanFormat,
 };
 use crate::present::admin::freeing::Freeing;
+use crate::present::facts::Presence;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 use crossterm::event::KeyCode;
 
@@ -397,5 +400,31 @@ fn the_details_of_a_plan_repeat_nothing_of_its_summary() {
     let screen = session.screen(200, 50);
     for fact in ["11,448,000", "billing", "cluster west", "not authorized", "All replicas", "for cluster"] {
         assert_eq!(screen.matches(fact).count(), 1, "{fact}: {screen}");
+    }
+}
+
+#[test]
+fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space() {
+    let dir = |path: &str, usable: Option<u64>| LogDirReport {
+        path: path.into(),
+        error: usable.is_none().then_some(KafkaError(56)),
+        total: Some(1000),
+        usable,
+        replicas: Vec::new(),
+    };
+    let own = [dir("/var/lib/k1", Some(900)), dir("/small", Some(10)), dir("/offline", None), dir("/large", Some(500))];
+    let other = [dir("/other", Some(999))];
+    let mut facts = super::replicas::facts();
+    facts.volumes = BrokerVolume::worst_first([(3, &own[..]), (1, &other[..])].into_iter());
+    for (keys, to) in [("xm\n", "/large"), ("xmG\n", "/small"), (":move\n\n", "/large")] {
+        let mut session = told();
+        session.state.world.broker.as_mut().unwrap().presence = Presence::Running { pid: None };
+        session.event(AppEvent::Cluster(Box::new(facts.clone())));
+        session.type_keys("\n/orders-7\n");
+        session.take();
+        session.type_keys(keys);
+        let request =
+            AdminRequest::Move { partition: TopicPartition::new("orders", 7), broker: 3, to: Some(to.to_owned()) };
+        assert_eq!(session.take_acts(), [AppEffect::PlanChange(request.into())]);
     }
 }

@@ -527,3 +527,14 @@ fn no_page_panics_at_any_size() {
         }
     }
 }
+
+#[test]
+fn only_a_lag_has_a_chart() {
+    for (facts, has_chart) in [(healthy(6), false), (lagging(healthy(6), |_| Some(500)), true)] {
+        let mut session = sampled(facts);
+        for keys in ["1", "5", "\n"] {
+            session.type_keys(keys);
+            assert_eq!(session.screen(200, 50).contains("Lag of "), has_chart, "{keys}");
+        }
+    }
+}

@@ -399,3 +399,15 @@ fn a_finished_startup_keeps_its_summary_and_nothing_waits() {
     assert!(line_with(&screen, "__cluster_metadata-0").contains("Metadata log"));
     assert!(!screen.to_lowercase().contains("waiting"), "{screen}");
 }
+
+#[test]
+fn the_time_left_is_on_the_screen_once() {
+    let mut session = with(middle());
+    for pane in ["1", "2"] {
+        session.type_keys(pane);
+        for (width, height) in [(80, 24), (160, 45), (200, 50)] {
+            let screen = session.screen(width, height);
+            assert_eq!(screen.matches("36 s").count(), 1, "{screen}");
+        }
+    }
+}

@@ -44,7 +44,7 @@ pub const COMMANDS: [CommandHelp; 50] = [
     help("fix", "", "Fix startup problems"),
     help("metadata", "", "Repair the metadata log"),
     help("plan", "", "Show the newest plan"),
-    help("hand-over", "none|verify|clean", "Choose how much Kafka rechecks after a recovery"),
+    help("hand-over", "none|verify|clean", "Choose how much of a recovery Kafka repeats"),
     help(
         "salvage",
         "[PARTITION] [--from DIR|--bootstrap HOST:PORT|--no-other-copy]",
@@ -67,7 +67,7 @@ pub const COMMANDS: [CommandHelp; 50] = [
         "[PARTITION] delete-before N|delete-before-time TIME|free SIZE",
         "Delete the oldest records on the running cluster",
     ),
-    help("move", "[PARTITION] to DIR|cancel", "Move a replica to another log dir"),
+    help("move", "[PARTITION] [to DIR|cancel]", "Move a replica to another log dir"),
     help("quota", "RATE|none|restore|keep [CLIENT]", "Limit the producers with a quota"),
     help("cordon", "DIR [lift]", "Keep new replicas off a log dir"),
     help("freed", "", "Show what the newest change has freed"),

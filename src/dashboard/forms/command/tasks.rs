@@ -11,6 +11,7 @@ use crate::dashboard::{operation, selection};
 use crate::plan::salvage::choices::{SalvageChoices, parse_transaction};
 use crate::plan::{AdminRequest, ClusterRequest, parse_partition};
 use crate::terms::Offset;
+use crate::terms::TopicPartition;
 
 #[derive(Debug, Clone)]
 pub(crate) enum Task {
@@ -23,6 +24,8 @@ pub(crate) enum Task {
     Rescue(Rescue),
     Cluster(ClusterRequest),
     Admin(AdminRequest),
+    /// Opens the form that moves the replica of this broker.
+    Move(TopicPartition, i32),
     Mouse,
 }
 
@@ -52,6 +55,9 @@ pub(crate) fn parse_task(line: &str, state: &State) -> Option<Result<Task, Strin
     let (command, words) = words.split_first()?;
     if let Some(request) = operation::admin::parse_keep(command, words, state) {
         return Some(Ok(Task::Cluster(request)));
+    }
+    if let Some((partition, broker)) = operation::admin::replica_to_move(command, words, state) {
+        return Some(Ok(Task::Move(partition, broker)));
     }
     let arguments = Arguments::parse(command, options_of(command)?, words);
     arguments.and_then(|it| task(command, it, state)).transpose()

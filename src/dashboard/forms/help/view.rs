@@ -20,7 +20,7 @@ const DIALOG_KEYS: [(&str, &str); 9] = [
     ("V", "Show the records that are lost"),
     ("d", "Show or hide the details"),
     ("c", "Show the plan as a shell command, and copy it"),
-    ("A", "Choose how much Kafka rechecks at startup after a recovery"),
+    ("A", "Choose whether Kafka repeats the recovery at startup: all of it, a part or none"),
     ("Esc q", "Go back. A form keeps its values"),
 ];
 
@@ -50,7 +50,7 @@ pub(crate) fn dialog(input: &Input, scroll: usize, of_pane: &[&Binding], state: 
     let everywhere = keymap::ROW.iter().chain(&keymap::SORT).chain(&keymap::GLOBAL);
     let mut sections: [(_, Vec<_>); 6] = [
         ("Actions", keymap::FORMS.iter().map(key).collect()),
-        ("This pane", of_pane.iter().copied().map(key).collect()),
+        ("This pane", of_pane.iter().copied().filter(|binding| !keymap::is_alias(binding)).map(key).collect()),
         ("Everywhere", everywhere.map(key).collect()),
         ("In a dialog", DIALOG_KEYS.map(entry).into()),
         ("Glossary", GLOSSARY.map(entry).into()),

@@ -31,10 +31,12 @@ pub(crate) fn dialog(state: &State) -> Overlay {
 fn shown_key(state: &State, act: &Operation) -> Option<char> {
     let advice = state.world.logs.advice();
     let has_other_step = advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery);
+    let is_on_this_host = selected_partition(state).is_some() || selected_topic(state).is_some();
     Some(match act {
         Operation::Recover(Target::All) if !has_other_step => 'R',
         Operation::Scan => 'S',
         Operation::AskTruncate(_) => 'T',
+        Operation::AskLive(line) if line.starts_with("retention ") && is_on_this_host => 'W',
         Operation::AskFree => 'F',
         Operation::ListKept => 'U',
         // On a pane, `v` switches the view.
@@ -53,7 +55,7 @@ fn can_apply(state: &State, act: &Operation) -> bool {
         Operation::Balance => has_other_dir,
         Operation::Live(AdminRequest::Move { .. }) => is_replica,
         Operation::AskLive(line) => match line.split_whitespace().next() {
-            Some("move") => is_replica || has_other_dir && !is_stopped,
+            Some("move") => is_replica || has_other_dir,
             Some("preflight") => !is_stopped,
             _ => true,
         },
@@ -143,6 +145,13 @@ fn partition_menu(state: &State, row: &LogRow) -> Vec<MenuItem> {
         item(state, 'r', Operation::Recover(Target::Log(row.id))),
         item(state, 'v', Operation::Verify(Target::Log(row.id))),
         item(state, 't', Operation::AskTruncate(row.id)),
+        command_item(
+            state,
+            'm',
+            format!("move {name} to "),
+            &format!("Move {name} to another log dir"),
+            class_word(Some(Class::A)),
+        ),
     ]);
     if state.view.pane == PaneId::Recovery && !state.view.table.marks.is_empty() {
         items.push(item(state, 'a', Operation::Recover(Target::Marked)));

@@ -16,10 +16,15 @@ pub(crate) fn choose_action(state: &mut State, action: &Action) {
         Action::Choose(letter) => items.iter().chain(&all).find(|it| it.letter == *letter),
         _ => items.get(*cursor),
     };
-    // That row does what its key does on a pane, which includes the choice of repairs.
-    if item.is_some_and(|it| it.letter == 'R' && matches!(it.act, Operation::Recover(_))) {
+    // These rows do what their keys do on a pane. For a recovery, that includes the choice of repairs.
+    let form = item.and_then(|item| match (item.letter, &item.act) {
+        ('R', Operation::Recover(_)) => Some(FormKind::Recover),
+        ('W', _) => Some(FormKind::Retention),
+        _ => None,
+    });
+    if let Some(form) = form {
         state.view.overlays.pop();
-        return state.follow_with(Action::OpenForm(FormKind::Recover));
+        return state.follow_with(Action::OpenForm(form));
     }
     let Some(act) = item.map(|it| it.act.clone()) else {
         return;

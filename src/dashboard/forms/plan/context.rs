@@ -85,17 +85,17 @@ impl State {
         lines.extend(all.into_iter().filter(|it| it.0 != OutcomeKind::Act));
         lines
     }
-}
 
-impl DialogsView {
-    /// Returns the result of each broker. Without a report, that is what the last sample alone shows.
-    pub(crate) fn results_of(&self, freeing: &Freeing) -> Vec<BrokerResult> {
-        let reported = self.broker_results.get(&freeing.hash).cloned();
-        reported.unwrap_or_else(|| BrokerResult::all(&freeing.so_far))
+    /// Returns the loss account of the plan on screen.
+    pub(crate) fn plan_loss(&self) -> Option<LossAccount> {
+        match (self.view.top()?, &self.world.plan) {
+            (Overlay::Plan(dialog), Some(shown)) if shown.hash == dialog.hash => {
+                Some(self.view.dialogs.facts_of(shown).loss.clone())
+            }
+            _ => Some(self.shown_change()?.plan.loss.clone()),
+        }
     }
-}
 
-impl State {
     /// Returns what this session adds to the review of any plan.
     pub(crate) fn review_context(&self) -> ReviewContext<'_> {
         let broker = self.world.broker.as_ref();
@@ -115,5 +115,13 @@ impl State {
             tries_limits: tries_limits(shown),
             ..self.review_context()
         }
+    }
+}
+
+impl DialogsView {
+    /// Returns the result of each broker. Without a report, that is what the last sample alone shows.
+    pub(crate) fn results_of(&self, freeing: &Freeing) -> Vec<BrokerResult> {
+        let reported = self.broker_results.get(&freeing.hash).cloned();
+        reported.unwrap_or_else(|| BrokerResult::all(&freeing.so_far))
     }
 }

@@ -15,10 +15,9 @@ use crate::dashboard::kit::Prompt;
 use crate::dashboard::panes::records;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::plan_request::Scope;
 use crate::dashboard::update::common;
 use crate::dashboard::update::common::notify;
-use crate::plan::{HandOver, PlanKind};
+use crate::plan::PlanKind;
 use crate::present::confirm::{Confirmation, Phrase};
 
 /// Handles a key of the plan dialog.
@@ -102,11 +101,7 @@ fn next_hand_over(state: &mut State) {
     let (Some(Overlay::Plan(_)), Some(shown)) = (state.view.top(), &state.world.plan) else {
         return;
     };
-    let next = match shown.request.hand_over {
-        HandOver::Verify if shown.request.scope == Scope::All => HandOver::Clean,
-        HandOver::Verify | HandOver::Clean => HandOver::None,
-        HandOver::None => HandOver::Verify,
-    };
+    let next = shown.request.next_hand_over();
     state.follow_with(Action::SetHandOver(next));
 }
 

@@ -26,6 +26,7 @@ use crate::dashboard::kit::view::{
     BACK, CANCEL, CLOSE, Dialog, KeyHint, NEXT_STEP, Theme, add_aligned, add_labelled, input_spans,
 };
 use crate::dashboard::state::State;
+use crate::plan::HandOver;
 use crate::plan::LiveAction;
 use crate::present::admin::OutcomeKind;
 use crate::present::confirm::Phrase;
@@ -192,6 +193,12 @@ impl PlanView<'_> {
             _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
             _ => Some("Lasting"),
         };
+        let recovery = self.state.world.plan.as_ref().filter(|_| review.is_recovery);
+        let hand_over = recovery.map(|shown| match shown.request.next_hand_over() {
+            HandOver::None => "Let Kafka repeat the recovery",
+            HandOver::Verify => "Let Kafka repeat only a part",
+            HandOver::Clean => "Let Kafka skip the recovery",
+        });
         let can_proceed = self.refused.is_none() || review.needs_write_mode();
         let keys = [
             can_proceed.then_some(proceed),
@@ -199,7 +206,7 @@ impl PlanView<'_> {
             has_records.then_some(KeyHint::new("V", "Records")),
             Some(KeyHint::new("d", details)),
             Some(KeyHint::new("c", "Show command")),
-            review.is_recovery.then_some(KeyHint::new("A", "Recheck")),
+            hand_over.map(|label| KeyHint::new("A", label)),
             switch.map(|label| KeyHint::new("t", label)),
             Some(match (&self.state.view.dialogs.origin, can_proceed) {
                 (Some(_), _) => BACK,

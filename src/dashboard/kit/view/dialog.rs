@@ -30,7 +30,7 @@ use super::theme::Theme;
 use crate::dashboard::kit::Field;
 use crate::present::plan_line::PlanLine;
 
-/// Fewer lines than this around a dialog are cleared, because they would show only pieces of frames.
+/// Fewer columns than this beside a dialog are cleared, because they would show only pieces of words.
 const MIN_BACKDROP: u16 = 8;
 /// A page key moves a cursor by at most this many rows.
 const MAX_CURSOR_PAGE: usize = 10;
@@ -199,17 +199,14 @@ impl Dialog {
         self.anchor == Anchor::Bottom || self.keys.iter().any(|hint| hint.key == "↑↓")
     }
 
-    /// Clears the rows of the dialog from edge to edge, so that no scraps of text stay beside it.
+    /// Clears the area of the dialog with a margin, and dims the panes around one in the middle.
     fn place(&self, height: u16, screen: Rect, buf: &mut Buffer) -> Rect {
         let height = height.min(screen.height);
         let y = match self.anchor {
             Anchor::Center => {
                 let dimmed = Style::reset().add_modifier(Modifier::DIM);
                 buf.set_style(screen, dimmed);
-                if screen.height - height < MIN_BACKDROP {
-                    Clear.render(screen, buf);
-                }
-                screen.y + (screen.height - height) / 2
+                screen.y + (screen.height - height).div_ceil(2)
             }
             Anchor::Bottom => screen.bottom() - height,
             Anchor::Bare => {
@@ -217,9 +214,11 @@ impl Dialog {
                 screen.y
             }
         };
-        Clear.render(Rect { y, height, ..screen }, buf);
         let width = self.outer_width(screen);
-        Rect::new(screen.x + (screen.width - width) / 2, y, width, height)
+        let side = (screen.width - width) / 2;
+        let backdrop = if side < MIN_BACKDROP { 0 } else { side - 1 };
+        Clear.render(Rect { y, height, ..screen }.inner(Margin::new(backdrop, 0)), buf);
+        Rect::new(screen.x + side, y, width, height)
     }
 
     fn show_position(&self, first: usize, has_more: bool, theme: &Theme, area: Rect, buf: &mut Buffer) {

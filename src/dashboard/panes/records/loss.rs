@@ -36,15 +36,3 @@ impl Viewer {
         }
     }
 }
-
-impl State {
-    /// Returns the loss account of the plan on screen.
-    pub(crate) fn plan_loss(&self) -> Option<LossAccount> {
-        match (self.view.top()?, &self.world.plan) {
-            (Overlay::Plan(dialog), Some(shown)) if shown.hash == dialog.hash => {
-                Some(self.view.dialogs.facts_of(shown).loss.clone())
-            }
-            _ => Some(self.shown_change()?.plan.loss.clone()),
-        }
-    }
-}

@@ -1,6 +1,7 @@
 //! The text of the Segments pane.
 
 use super::state::facts::{HostRow, RetentionFacts};
+use super::state::marks::{MarkKind, SegmentMark};
 use super::state::outlook::Outlook;
 use crate::dashboard::action::{Operation, PaneId};
 use crate::dashboard::operation;
@@ -8,9 +9,11 @@ use crate::dashboard::panes::replicas::text::{Note, Tone};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::state::world::World;
 use crate::dashboard::state::{State, Subject};
+use crate::plan::retention::LogFacts;
 use crate::plan::retention::{RetainedLog, RetentionReason, RetentionVerdict};
 use crate::present::facts::Presence;
 use crate::present::retention::advice::{Advice, Change, Step};
+use crate::present::retention::fate::fate_label;
 use crate::present::retention::fate::{Fate, Tally};
 use crate::present::retention::{limits_label, reason};
 use crate::present::text;
@@ -21,15 +24,14 @@ pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
     let size = |fate| text::bytes(tally.get(fate).bytes);
     let has = |fate| tally.get(fate).segments > 0;
     let is_partly_unknown = tally.unknown_partitions > 0;
-    // The verdict counts the same bytes.
-    let expired = tally.get(Fate::Delete).bytes - tally.before_log_start;
+    let expired = tally.expired();
     if expired > 0 {
         let verb = if is_preview { "would" } else { "will" };
         let bound = if is_partly_unknown { "at least " } else { "" };
         let size = text::bytes(expired);
         (format!("retention {verb} delete {bound}{size}"), Fate::Delete)
     } else if has(Fate::Delete) && !is_partly_unknown {
-        (format!("Kafka will delete {}", size(Fate::Delete)), Fate::Delete)
+        (format!("{} is before the log start", size(Fate::Delete)), Fate::Delete)
     } else if is_partly_unknown {
         ("retention settings are unknown".to_owned(), Fate::Unknown)
     } else if has(Fate::Blocked) {
@@ -41,6 +43,63 @@ pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
     } else {
         ("nothing has expired".to_owned(), Fate::Keep)
     }
+}
+
+/// Returns the counts of the marked segments, as the legend has them.
+pub(crate) fn marks_headline(drawn: &Tally) -> Option<String> {
+    let part = |fate| match (fate, drawn.get(fate).segments) {
+        (_, 0) => None,
+        (Fate::Damaged, count) => Some(format!("{} damaged", text::count(count))),
+        (_, count) => Some(format!("{} from {}", fate_label(fate), text::plural(count, "segment", "segments"))),
+    };
+    let parts: Vec<_> =
+        [part(Fate::Damaged), part(Fate::PlanCut).or(part(Fate::StartCut))].into_iter().flatten().collect();
+    (!parts.is_empty()).then(|| parts.join(", "))
+}
+
+/// Returns the part of segment `index`, or of the partition, that a mark covers.
+fn marked_part(mark: &SegmentMark, log: &LogFacts, index: Option<usize>) -> String {
+    let first = text::offset(mark.first);
+    match mark.end {
+        _ if index.is_some_and(|index| mark.covers(log, index)) => "the whole segment".to_owned(),
+        Some(end) => format!("offsets {first} to {}", text::offset(end.plus(-1))),
+        None => format!("all from offset {first}"),
+    }
+}
+
+/// Returns the reason of a marked segment for a table cell.
+pub(crate) fn mark_reason(mark: &SegmentMark, log: &LogFacts, index: usize) -> String {
+    match mark.kind {
+        MarkKind::Damage { code, .. } => {
+            format!("{} at {}", crate::present::recovery::code(code), text::offset(mark.first))
+        }
+        _ => marked_part(mark, log, Some(index)),
+    }
+}
+
+/// Explains the first mark of each kind, for segment `index` or for the partition.
+pub(crate) fn explain_marks<'a>(
+    marks: impl Iterator<Item = &'a SegmentMark>,
+    log: &LogFacts,
+    index: Option<usize>,
+) -> String {
+    let mut marks: Vec<_> = marks.collect();
+    marks.dedup_by_key(|mark| mark.fate());
+    let explain = |mark: &SegmentMark| {
+        let part = marked_part(mark, log, index);
+        match &mark.kind {
+            MarkKind::Damage { code, .. } => {
+                format!("Damage at offset {}: {}.", text::offset(mark.first), crate::present::recovery::code(*code))
+            }
+            MarkKind::Plan => format!("The plan deletes {part}."),
+            MarkKind::Diverged => format!("At startup, Kafka would delete {part} to follow the leader."),
+            MarkKind::Recovery { is_refetched: true } => {
+                format!("At startup, Kafka would delete {part}, and refetch from the leader.")
+            }
+            MarkKind::Recovery { is_refetched: false } => format!("At startup, Kafka would delete {part}."),
+        }
+    };
+    marks.into_iter().map(explain).collect::<Vec<_>>().join(" ")
 }
 
 /// Explains why there is no map, and which key fills it.
@@ -131,6 +190,9 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
         Some(limits) => format!("Retention: {}.", limits_label(limits)),
         None => "The retention settings are unknown.".to_owned(),
     });
+    if tally.before_log_start > 0 {
+        sentences.push(format!("Kafka deletes {} before the log start offset.", text::bytes(tally.before_log_start)));
+    }
     let size = text::bytes(tally.get(Fate::Blocked).bytes);
     sentences.extend(blocker(outlook, row).map(|cause| format!("{size} is blocked by {cause}.")));
     sentences.join(" ")

@@ -65,6 +65,7 @@ pub(super) fn rescue_request(rescue: &Rescue) -> Result<Request, OpError> {
             let partition = partition_of(dir).ok_or_else(|| OpError::usage("this directory is not a partition"))?;
             Request::Salvage(partition, choices)
         }
+        RescueSubject::Move(partition, to) => Request::Move { partition: partition.clone(), to: to.clone() },
         RescueSubject::LogDir(dir, targets) => Request::Evacuate(EvacuationRequest {
             from: choices.from,
             no_other_copy: choices.no_other_copy,

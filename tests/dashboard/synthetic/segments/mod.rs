@@ -441,3 +441,37 @@ fn any_size_and_any_name_can_be_drawn() {
         }
     }
 }
+
+#[test]
+fn the_title_is_the_sum_of_the_expired_column() {
+    let mut facts = facts();
+    // The first segment of audit-0 has not expired, but is before the log start offset.
+    facts.host.logs[4].facts.log_start_offset = Offset(1000);
+    let mut session = with_facts(facts);
+    for (keys, mib) in [("3", 300), ("/clicks|audit\n", 100)] {
+        session.type_keys(keys);
+        let screen = session.screen(200, 50);
+        let cells = screen.lines().filter(|line| !line.contains("active")).filter_map(|line| line.split_once('▶'));
+        let sizes = cells.filter_map(|(_, rest)| rest.split_whitespace().next()?.parse::<u64>().ok());
+        assert_eq!(sizes.sum::<u64>(), mib, "{screen}");
+        assert!(screen.contains(&format!("retention will delete {mib} MiB")), "{screen}");
+    }
+}
+
+#[test]
+fn a_growing_topic_comes_first_on_the_overview() {
+    let mut session = with_facts(facts());
+    session.state.view.volumes.loads.growing.insert("audit".to_owned());
+    let screen = session.screen(200, 50);
+    let first = screen.lines().skip_while(|line| !line.contains("OLDEST")).nth(1).unwrap();
+    assert!(first.contains("audit-0") && first.contains("growing"), "{screen}");
+}
+
+#[test]
+fn the_help_and_the_menu_show_one_key_for_retention() {
+    let mut session = on_pane();
+    session.type_keys("x");
+    assert!(line_with(&session.screen(120, 32), "Change the retention").contains(" W "));
+    session.type_keys("?/try\n");
+    assert_eq!(session.screen(120, 32).matches(" Try ").count(), 1);
+}

@@ -43,7 +43,7 @@ pub struct LogTable {
     entries: Vec<Entry>,
     folded: Vec<LogId>,
     digest: Digest,
-    is_stale: bool,
+    pub(crate) is_stale: bool,
 }
 
 /// A page of text.

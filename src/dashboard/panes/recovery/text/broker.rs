@@ -2,10 +2,13 @@
 
 use super::{Note, age, current_startup, elapsed, severity_urgency};
 use crate::check::crash_loop::while_down;
+use crate::check::label::Label;
+use crate::dashboard::panes::recovery::state::Page;
 use crate::dashboard::state::State;
 use crate::dashboard::state::boot::Boot;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::{FinishedJob, World};
+use crate::dashboard::verdict::HostVerdict;
 use crate::engine::JobOutcome;
 use crate::observe::History;
 use crate::observe::server_log::BootEnd;
@@ -221,7 +224,9 @@ fn startup_facts(state: &State, boot: &Boot) -> Vec<Note> {
     let (report, zone) = (&boot.report, &state.setup.zone);
     let mut notes = Vec::new();
     let left = report.progress.and_then(|it| it.left);
-    if let Some(left) = left.filter(|_| boot.has_logs_to_load()) {
+    // The verdict gives the time. Its range and its end are shown on request.
+    let is_wanted = state.view.table.page == Some(Page::Broker) || !HostVerdict::of(state).is(Label::Starting);
+    if let Some(left) = left.filter(|_| is_wanted && boot.has_logs_to_load()) {
         notes.push(Note::new("Time left", sentence(&status::end(left, report.at, zone))));
     }
     if let Some(began) = report.began {

@@ -76,7 +76,7 @@ fn activity_headline(activity: Activity<'_>) -> String {
         Activity::Scan(work) if work.kind == WorkKind::Verify => "verifying",
         Activity::Scan(_) => "scanning",
         Activity::Apply(_) => "applying",
-        Activity::Startup(boot) if boot.report.phase == BootPhase::Loading => "starting",
+        Activity::Startup(boot) if boot.report.phase == BootPhase::Loading => return "starting".into(),
         Activity::Startup(boot) => return status::phase(boot.report.phase).to_owned(),
     };
     match activity.total().seconds_left {
@@ -147,7 +147,7 @@ pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String 
     }
 }
 
-/// Names what will finish last, with the time left of the whole.
+/// Names what will finish last, with the time left of a scan or an apply.
 ///
 /// While partitions wait for a thread, those in progress do not decide the end, so it names a log dir.
 pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
@@ -161,6 +161,9 @@ pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
     } else {
         &row.dir_name
     };
+    if matches!(activity, Some(Activity::Startup(_))) {
+        return Some(format!("Slowest: {name}"));
+    }
     let left = match (total.or(meter.seconds_left), meter.bytes) {
         (Some(left), _) => text::duration(left),
         (None, Some(bytes)) => text::bytes(bytes.total - bytes.done),

@@ -22,6 +22,8 @@ use crate::present::text;
 
 const MIN_BAR: u16 = 10;
 const MAX_BAR: u16 = 150;
+/// The index of the time left among the cells of a moving bar. During a startup, only the verdict gives that time.
+const TIME_LEFT: usize = 4;
 
 /// Draws one line for each log dir. If `area` is too low for that, it draws one line for all of them.
 pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -32,6 +34,7 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
         Activity::Preflight(_) | Activity::Scan(_) | Activity::Apply(_) => true,
     });
     let is_merged = is_merged || matches!(activity, Some(Activity::Preflight(_)));
+    let is_startup = matches!(activity, Some(Activity::Startup(_)));
     let row = |index: usize| {
         let dir = dirs.get(index).filter(|_| !is_merged || dirs.len() == 1);
         let label = dir.map_or_else(|| format!("{} dirs", dirs.len()), |it| it.label.clone());
@@ -53,7 +56,11 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
                 {
                     (items.done, items.total) = (items.done.min(tally.partitions), tally.partitions);
                 }
-                moving(meter, theme)
+                let mut cells = moving(meter, theme);
+                if is_startup {
+                    cells.remove(TIME_LEFT);
+                }
+                cells
             }
             (None, _) => still(tally, shutdown(world, dir), theme),
         });
@@ -63,8 +70,8 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
     // A bar keeps a useful length, so the columns are chosen by the width and not by what still fits.
     let orders: &[u8] = match (activity, area.width) {
         (Some(_), ..60) => &[0, 1, 2],
-        (Some(_), ..90) => &[0, 1, 2, 3],
-        (Some(_), _) => &[0, 1, 2, 3, 4],
+        (Some(_), 90..) if !is_startup => &[0, 1, 2, 3, 4],
+        (Some(_), _) => &[0, 1, 2, 3],
         (None, 70..) if has_odd_dir(world) => &[1, 0, 2],
         (None, _) => &[1, 0],
     };

@@ -164,6 +164,15 @@ fn throughput(state: &State, theme: &Theme, available: u16, trend: Trend) -> Opt
     Some(line)
 }
 
+/// Checks whether partitions are being read, and for long enough to draw the throughput.
+pub(super) fn has_trend(world: &World) -> bool {
+    let is_reading = Activity::of(world).is_some_and(|activity| match activity {
+        Activity::Startup(boot) => boot.report.phase == BootPhase::Loading,
+        Activity::Preflight(_) | Activity::Scan(_) | Activity::Apply(_) => true,
+    });
+    is_reading && world.logs.rates.has_trend()
+}
+
 /// Draws the throughput of the whole run under a title, with its scale on the left.
 pub(super) fn render_chart(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let [title, area] = Layout::vertical([Constraint::Length(1), Constraint::Fill(1)]).areas(area);

@@ -180,7 +180,7 @@ impl RecoveryPane {
     /// Draws the content of the main frame: the head, the table, and the folded partitions in the space that is left.
     fn render_main(&mut self, state: &State, theme: &Theme, area: Rect, is_tall: bool, buf: &mut Buffer) {
         let (world, view) = (state.shown(), &state.view.table);
-        let has_chart = is_tall && world.logs.rates.has_trend();
+        let has_chart = is_tall && head::has_trend(world);
         let trend = if has_chart { Trend::Separate } else { Trend::Inline };
         let budget = area.height.saturating_sub(MIN_TABLE_LINES.min(table_lines(state)));
         let head = Head::new(state, theme, area.width, budget, trend);
@@ -317,7 +317,7 @@ fn box_lines(state: &State, theme: &Theme, area: Rect, wanted: u16) -> u16 {
     let notice = notes::prose(notice(state).as_slice(), theme).height(width);
     let mut main = table_lines(state).saturating_add(head + notice + 1);
     if area.height >= TALL {
-        let chart = u16::from(state.shown().logs.rates.has_trend()) * CHART_HEIGHT;
+        let chart = u16::from(head::has_trend(state.shown())) * CHART_HEIGHT;
         let names = folded(state).height(width.saturating_sub(4));
         main = main.saturating_add(chart).saturating_add(names.saturating_add(2));
     }

@@ -40,11 +40,8 @@ impl Summary for RecoverySummary {
     fn height(&self, state: &State, width: u16) -> Height {
         let theme = &*UNSTYLED;
         let head = Head::new(state, theme, width, u16::MAX, Trend::Inline);
-        let rest = if state.shown().logs.rates.has_trend() {
-            MAX_CHART
-        } else {
-            grid(state).height(width).min(MAX_WANTED_GRID)
-        };
+        let rest =
+            if head::has_trend(state.shown()) { MAX_CHART } else { grid(state).height(width).min(MAX_WANTED_GRID) };
         let wanted = head.height().saturating_add(table_height(state).min(MAX_WANTED_ROWS) + rest);
         Height { min: 2, wanted: wanted.max(3) }
     }
@@ -82,7 +79,7 @@ fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let table = wanted.min(area.height - head.height());
     let free = area.height - head.height() - table;
     let mut chart = 0;
-    if world.logs.rates.has_trend() && free >= MIN_CHART {
+    if head::has_trend(world) && free >= MIN_CHART {
         head = Head::new(state, theme, area.width, budget, Trend::Separate);
         chart = free.min(MAX_CHART);
     }

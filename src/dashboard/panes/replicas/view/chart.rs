@@ -31,6 +31,11 @@ fn coordinate(value: u64) -> f64 {
     value as f64
 }
 
+/// Checks whether there is any lag to draw.
+pub(super) fn has_lag(points: &Points) -> bool {
+    points.iter().any(|(_, lag)| *lag > 0)
+}
+
 /// Draws the lag in records of `subject`. An area too low for a chart gets a sparkline.
 pub(super) fn render(subject: &str, points: &Points, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (Some((first, _)), Some((last, newest))) = (points.first(), points.last()) else {
@@ -38,6 +43,9 @@ pub(super) fn render(subject: &str, points: &Points, theme: &Theme, area: Rect, 
         Prose::default().text(text, theme.text).render(area, buf);
         return;
     };
+    if !has_lag(points) {
+        return;
+    }
     let style: Style = if *newest > 0 { theme.warn } else { theme.good };
     if area.height < MIN_HEIGHT {
         let label = "Lag trend  ";

@@ -159,11 +159,11 @@ impl ReplicasPane {
         let available = area.height.saturating_sub(3);
         // The chart gives way if the text needs the whole width.
         let is_wide = width >= SIDE_BY_SIDE
-            && !points.is_empty()
+            && chart::has_lag(&points)
             && prose.height(half) <= available.saturating_sub(MIN_TABLE_HEIGHT);
         let text_width = if is_wide { half } else { width };
         let text_height = prose.height(text_width);
-        let wanted = match (is_wide, points.is_empty()) {
+        let wanted = match (is_wide, !chart::has_lag(&points)) {
             (_, true) => text_height,
             (true, _) => text_height.max(area.height * 2 / 5),
             (false, _) => text_height.saturating_add(chart::MIN_HEIGHT).max(area.height / 2),
@@ -207,7 +207,7 @@ fn render_broker(tables: Tables<'_>, id: i32, area: Rect, buf: &mut Buffer) {
         .headline(Span::styled(partitions, theme.text))
         .render(theme, area, buf);
     let points = view.history().broker_points(id);
-    let [list, graph] = if points.is_empty() || inner.height < chart::MIN_HEIGHT {
+    let [list, graph] = if !chart::has_lag(&points) || inner.height < chart::MIN_HEIGHT {
         [inner, Rect::ZERO]
     } else if inner.width >= SIDE_BY_SIDE {
         let widths = [Constraint::Fill(1); 2];

@@ -7,6 +7,7 @@ use ratatui::text::Span;
 use super::tables::{ReplicaList, Tables, trend_cell};
 use super::{chart, notes};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, Prose, Row, Rows, Theme, cells};
+use crate::dashboard::panes::replicas::state::history::Points;
 use crate::dashboard::panes::replicas::text::{Note, Sample, Tone, connection, freshness, lag_size};
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
@@ -39,7 +40,7 @@ impl Summary for ReplicasSummary {
             Some(sample) => {
                 let text = lines(&status(state)) + lines(&sentences(sample));
                 let below = match cells(state.view.replicas.worst().len()) {
-                    0 if !sample.is_current() => 0,
+                    0 if !sample.is_current() || charted(sample).is_none() => 0,
                     0 => 1 + CHART_HEIGHT,
                     rows if width >= SIDE_BY_SIDE => 1 + (rows + 1).max(CHART_HEIGHT),
                     rows => 1 + rows + 1,
@@ -135,15 +136,20 @@ fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Bu
     render_whole(&[status(sample.state), sentences(sample)].concat(), theme, rest, buf);
 }
 
+/// Returns the id and the history of the worst broker, or else of this one, if it has had any lag.
+fn charted(sample: Sample<'_>) -> Option<(i32, Points)> {
+    let local = sample.summary.brokers.iter().find(|it| it.is_local);
+    let broker = sample.summary.troubled().first().copied().or(local)?;
+    let points = sample.state.view.replicas.history().broker_points(broker.id);
+    chart::has_lag(&points).then_some((broker.id, points))
+}
+
 /// Fills the rest with the worst partitions and the chart of the worst broker.
 fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
     let Tables { sample, theme } = tables;
     let view = &sample.state.view.replicas;
     let troubled = sample.summary.troubled();
-    let local = sample.summary.brokers.iter().find(|it| it.is_local);
-    let broker = troubled.first().copied().or(local);
-    let points = broker.map(|it| view.history().broker_points(it.id));
-    let points = points.filter(|it| !it.is_empty() && area.height >= chart::MIN_HEIGHT);
+    let points = charted(sample).filter(|_| area.height >= chart::MIN_HEIGHT);
     let list_height = cells(view.worst().len() + 1);
     let [list, graph] = match (view.worst(), &points) {
         ([], _) => [Rect::ZERO, area],
@@ -161,7 +167,7 @@ fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
         let worst = ReplicaList { indexes: view.worst(), cursor: None, is_of_one_broker: troubled.len() == 1 };
         tables.replicas(&mut DataTable::default(), worst, list, buf);
     }
-    if let (Some(broker), Some(points), false) = (broker, points, graph.is_empty()) {
-        chart::render(&format!("broker {}", broker.id), &points, theme, graph, buf);
+    if let Some((broker, points)) = points.filter(|_| !graph.is_empty()) {
+        chart::render(&format!("broker {broker}"), &points, theme, graph, buf);
     }
 }

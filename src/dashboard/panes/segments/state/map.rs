@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::facts::MapScale;
+use super::marks::SegmentMark;
 use crate::plan::retention::{LogFacts, LogRetention};
 use crate::present::retention::fate::Fate;
 use crate::terms::{Offset, Timestamp};
@@ -74,6 +75,38 @@ impl SegmentMap {
             }
         }
         Self { blocks }
+    }
+
+    /// Returns the fate of each column, with `marks` over those of retention. A border has none.
+    pub(crate) fn columns<'a>(
+        &self,
+        log: &LogFacts,
+        marks: impl Iterator<Item = &'a SegmentMark>,
+    ) -> Vec<Option<Fate>> {
+        let mut columns = Vec::new();
+        for block in &self.blocks {
+            columns.resize(block.columns.start.into(), None);
+            columns.resize(block.columns.end.into(), Some(block.fate));
+        }
+        for mark in marks {
+            let range = self.columns_of(log, mark).unwrap_or_default();
+            for fate in columns.iter_mut().take(range.end.into()).skip(range.start.into()).flatten() {
+                *fate = mark.fate();
+            }
+        }
+        columns
+    }
+
+    /// Returns the columns of a mark. The smallest one gets a column.
+    fn columns_of(&self, log: &LogFacts, mark: &SegmentMark) -> Option<Range<u16>> {
+        let touched = log.segments.partition_point(|segment| mark.end.is_none_or(|end| segment.base_offset < end));
+        let block = self.block_of(touched.checked_sub(1)?)?;
+        let next = log.next_offset(block.segments.end - 1);
+        let end = match mark.end.filter(|end| next.is_none_or(|next| *end < next)) {
+            Some(end) => self.column_of(log, end.plus(-1))? + 1,
+            None => block.columns.end,
+        };
+        Some(self.column_of(log, mark.first)?..end)
     }
 
     /// Returns the block that shows segment `index`.

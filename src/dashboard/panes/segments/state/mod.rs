@@ -3,8 +3,10 @@
 pub(crate) mod facts;
 pub(crate) mod impact;
 pub(crate) mod map;
+pub(crate) mod marks;
 pub(crate) mod outlook;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use self::facts::{
@@ -12,6 +14,7 @@ use self::facts::{
 };
 use self::impact::Impact;
 use self::map::SegmentMap;
+use self::marks::SegmentMarks;
 use self::outlook::Outlook;
 use crate::dashboard::forms::retention::state::RetentionForm;
 use crate::dashboard::forms::retention::what_if::{WhatIfEdit, WhatIfExtent};
@@ -64,6 +67,11 @@ pub struct SegmentsView {
     pub(crate) backup_place: Option<BackupPlace>,
     /// The facts that the outlooks were computed from.
     facts: Option<Arc<RetentionFacts>>,
+    marks: SegmentMarks,
+    /// Whether the marks include the loss of a start, and the hash of the plan that they include.
+    pub(crate) marked_for: (bool, Option<String>),
+    /// The topics that fill a volume.
+    growing: BTreeSet<String>,
     actual: Outlook,
     tried: Option<Outlook>,
     rows: Vec<HostRow>,
@@ -74,6 +82,26 @@ impl SegmentsView {
     /// Marks the verdicts and the rows as outdated.
     pub fn touch(&mut self) {
         self.is_stale = true;
+    }
+
+    pub(crate) fn marks(&self) -> &SegmentMarks {
+        &self.marks
+    }
+
+    pub(crate) fn set_marks(&mut self, marks: SegmentMarks) {
+        self.is_stale |= marks != self.marks;
+        self.marks = marks;
+    }
+
+    pub(crate) fn is_growing(&self, topic: &str) -> bool {
+        self.growing.contains(topic)
+    }
+
+    pub(crate) fn set_growing(&mut self, topics: &BTreeSet<String>) {
+        if *topics != self.growing {
+            self.growing.clone_from(topics);
+            self.touch();
+        }
     }
 
     /// Computes the verdicts and the rows again if they are outdated or `facts` are new.
@@ -94,12 +122,14 @@ impl SegmentsView {
                 form.propose(&facts.host);
             }
         }
+        self.actual.mark(&facts.host, &self.marks, &self.growing);
         let (limits, _) = self.what_if.wish();
         if self.form.is_some() || (!limits.is_empty() && self.submitted.is_none()) {
             let scope = self.scope(facts);
             let more = self.more_topics().to_vec();
             let covers = |it: &TopicPartition| scope.contains(it) || more.contains(&it.topic);
-            let tried = Outlook::new(&facts.host, limits, &covers);
+            let mut tried = Outlook::new(&facts.host, limits, &covers);
+            tried.mark(&facts.host, &self.marks, &self.growing);
             if let Some(form) = &mut self.form {
                 form.impact = Impact::new(&facts.host, &covers, &self.actual, &tried);
                 form.propose_backup(self.backup_place.as_ref());

@@ -1,8 +1,10 @@
 //! The verdicts on a whole host under one set of limits, summed and ranked once so that drawing is cheap.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{HostRow, Judged};
+use super::marks::SegmentMarks;
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, plan_retention};
 use crate::present::retention::fate::Tally;
 use crate::terms::{Order, TopicPartition};
@@ -19,7 +21,7 @@ pub(crate) struct Outlook {
     pub(crate) compaction_backlog: u64,
     /// The top level of the pane, most to delete first. A topic with one partition on this host has the row of that partition.
     pub(super) by_topic: Vec<HostRow>,
-    /// The rows of the overview, most to delete first: partitions, or topics on a large host.
+    /// The rows of the overview: partitions, or topics on a large host. Damaged and growing ones come first.
     pub(crate) ranked: Vec<HostRow>,
     /// The numbers of all partitions, most to delete first.
     pub(super) ranked_logs: Vec<usize>,
@@ -29,6 +31,11 @@ pub(crate) struct Outlook {
     limits: Vec<RetentionLimits>,
     logs: Vec<Tally>,
     topics: Vec<Tally>,
+    ranked_topics: Vec<usize>,
+    /// What the map shows of each partition that has marks.
+    marked: BTreeMap<usize, Tally>,
+    /// What the map shows of the whole host.
+    pub(crate) total_drawn: Tally,
 }
 
 impl Outlook {
@@ -77,17 +84,50 @@ impl Outlook {
             let urgency = self.tally(&HostRow::Topic(*number)).urgency();
             Reverse((topic.logs.iter().copied().any(in_scope), urgency))
         });
-        self.ranked = if logs.len() <= MAX_PARTITION_ROWS {
-            logs.iter().copied().map(HostRow::Log).collect()
-        } else {
-            topics.iter().map(|it| HostRow::Topic(it.0)).collect()
-        };
+        self.ranked_topics = topics.iter().map(|it| it.0).collect();
         let rows = topics.iter().map(|(number, topic)| match topic.logs[..] {
             [only] => HostRow::Log(only),
             _ => HostRow::Topic(*number),
         });
         self.by_topic = rows.collect();
         self.ranked_logs = logs;
+    }
+
+    /// Adds the marks to the sums that are drawn, and ranks the rows of the overview.
+    pub(super) fn mark(&mut self, host: &HostRetention, marks: &SegmentMarks, growing: &BTreeSet<String>) {
+        let logs = host.logs.iter().zip(&self.judged.logs).enumerate();
+        self.marked =
+            logs.filter_map(|(number, (log, judged))| Some((number, marks.tally(&log.facts, judged)?))).collect();
+        self.total_drawn = self.drawn_logs(&self.ranked_logs);
+        let mut rows: Vec<_> = if host.logs.len() <= MAX_PARTITION_ROWS {
+            self.ranked_logs.iter().copied().map(HostRow::Log).collect()
+        } else {
+            self.ranked_topics.iter().copied().map(HostRow::Topic).collect()
+        };
+        rows.order_by_cached_key(|row| {
+            let logs = self.logs_of(row).iter().filter_map(|&number| host.logs.get(number));
+            let [is_damaged, is_loss] = logs.map(|log| marks.danger(&log.facts)).max().unwrap_or_default();
+            let is_growing = self.topic(host, row).is_some_and(|topic| growing.contains(topic));
+            Reverse((is_damaged && is_loss, is_damaged, is_growing, is_loss))
+        });
+        self.ranked = rows;
+    }
+
+    /// Returns the numbers of the partitions of a row.
+    pub(crate) fn logs_of<'a>(&'a self, row: &'a HostRow) -> &'a [usize] {
+        match row {
+            HostRow::Log(number) => std::slice::from_ref(number),
+            HostRow::Topic(number) => self.judged.topics.get(*number).map_or(&[], |topic| &topic.logs),
+        }
+    }
+
+    /// Returns the sums of a row as the map shows it, with its marks.
+    pub(crate) fn drawn(&self, row: &HostRow) -> Tally {
+        if self.marked.is_empty() { self.tally(row) } else { self.drawn_logs(self.logs_of(row)) }
+    }
+
+    fn drawn_logs(&self, numbers: &[usize]) -> Tally {
+        numbers.iter().filter_map(|number| self.marked.get(number).or(self.logs.get(*number)).copied()).sum()
     }
 
     /// Checks whether the overview lists topics.

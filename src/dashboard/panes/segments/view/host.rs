@@ -6,6 +6,8 @@
 //!   audit-0     41 GiB  ▒▒▒▒▒▒▒▒ ▒▒▒▒▒▒▒▒ ▒▒▒▒▒▒▒▒ ▃▃▶  blocked
 //! ```
 
+use std::cmp::Reverse;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -21,6 +23,7 @@ use crate::dashboard::panes::segments::state::map::SegmentMap;
 use crate::dashboard::panes::segments::state::outlook::Outlook;
 use crate::dashboard::panes::segments::text::torn_bytes;
 use crate::dashboard::state::State;
+use crate::plan::retention::RetainedLog;
 use crate::present::retention::fate::{Fate, Tally};
 use crate::present::{retention as words, text};
 
@@ -59,11 +62,17 @@ impl<'a> HostMap<'a> {
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let (view, theme) = (&self.state.view.segments, self.theme);
         let mut frame = PaneFrame::of_sizes(PaneId::Segments, self.state).border(theme.key);
-        let mut tally = self.outlook.total;
+        // The title and the legend count the rows below them.
+        let (tally, drawn) = if self.lists_topics {
+            (self.outlook.total, self.outlook.total_drawn)
+        } else {
+            (
+                self.rows.iter().map(|row| self.outlook.tally(row)).sum(),
+                self.rows.iter().map(|row| self.outlook.drawn(row)).sum(),
+            )
+        };
         if let Some(topic) = view.listed_topic() {
             frame = frame.inside(topic);
-            let number = self.outlook.judged.topics.iter().position(|it| it.topic == topic);
-            tally = number.map_or_else(Tally::default, |it| self.outlook.tally(&HostRow::Topic(it)));
         }
         if view.filter.is_active() && view.form.is_none() {
             frame = frame.inside(&format!("/{}", view.filter.text()));
@@ -72,7 +81,7 @@ impl<'a> HostMap<'a> {
             frame = frame.headline(headline(&tally, view.is_preview(), theme));
         }
         let mut area = frame.render(theme, area, buf);
-        let legend = legend::with_counts(&tally, area.width, theme);
+        let legend = legend::with_counts(&drawn, area.width, theme);
         let legend_height = cells(legend.len());
         if view.form.is_some() {
             // The form covers the bottom of the pane.
@@ -136,6 +145,13 @@ impl<'a> HostMap<'a> {
             let text = segments::text::explain_row(self.state, self.facts, self.outlook, row);
             detail
                 .line(vec![Span::styled(format!("{}: ", self.name(row)), theme.title), Span::styled(text, theme.text)]);
+            let marks = self.state.view.segments.marks();
+            let marked = self.logs(row).map(|log| &log.facts).filter(|log| marks.of(log).next().is_some());
+            if let Some(log) = marked.min_by_key(|log| Reverse(marks.danger(log))) {
+                let text = segments::text::explain_marks(marks.of(log).rev(), log, None);
+                let name = matches!(row, HostRow::Topic(_)).then(|| format!("{}: ", log.dir_name));
+                detail.text(name.unwrap_or_default() + &text, theme.danger);
+            }
         }
         if let Some((_, advice)) = segments::text::selected(self.state) {
             detail.text(&advice.cause, theme.warn);
@@ -209,19 +225,21 @@ impl<'a> HostMap<'a> {
         let (theme, tally) = (self.theme, self.outlook.tally(row));
         let topic = self.outlook.topic(&self.facts.host, row);
         let name = topic.filter(|_| self.lists_topics).unwrap_or_else(|| self.name(row));
-        let numbers = match row {
-            HostRow::Log(number) => std::slice::from_ref(number),
-            HostRow::Topic(number) => {
-                self.outlook.judged.topics.get(*number).map(|it| it.logs.as_slice()).unwrap_or_default()
-            }
+        let torn: u64 = self.logs(row).map(|log| torn_bytes(self.state.shown(), log)).sum();
+        let drawn = self.outlook.drawn(row);
+        let alert = if drawn.get(Fate::Damaged).segments > 0 {
+            Some(("damaged", theme.danger))
+        } else {
+            topic.is_some_and(|topic| self.state.view.segments.is_growing(topic)).then_some(("growing", theme.warn))
         };
-        let logs = numbers.iter().filter_map(|it| self.facts.host.logs.get(*it));
-        let torn: u64 = logs.map(|log| torn_bytes(self.state.shown(), log)).sum();
         let mut cells = vec![
-            Cell::text(name, theme.text),
+            Cell::text(name, alert.map_or(theme.text, |(_, style)| style)),
             Cell::text(text::bytes(tally.all().bytes.saturating_add(torn)), theme.text),
-            self.map_cell(row),
-            expired_cell(&tally, has_titles, theme),
+            self.map_cell(row, drawn),
+            match alert.filter(|_| !has_titles || tally.expired() == 0) {
+                Some((label, style)) => Cell::text(label, style),
+                None => expired_cell(&tally, has_titles, theme),
+            },
         ];
         if has_titles {
             let soon = tally.get(Fate::Soon);
@@ -248,7 +266,12 @@ impl<'a> HostMap<'a> {
         name.map_or("", String::as_str)
     }
 
-    fn map_cell(&self, row: &HostRow) -> Cell<'a> {
+    fn logs<'b>(&'b self, row: &'b HostRow) -> impl Iterator<Item = &'b RetainedLog> {
+        self.outlook.logs_of(row).iter().filter_map(|&number| self.facts.host.logs.get(number))
+    }
+
+    fn map_cell(&self, row: &HostRow, tally: Tally) -> Cell<'a> {
+        let marks = self.state.view.segments.marks();
         let (theme, host, scale) = (self.theme, &self.facts.host, self.state.view.segments.scale);
         if let HostRow::Log(number) = *row
             && let Some(log) = host.logs.get(number)
@@ -258,13 +281,16 @@ impl<'a> HostMap<'a> {
                 // An empty partition is one arrow, not a row full of data.
                 let width = if log.facts.bytes() == 0 { width.min(1) } else { width };
                 let map = SegmentMap::new(&log.facts, judged, scale, host.now, width);
-                map::partition_spans(&map, theme)
+                map::partition_spans(&map.columns(&log.facts, marks.of(&log.facts)), theme)
             });
         }
-        let tally = self.outlook.tally(row);
+        let loses_oldest = |log: &RetainedLog| {
+            marks.of(&log.facts).any(|mark| mark.fate() == Fate::PlanCut && mark.covers(&log.facts, 0))
+        };
+        let plan_deletes_oldest = tally.get(Fate::PlanCut).segments > 0 && self.logs(row).any(loses_oldest);
         Cell::drawn(move |width| {
             let width = if tally.all().bytes == 0 { width.min(1) } else { width };
-            map::tally_spans(&tally, width, theme)
+            map::tally_spans(&tally, plan_deletes_oldest, width, theme)
         })
     }
 }
@@ -274,8 +300,8 @@ fn expired_cell(tally: &Tally, has_title: bool, theme: &Theme) -> Cell<'static> 
     let has = |fate| tally.get(fate).segments > 0;
     let size = |fate| text::bytes(tally.get(fate).bytes);
     let (text, fate) = match () {
-        () if has(Fate::Delete) && has_title => (size(Fate::Delete), Fate::Delete),
-        () if has(Fate::Delete) => (format!("{} expired", size(Fate::Delete)), Fate::Delete),
+        () if tally.expired() > 0 && has_title => (text::bytes(tally.expired()), Fate::Delete),
+        () if tally.expired() > 0 => (format!("{} expired", text::bytes(tally.expired())), Fate::Delete),
         () if tally.unknown_partitions > 0 => ("unknown".to_owned(), Fate::Unknown),
         () if has(Fate::Blocked) => ("blocked".to_owned(), Fate::Blocked),
         () if has_title => return Cell::text("-", theme.dim),

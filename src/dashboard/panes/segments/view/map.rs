@@ -4,7 +4,6 @@ use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
 use crate::dashboard::kit::view::{Theme, stacked_bar};
-use crate::dashboard::panes::segments::state::map::SegmentMap;
 use crate::present::retention::fate::{Fate, Tally};
 
 pub(super) fn glyph(fate: Fate) -> char {
@@ -16,6 +15,9 @@ pub(super) fn glyph(fate: Fate) -> char {
         Fate::Compact => '≡',
         Fate::Keep => '▃',
         Fate::Active => '▶',
+        Fate::Damaged => '!',
+        Fate::StartCut => '×',
+        Fate::PlanCut => '▓',
     }
 }
 
@@ -27,6 +29,8 @@ pub(super) fn style(fate: Fate, theme: &Theme) -> Style {
         Fate::Blocked => theme.marked,
         Fate::Unknown => theme.warn.add_modifier(Modifier::BOLD),
         Fate::Keep | Fate::Active => theme.good,
+        Fate::Damaged => theme.danger.add_modifier(Modifier::BOLD | Modifier::REVERSED),
+        Fate::StartCut | Fate::PlanCut => theme.danger,
     }
 }
 
@@ -39,43 +43,46 @@ fn run(fate: Fate, width: usize) -> String {
 }
 
 /// Returns the map of a partition.
-pub(super) fn partition_spans(map: &SegmentMap, theme: &Theme) -> Vec<Span<'static>> {
-    spans_with(map, theme, run)
+pub(super) fn partition_spans(columns: &[Option<Fate>], theme: &Theme) -> Vec<Span<'static>> {
+    spans_with(columns, theme, run)
 }
 
 /// Returns a line to go under [`partition_spans`] that makes the blocks taller.
-pub(super) fn base_spans(map: &SegmentMap, theme: &Theme) -> Vec<Span<'static>> {
-    spans_with(map, theme, |fate, width| match fate {
-        Fate::Blocked | Fate::Unknown | Fate::Compact => run(fate, width),
+pub(super) fn base_spans(columns: &[Option<Fate>], theme: &Theme) -> Vec<Span<'static>> {
+    spans_with(columns, theme, |fate, width| match fate {
+        Fate::Blocked | Fate::Unknown | Fate::Compact | Fate::Damaged | Fate::StartCut | Fate::PlanCut => {
+            run(fate, width)
+        }
         Fate::Active => "█".repeat(width.saturating_sub(1)) + " ",
         Fate::Delete | Fate::Soon | Fate::Keep => "█".repeat(width),
     })
 }
 
-fn spans_with(map: &SegmentMap, theme: &Theme, run: impl Fn(Fate, usize) -> String) -> Vec<Span<'static>> {
-    let mut spans: Vec<Span<'static>> = Vec::new();
-    let mut end = 0;
-    for block in &map.blocks {
-        let border = " ".repeat(block.columns.start.saturating_sub(end).into());
-        let text = border + &run(block.fate, block.columns.len());
-        let style = style(block.fate, theme);
-        match spans.last_mut() {
-            Some(last) if last.style == style => last.content.to_mut().push_str(&text),
-            _ => spans.push(Span::styled(text, style)),
+fn spans_with(columns: &[Option<Fate>], theme: &Theme, run: impl Fn(Fate, usize) -> String) -> Vec<Span<'static>> {
+    let mut drawn = 0;
+    let span = |same: &[Option<Fate>]| {
+        drawn += same.len();
+        match same.first().copied().flatten() {
+            // Only the end of the log has the arrow.
+            Some(Fate::Active) if drawn < columns.len() => {
+                Span::styled(run(Fate::Keep, same.len()), style(Fate::Keep, theme))
+            }
+            Some(fate) => Span::styled(run(fate, same.len()), style(fate, theme)),
+            None => Span::raw(" ".repeat(same.len())),
         }
-        end = block.columns.end;
-    }
-    spans
+    };
+    columns.chunk_by(PartialEq::eq).map(span).collect()
 }
 
-/// Returns the map of several partitions: their bytes by fate, the most urgent first.
-pub(super) fn tally_spans(tally: &Tally, width: u16, theme: &Theme) -> Vec<Span<'static>> {
+/// Returns the map of several partitions: their bytes by fate, oldest first.
+pub(super) fn tally_spans(tally: &Tally, plan_deletes_oldest: bool, width: u16, theme: &Theme) -> Vec<Span<'static>> {
+    let mut fates = Fate::ALL;
+    fates.rotate_right(usize::from(plan_deletes_oldest));
     let part = |fate| {
         let amount = tally.get(fate);
-        let weight = amount.bytes.max(amount.segments);
-        (weight, glyph(fate), style(fate, theme))
+        (amount.bytes.max(amount.segments), glyph(fate), style(fate, theme))
     };
-    let spans = stacked_bar(&Fate::ALL.map(part), width).into_iter();
-    let redraw = |(span, fate): (Span<'_>, Fate)| Span::styled(run(fate, span.width()), span.style);
-    spans.zip(Fate::ALL).map(redraw).collect()
+    let parts = stacked_bar(&fates.map(part), width).into_iter().zip(fates);
+    let columns: Vec<_> = parts.flat_map(|(span, fate)| std::iter::repeat_n(Some(fate), span.width())).collect();
+    partition_spans(&columns, theme)
 }

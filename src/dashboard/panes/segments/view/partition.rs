@@ -13,6 +13,7 @@ use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row
 use crate::dashboard::panes::segments;
 use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
 use crate::dashboard::panes::segments::state::map::SegmentMap;
+use crate::dashboard::panes::segments::state::marks::SegmentMark;
 use crate::dashboard::panes::segments::text::torn_bytes;
 use crate::dashboard::state::State;
 use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, SegmentFacts, StaleSegment};
@@ -36,6 +37,8 @@ pub(super) struct PartitionView<'a> {
     log: &'a RetainedLog,
     judged: &'a LogRetention,
     tally: Tally,
+    /// The sums with the marks.
+    drawn: Tally,
 }
 
 impl<'a> PartitionView<'a> {
@@ -54,6 +57,7 @@ impl<'a> PartitionView<'a> {
             log,
             judged: view.judged().logs.get(number)?,
             tally: view.outlook().tally(&HostRow::Log(number)),
+            drawn: view.outlook().drawn(&HostRow::Log(number)),
         })
     }
 
@@ -61,14 +65,14 @@ impl<'a> PartitionView<'a> {
         let (view, theme, log) = (&self.state.view.segments, self.theme, &self.log.facts);
         let mut area = PaneFrame::of_sizes(PaneId::Segments, self.state)
             .inside(&log.dir_name)
-            .headline(headline(&self.tally, view.is_preview(), theme))
+            .headline(self.headline())
             .border(theme.key)
             .render(theme, area, buf);
         let has_form = view.form.is_some();
         let is_spacious = area.height >= SPACIOUS && !has_form;
         let strip_height = strip::HEIGHT + u16::from(area.height >= TALL);
         let cursor = view.segment_cursor(self.log).filter(|_| !has_form);
-        let legend = legend::with_counts(&self.tally, area.width, theme);
+        let legend = legend::with_counts(&self.drawn, area.width, theme);
         let legend_height = cells(legend.len());
         let spare = |area: Rect| area.height.saturating_sub(MIN_TABLE + legend_height);
         if !has_form {
@@ -84,6 +88,7 @@ impl<'a> PartitionView<'a> {
         let strip = Strip {
             log,
             map: SegmentMap::new(log, self.judged, view.scale, self.facts.host.now, area.width),
+            marks: view.marks(),
             cursor,
             now: self.facts.host.now,
             theme,
@@ -94,6 +99,18 @@ impl<'a> PartitionView<'a> {
         Paragraph::new(legend).render(take_top(&mut area, legend_height), buf);
         take_top(&mut area, gap);
         self.render_table(table, cursor, area, buf);
+    }
+
+    fn headline(&self) -> Span<'static> {
+        let view = &self.state.view.segments;
+        match segments::text::marks_headline(&self.drawn).filter(|_| !view.is_preview()) {
+            Some(text) => Span::styled(text, self.theme.danger),
+            None => headline(&self.tally, view.is_preview(), self.theme),
+        }
+    }
+
+    fn marks(&self, index: usize) -> impl Iterator<Item = &'a SegmentMark> {
+        self.state.view.segments.marks().of_segment(&self.log.facts, index)
     }
 
     /// Returns the size and the limits of the partition. The long form names their sources.
@@ -139,7 +156,15 @@ impl<'a> PartitionView<'a> {
             None => words::explain_segment(host, log, self.judged, index),
         };
         let mut detail = Prose::default();
-        detail.text(text, self.theme.text);
+        let marked = segments::text::explain_marks(self.marks(index), &log.facts, Some(index));
+        if !marked.is_empty() {
+            detail.text(marked, self.theme.danger);
+        }
+        // "Kafka keeps this segment" would contradict a deletion.
+        let is_cut = self.marks(index).any(|mark| mark.fate() != Fate::Damaged);
+        if !is_cut || Fate::of(self.judged, index) == Fate::Delete {
+            detail.text(text, self.theme.text);
+        }
         if let Some((_, advice)) = segments::text::selected(self.state) {
             // The reason of a blocked segment has already named the timestamp.
             let reason = self.judged.segments.get(index).map(|it| it.reason);
@@ -185,7 +210,10 @@ impl<'a> PartitionView<'a> {
         let offsets = next.and_then(|next| next.0.checked_sub(segment.base_offset.0));
         let offsets = offsets.and_then(|count| u64::try_from(count).ok());
         let age = u64::try_from(now.0.saturating_sub(segment.largest_timestamp.0));
-        let fate = Fate::of(self.judged, index);
+        let (fate, reason) = match self.marks(index).next() {
+            Some(mark) => (mark.fate(), segments::text::mark_reason(mark, &self.log.facts, index)),
+            None => (Fate::of(self.judged, index), words::cause(self.log, self.judged, index, now)),
+        };
         let verdict = format!("{} {}", map::glyph(fate), fate_label(fate));
         Row::new(vec![
             plain(text::offset(segment.base_offset)),
@@ -194,7 +222,7 @@ impl<'a> PartitionView<'a> {
             plain(words::largest(segment)),
             plain(age.map_or_else(|_| "future".to_owned(), |ms| text::duration(ms / 1000))),
             Cell::text(verdict, map::style(fate, theme)),
-            plain(words::cause(self.log, self.judged, index, now)),
+            plain(reason),
         ])
     }
 

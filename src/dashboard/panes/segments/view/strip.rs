@@ -17,6 +17,7 @@ use super::parts::take_top;
 use crate::dashboard::kit::view::Theme;
 use crate::dashboard::kit::view::canvas::{put, width};
 use crate::dashboard::panes::segments::state::map::SegmentMap;
+use crate::dashboard::panes::segments::state::marks::SegmentMarks;
 use crate::plan::retention::LogFacts;
 use crate::present::{retention as words, text};
 use crate::terms::Timestamp;
@@ -28,6 +29,7 @@ pub(super) const HEIGHT: u16 = 4;
 pub(super) struct Strip<'a> {
     pub(super) log: &'a LogFacts,
     pub(super) map: SegmentMap,
+    pub(super) marks: &'a SegmentMarks,
     /// The index of the selected segment.
     pub(super) cursor: Option<usize>,
     pub(super) now: Timestamp,
@@ -41,10 +43,11 @@ impl Strip<'_> {
         if area.height > 1 {
             self.render_marks(take_top(&mut area, 1), buf);
         }
-        let blocks = Line::from(map::partition_spans(&self.map, self.theme));
+        let columns = self.map.columns(self.log, self.marks.of(self.log));
+        let blocks = Line::from(map::partition_spans(&columns, self.theme));
         blocks.render(take_top(&mut area, 1), buf);
         for _ in 0..extra {
-            let base = Line::from(map::base_spans(&self.map, self.theme));
+            let base = Line::from(map::base_spans(&columns, self.theme));
             base.render(take_top(&mut area, 1), buf);
         }
         self.render_axis(area, buf);

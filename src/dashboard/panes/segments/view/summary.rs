@@ -40,7 +40,7 @@ impl Summary for SegmentsSummary {
         }
         let outlook = state.view.segments.actual();
         let rows = cells(outlook.ranked.len()).clamp(1, MAX_ROWS);
-        Height { min: 2, wanted: rows + 2 + legend::compact_height(&outlook.total, width) }
+        Height { min: 2, wanted: rows + 2 + legend::compact_height(&outlook.total_drawn, width) }
     }
 
     fn render(&mut self, state: &State, theme: &Theme, mut area: Rect, buf: &mut Buffer) {
@@ -49,7 +49,7 @@ impl Summary for SegmentsSummary {
             return;
         };
         let outlook = state.view.segments.actual();
-        let legend = legend::compact(&outlook.total, area.width, theme);
+        let legend = legend::compact(&outlook.total_drawn, area.width, theme);
         let legend_height = cells(legend.len());
         if area.height >= legend_height + 2 {
             Paragraph::new(legend).render(take_bottom(&mut area, legend_height), buf);
@@ -63,7 +63,13 @@ impl Summary for SegmentsSummary {
                 ("more partition", "more partitions")
             };
             if hidden > 0 {
-                let more = format!("… {}", text::plural(hidden as u64, one, many));
+                let rows = text::plural(hidden as u64, one, many);
+                let shown = outlook.ranked.iter().take(outlook.ranked.len() - hidden);
+                let more =
+                    match outlook.total.expired().saturating_sub(shown.map(|row| outlook.tally(row).expired()).sum()) {
+                        0 => format!("… {rows}"),
+                        bytes => format!("… {rows}, with {} expired", text::bytes(bytes)),
+                    };
                 put(buf, line, (0, 0), &more, theme.dim);
             }
         }

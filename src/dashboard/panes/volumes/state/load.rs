@@ -1,6 +1,6 @@
 //! The newest projection of each volume. The samples of the free space between two walks show when it is out of date.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use crate::plan::volumes::{
@@ -23,10 +23,17 @@ pub(crate) struct Loads {
     /// The used bytes, by the first log dir of each volume.
     used: BTreeMap<PathBuf, Sizes>,
     pressures: Vec<Pressure>,
+    /// The topics that flood a volume, or that write fastest to one that is filling up.
+    pub(crate) growing: BTreeSet<String>,
     /// The projections from the used bytes alone, for volumes whose segments are not known.
     provisional: Vec<Pressure>,
     /// Whether a walk is under way, and no projection of a running broker is known yet.
     pub(crate) is_awaited: bool,
+}
+
+fn growing_topic(pressure: &Pressure) -> Option<&str> {
+    let fastest = pressure.shares.first().filter(|share| share.next_hour > 0 && pressure.is_soon_full());
+    pressure.flood().map(|(topic, _)| topic).or_else(|| fastest?.cause.topic())
 }
 
 impl Loads {
@@ -44,6 +51,7 @@ impl Loads {
         let time = |all: &[Pressure]| all.iter().map(|it| it.at).max();
         if time(pressures) >= time(&self.pressures) {
             self.pressures = pressures.to_vec();
+            self.growing = pressures.iter().filter_map(growing_topic).map(str::to_owned).collect();
         }
     }
 

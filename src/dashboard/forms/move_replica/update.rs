@@ -1,0 +1,86 @@
+//! Opens the form that moves a replica, and handles its keys.
+
+use std::cmp::Reverse;
+use std::path::Path;
+
+use super::state::{MoveForm, MoveTarget};
+use crate::dashboard::action::{Action, Operation};
+use crate::dashboard::effect::Effects;
+use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::stack;
+use crate::dashboard::forms::submission::Submission;
+use crate::dashboard::operation::admin::is_stopped_here;
+use crate::dashboard::panes::volumes::state::row_of;
+use crate::dashboard::query::{Rescue, RescueSubject};
+use crate::dashboard::selection::find_log;
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::DirRow;
+use crate::observe::cluster::DirState;
+use crate::plan::AdminRequest;
+use crate::plan::salvage::choices::SalvageChoices;
+use crate::terms::{Order, TopicPartition};
+
+/// Where a replica is, and the log dirs of its broker.
+struct Placement<'a> {
+    dir: &'a Path,
+    bytes: Option<u64>,
+    all: Vec<MoveTarget>,
+}
+
+pub(crate) fn open(state: &mut State, partition: TopicPartition, broker: i32) {
+    const TITLE: &str = "Cannot move now";
+    let is_offline = is_stopped_here(state);
+    let placement = if is_offline { on_disk(state, &partition) } else { as_reported(state, &partition, broker) };
+    let Some(Placement { dir, bytes, all: mut targets }) = placement else {
+        return stack::explain(
+            state,
+            TITLE,
+            vec![format!("No log dir of broker {broker} is known to hold {partition}.")],
+        );
+    };
+    let from = dir.display().to_string();
+    targets.retain(|target| Path::new(&target.dir) != dir);
+    targets.order_by_key(|target| Reverse(target.free));
+    if targets.is_empty() {
+        return stack::explain(state, TITLE, vec![format!("Broker {broker} has no other log dir that is online.")]);
+    }
+    stack::open(state, OpenForm::Move(MoveForm { partition, broker, is_offline, from, bytes, targets, selected: 0 }));
+}
+
+fn on_disk<'a>(state: &'a State, partition: &TopicPartition) -> Option<Placement<'a>> {
+    let (logs, volumes) = (&state.world.logs, state.world.volumes.as_ref());
+    let row = logs.row(find_log(&partition.to_string(), state)?)?;
+    let target = |dir: &DirRow| MoveTarget {
+        dir: dir.path.display().to_string(),
+        free: volumes.and_then(|volumes| Some(row_of(&volumes.report, &dir.path)?.facts.space?.free)),
+    };
+    Some(Placement { dir: &logs.dir_of(row)?.path, bytes: row.bytes, all: logs.dirs.iter().map(target).collect() })
+}
+
+/// A running broker names its log dirs by its own paths, which differ from this host's in a container.
+fn as_reported<'a>(state: &'a State, partition: &TopicPartition, broker: i32) -> Option<Placement<'a>> {
+    let facts = state.world.cluster.facts.as_ref()?;
+    let replica = facts.rows.iter().find(|row| row.broker == broker && row.partition == *partition)?;
+    let online = facts.volumes.iter().filter(|volume| volume.broker == broker && volume.state == DirState::Online);
+    let all = online.map(|volume| MoveTarget { dir: volume.dir.clone(), free: volume.free }).collect();
+    Some(Placement { dir: replica.dir.as_ref()?, bytes: replica.bytes, all })
+}
+
+pub(crate) fn on_action(state: &mut State, mut form: MoveForm, action: &Action, effects: &mut Effects) {
+    let Some(target) = form.targets.get(form.selected).filter(|_| *action == Action::Enter) else {
+        stack::shift(&mut form.selected, action, form.targets.len());
+        return stack::replace(state, OpenForm::Move(form));
+    };
+    let (partition, to) = (form.partition.clone(), target.dir.clone());
+    if form.is_offline {
+        let subject = RescueSubject::Move(partition, to);
+        let wanted = Rescue { subject, bootstrap: None, choices: SalvageChoices::default() };
+        request::submit(state, Submission::Rescue(wanted), effects);
+    } else {
+        let wanted = AdminRequest::Move { partition, broker: form.broker, to: Some(to) };
+        stack::close(state);
+        state.follow_with(Action::Do(Operation::Live(wanted)));
+    }
+    stack::leave(state, OpenForm::Move(form));
+}

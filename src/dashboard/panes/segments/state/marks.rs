@@ -1,0 +1,167 @@
+//! What the map draws over the verdicts of retention: damage, and what a start or the open plan would delete.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use crate::dashboard::state::logs::Logs;
+use crate::dashboard::state::logs::row::LogRow;
+use crate::dashboard::state::logs::status::Status;
+use crate::log::{Finding, FindingCode};
+use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
+use crate::plan::retention::{Amount, LogFacts, LogRetention};
+use crate::present::retention::fate::{Fate, Tally};
+use crate::terms::{Offset, Order};
+
+/// Why a range of a partition is marked. Where marks overlap, the later kind is drawn.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum MarkKind {
+    /// Kafka's recovery truncates the partition.
+    Recovery {
+        is_refetched: bool,
+    },
+    /// The replica truncates to its leader.
+    Diverged,
+    Plan,
+    Damage {
+        log_dir: PathBuf,
+        code: FindingCode,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SegmentMark {
+    pub(crate) kind: MarkKind,
+    pub(crate) first: Offset,
+    /// The offset after the range; `None` if it reaches the end of the log.
+    pub(crate) end: Option<Offset>,
+    /// Whether the cluster may lose records.
+    is_loss: bool,
+}
+
+impl SegmentMark {
+    fn of_start(entry: &LossEntry) -> Option<Self> {
+        let kind = match (entry.cause, entry.state) {
+            (Cause::StartupRecovery, _) | (Cause::AlreadyLost, RecordState::Incomplete) => {
+                MarkKind::Recovery { is_refetched: entry.other_copies == Copies::Proved }
+            }
+            (Cause::StartupTruncation, _) => MarkKind::Diverged,
+            _ => return None,
+        };
+        Self::of_entry(entry, kind)
+    }
+
+    fn of_entry(entry: &LossEntry, kind: MarkKind) -> Option<Self> {
+        let (first, end) = match entry.state {
+            RecordState::Replica => (Offset::ZERO, None),
+            _ => (entry.first_offset?, entry.last_offset.map(|last| last.plus(1))),
+        };
+        Some(Self { kind, first, end, is_loss: entry.is_data_loss() })
+    }
+
+    fn of_finding(finding: &Finding, log_dir: PathBuf) -> Option<Self> {
+        // A crash leaves a torn or zeroed tail in a healthy log, and a dropped segment is only the result of damage.
+        let is_routine =
+            matches!(finding.code, FindingCode::TornTail | FindingCode::ZeroTail | FindingCode::SegmentDropped);
+        let (first, last) = match finding.damage {
+            Some(damage) => (damage.first_offset, damage.last_offset),
+            None if finding.is_cut() && !is_routine => (finding.offset?, None),
+            None => return None,
+        };
+        let kind = MarkKind::Damage { log_dir, code: finding.code };
+        Some(Self {
+            kind,
+            first,
+            end: Some(last.unwrap_or(first).max(first).plus(1)),
+            is_loss: finding.survives_startup(),
+        })
+    }
+
+    pub(crate) fn fate(&self) -> Fate {
+        match self.kind {
+            MarkKind::Recovery { .. } | MarkKind::Diverged => Fate::StartCut,
+            MarkKind::Plan => Fate::PlanCut,
+            MarkKind::Damage { .. } => Fate::Damaged,
+        }
+    }
+
+    pub(crate) fn touches(&self, log: &LogFacts, index: usize) -> bool {
+        let base = |index: usize| log.segments.get(index).map(|segment| segment.base_offset);
+        base(index).is_some_and(|base| self.end.is_none_or(|end| end > base))
+            && base(index + 1).is_none_or(|next| self.first < next)
+    }
+
+    /// Checks whether the range includes every record of segment `index`.
+    pub(crate) fn covers(&self, log: &LogFacts, index: usize) -> bool {
+        let starts_before = |base: Offset| self.first <= base.max(log.log_start_offset);
+        log.segments.get(index).is_some_and(|segment| starts_before(segment.base_offset))
+            && self.end.is_none_or(|end| log.next_offset(index).is_some_and(|next| next <= end))
+    }
+}
+
+/// The marks of each partition dir, in the order in which they are drawn.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct SegmentMarks(BTreeMap<String, Vec<SegmentMark>>);
+
+impl SegmentMarks {
+    /// Collects the marks from the scanned rows, and from the loss accounts of the verdict and of the open plan.
+    pub(crate) fn new(logs: &Logs, start: Option<&LossAccount>, plan: Option<&LossAccount>) -> Self {
+        let mut all = BTreeMap::<String, Vec<SegmentMark>>::new();
+        let mut add = |name: &str, mark: Option<SegmentMark>| {
+            if let Some(mark) = mark {
+                all.entry(name.to_owned()).or_default().push(mark);
+            }
+        };
+        let mut of_start: Vec<_> = start.iter().flat_map(|account| &account.entries).collect();
+        // The earliest truncation decides the end of the log, so it is drawn last.
+        of_start.order_by_key(|entry| std::cmp::Reverse(entry.first_offset));
+        for entry in of_start {
+            add(&entry.partition, SegmentMark::of_start(entry));
+        }
+        for entry in plan.iter().flat_map(|account| account.of_cause(Cause::Plan)) {
+            add(&entry.partition, SegmentMark::of_entry(entry, MarkKind::Plan));
+        }
+        for row in logs.rows().filter(|row| has_current_findings(row)) {
+            let Some(dir) = logs.dir_of(row) else { continue };
+            for finding in row.findings.iter().filter(|finding| row.boot.is_none() || finding.survives_startup()) {
+                add(&row.dir_name, SegmentMark::of_finding(finding, dir.path.clone()));
+            }
+        }
+        Self(all)
+    }
+
+    pub(crate) fn of<'a>(&'a self, log: &'a LogFacts) -> impl DoubleEndedIterator<Item = &'a SegmentMark> {
+        let is_elsewhere =
+            |mark: &SegmentMark| matches!(&mark.kind, MarkKind::Damage { log_dir, .. } if *log_dir != log.log_dir);
+        self.0.get(&log.dir_name).into_iter().flatten().filter(move |mark| !is_elsewhere(mark))
+    }
+
+    /// Returns the marks of segment `index`, the one on top first.
+    pub(crate) fn of_segment<'a>(&'a self, log: &'a LogFacts, index: usize) -> impl Iterator<Item = &'a SegmentMark> {
+        self.of(log).rev().filter(move |mark| mark.touches(log, index))
+    }
+
+    /// Counts each segment under the fate on top. The bytes of one that is marked in part keep their other fate.
+    pub(super) fn tally(&self, log: &LogFacts, judged: &LogRetention) -> Option<Tally> {
+        self.of(log).next()?;
+        let mut tally = Tally::default();
+        for (index, segment) in log.segments.iter().enumerate() {
+            let fate = |mark: Option<&SegmentMark>| mark.map_or_else(|| Fate::of(judged, index), SegmentMark::fate);
+            let whole = self.of_segment(log, index).find(|mark| mark.covers(log, index));
+            tally.add(fate(self.of_segment(log, index).next()), Amount { segments: 1, bytes: 0 });
+            tally.add(fate(whole), Amount { segments: 0, bytes: segment.bytes });
+        }
+        Some(tally)
+    }
+
+    /// Returns whether a partition is damaged, and whether it loses records. The open plan does not count.
+    pub(crate) fn danger(&self, log: &LogFacts) -> [bool; 2] {
+        let marks = || self.of(log).filter(|mark| mark.kind != MarkKind::Plan);
+        [marks().any(|mark| mark.fate() == Fate::Damaged), marks().any(|mark| mark.is_loss)]
+    }
+}
+
+/// A row keeps its findings after a job or a startup has repaired them.
+fn has_current_findings(row: &LogRow) -> bool {
+    let status = row.status();
+    status.is_problem() || matches!(status, Status::ToTrim | Status::ToChange | Status::Warning)
+}

@@ -1,0 +1,65 @@
+//! The segment map of the crashed broker. Kafka truncates payments-1 at offset 333, and deletes the segments 405 and 525.
+
+use crossterm::event::KeyCode;
+
+use super::fixtures::Host;
+use super::session::look;
+use crate::dashboard::screen::root::{Charset, Root};
+
+/// Opens a partition on a screen without colors and symbols.
+fn open(partition: &str) -> Host {
+    let mut host = Host::crashed().with_segments();
+    host.session.root = Root::new(look(Charset::Ascii, false));
+    host.press(&format!("3:{partition}\n"));
+    host
+}
+
+/// Returns the glyphs of each segment in the strip, without repetitions.
+fn strip(host: &mut Host) -> Vec<String> {
+    let screen = host.session.screen(160, 45);
+    let line = screen.lines().skip_while(|line| !line.contains("v log start")).nth(1);
+    let distinct = |block: &str| {
+        let mut glyphs: Vec<char> = block.chars().collect();
+        glyphs.dedup();
+        String::from_iter(glyphs)
+    };
+    line.unwrap_or_else(|| panic!("{screen}")).trim_matches('|').split_whitespace().map(distinct).collect()
+}
+
+#[test]
+fn the_damage_and_all_that_a_start_deletes_are_drawn_without_color() {
+    let mut host = open("payments-1");
+    assert_eq!(strip(&mut host), ["-", "-", "-!x", "x", "x"]);
+    assert!(host.line("1 damaged  ").contains("- 2 keep  ! 1 damaged  x 2 start deletes"));
+    assert!(host.session.screen(160, 45).contains("Kafka keeps"));
+    for _ in 2..5 {
+        host.press("jj");
+        let screen = host.session.screen(160, 45);
+        assert!(screen.contains("At startup, Kafka would delete") && !screen.contains("Kafka keeps"), "{screen}");
+        host.press("k");
+    }
+}
+
+#[test]
+fn a_torn_tail_is_no_damage_and_marks_only_the_end() {
+    assert_eq!(strip(&mut open("notifications-0")), ["-", "-", "-x"]);
+}
+
+#[test]
+fn the_open_plan_is_drawn_behind_its_dialog_until_it_is_cancelled() {
+    let mut host = open("orders-1");
+    assert_eq!(strip(&mut host), ["-", "->"]);
+    host.press(":truncate orders-1 100\n");
+    assert_eq!(strip(&mut host), ["-%", "%"]);
+    host.session.press(KeyCode::Esc);
+    assert_eq!(strip(&mut host), ["-", "->"]);
+}
+
+#[test]
+fn the_overview_lists_the_damaged_partitions_first() {
+    let screen = Host::crashed().with_segments().session.screen(160, 45);
+    let rows = screen.lines().skip_while(|line| !line.contains("OLDEST")).skip(1).take(2);
+    let mut names: Vec<_> = rows.map(|line| line.split_whitespace().nth(1).unwrap()).collect();
+    names.sort_unstable();
+    assert_eq!(names, ["orders-2", "payments-1"], "{screen}");
+}
