@@ -5,6 +5,10 @@
 //! another binary, and `KRESCUE_BENCH_DIR` the folder, else the system's temporary one. With `KRESCUE_BENCH_KEEP`, the
 //! files stay for a profiler. The two sides run in turns, and each row is the turn with the median ratio. Nothing is
 //! asserted, because a shared machine may be busy.
+//!
+//! With a warm cache, the checksums add 36 % to the time of the reads, and the apply waits for its syncs. The
+//! inspections also open each partition's small files, which `find` does not. `cleanup` also searches the rest of the
+//! volume, and checks that a deletion would free space.
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,

@@ -11,6 +11,11 @@
 //! | `cost` | The service's CPU time, memory, disk reads and state | One pass, after 3 GB of writes |
 //! | `pinned` | The same with the files locked in the page cache, for a host that evicts idle pages early | The same |
 //! | `latency`, `saturated` | The producer's latency | 10 s with the service and 10 s without |
+//!
+//! The Java producer writes batches of 16 KB. `cost` writes 50 MB/s to 2,000 partitions of one segment each, and
+//! measures one pass at the default interval. `latency` writes 20 MB/s to 200 partitions, in five turns of 10 s with
+//! the service and five without. A pass runs every 4 s. In `saturated`, `dd` also writes to the volume as fast as it
+//! can.
 #![expect(
     clippy::unwrap_used,
     clippy::panic,

@@ -6,6 +6,9 @@
 //!
 //! The broker's time comes from its line `Loaded N logs in T ms`, and krescue's is the wall-clock time of its commands.
 //! Before each run the recovery points, the producer snapshots and the state dir are removed, so both read every batch.
+//!
+//! A cgroup throttles a loop device, whose counters give the bytes read. For a cold cache, the files' contents are
+//! evicted before each step.
 #![expect(
     clippy::unwrap_used,
     clippy::panic,

@@ -1,6 +1,11 @@
 //! Measures the idle dashboard beside a busy broker, and how soon a change shows.
 //!
 //! The broker is this program in a second process, with Kafka's command line, lock and port. It answers no request.
+//!
+//! The broker appends to each partition twice a second, rolls it and deletes its oldest segment every five minutes. The
+//! benchmark measures two minutes of CPU time on the overview at 200x50. It then times how soon growth, a roll and a
+//! deletion show. Use a quiet volume with much free space: under DISK FILLING the dashboard is not idle, because it
+//! keeps renewing the next step.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};

@@ -1,4 +1,10 @@
 //! Recognizes a checkpoint's entries that belong to a deleted topic of the same name.
+//!
+//! The evidence is the old topic's `-delete` directory, or the metadata log. If `log.segment.delete.delay.ms` is
+//! shorter than `replica.high.watermark.checkpoint.interval.ms`, the directory may be gone. krescue can then report the
+//! old records as lost in two cases: Kafka wrote a metadata snapshot in those seconds, or the broker took more than 10
+//! seconds to create the new topic's directories. If the date in `meta.properties` shows that a recent copy changed
+//! the file times, krescue reports the records as lost.
 
 use crate::terms::Timestamp;
 

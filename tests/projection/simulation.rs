@@ -2,6 +2,10 @@
 //!
 //! Each host runs twice. The first run shows its usage, from which the size of its volume is chosen. The second one is
 //! inspected. `cargo test --lib simulated_hosts -- --include-ignored --nocapture` prints the figures.
+//!
+//! The volumes have 8 GiB to 16 TiB, with Kafka's default segments and timers, and steady, daily and bursty topics. The
+//! baseline alert fires if a volume is over 60% full, and its last 6 hours have predicted for an hour that it is full
+//! in 24 hours.
 #![expect(clippy::doc_markdown, reason = "node_exporter is a name")]
 
 use super::host::{CHECK_SECONDS, DAY, GIB, HOUR, Host, Policy, Shape, Topic};

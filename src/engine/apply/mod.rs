@@ -1,5 +1,12 @@
 //! Applies a stored plan: the checks before the first step, the steps of each partition, then each log dir's
 //! checkpoints and marker.
+//!
+//! No job changes Kafka's files in a log dir that a broker serves, or empties a segment after an I/O error. None leaves
+//! a half-written file under its final name. Only a metadata repair changes the contents of the metadata log.
+//!
+//! Deleting or replacing a link leaves its target alone. Undo restores a link to a file, and an empty directory for a
+//! link to a directory. Copies keep their owner, mode, holes and ACLs. A program loses its set-user-id and set-group-id
+//! bits.
 
 pub(in crate::engine) mod apply_log;
 pub(in crate::engine) mod checks;

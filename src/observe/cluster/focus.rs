@@ -2,6 +2,10 @@
 //!
 //! Kafka describes only whole topics, so the topics of one broker can be as large as the cluster. Their metadata is
 //! therefore kept between samples. A sample describes the topics whose offsets suggest a change, and the others in turns.
+//!
+//! The dashboard requests the metadata of up to 4,000 partitions in every sample. In a larger cluster, it requests all
+//! of it once a minute, when a broker joins or leaves, and on a refresh. A topic with a lagging or silent replica, a
+//! new leader or no leader is in the next sample, and this broker's other topics take turns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

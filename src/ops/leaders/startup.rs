@@ -1,6 +1,11 @@
 //! Finds out whether a stopped broker would become the leader of partitions in which another replica is better.
 //!
 //! The controller elects without comparing logs, and the other replicas then truncate to the leader.
+//!
+//! The start is forbidden if this broker would lead although a running replica is better, or would lead a partition
+//! that it lacks while another replica is down. It gets a warning if it would lead after a crash while another replica
+//! is down. With `unclean.leader.election.enable`, a replica outside the ISR can lead too, and gets the same warning as
+//! a crashed one. krescue misses that setting if it is only in the file of a separate controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -3,6 +3,9 @@
 //! Each log dir has a share of the partitions' bytes, in proportion to the space that it can give them: what they use
 //! there now, plus what is free. The dirs are even when each is within a tolerance of its share. Partitions move only
 //! from dirs above their share to dirs below it, so no move waits for the space that another one frees.
+//!
+//! Dirs on one volume, and those of a running broker before Kafka 3.3, get equal shares. Moves fill at most 90% of the
+//! free space. Offline, cordoned and failing dirs, the metadata log, and partitions that `move` refuses are left out.
 
 mod search;
 

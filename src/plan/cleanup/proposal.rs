@@ -1,4 +1,11 @@
 //! Proposes the amount and the ways of a cleanup on a volume that lacks space.
+//!
+//! The proposal tries to make room for an hour of new records. While topics flood the volume, only they lose records.
+//! If they are compacted or internal, no topic does. If the active segments of one topic are most of the volume, or
+//! nothing else is enough, only that topic loses records. Otherwise the step deletes at most 5% of the volume beyond
+//! what the startup needs. After ordinary growth, the large topics with a time limit lose the same share of their time.
+//! Other topics follow only once those are down to a quarter. A move leaves its destination the space to start, to
+//! catch up and to grow for an hour.
 
 use super::{Also, Candidates, Choices, FreeableLog, Marks, Way, WayAction};
 use crate::format::other_file::OtherFileKind;

@@ -3,6 +3,12 @@
 //! A repair is a choice of files for `__cluster_metadata-0`, and of `-stray` dirs to rename back. A log whose history
 //! changes is written as one snapshot, far above the epoch and the offset of every known copy. Kafka then sends that
 //! snapshot to any node that still has the old log, instead of letting the node keep a part of it.
+//!
+//! A voter that has lost its `quorum-state` no longer knows how it voted. The repair raises its epoch by a million, so
+//! that it cannot vote twice in one election.
+//!
+//! In a rebuild, leader epochs rise by 1,000 and producer ids by a billion, so that none is used twice. They rise
+//! further if the backup is old.
 
 mod access;
 mod assignment;

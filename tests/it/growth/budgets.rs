@@ -1,4 +1,9 @@
 //! What a command may list, open and read. On a cold disk, these counts are its cost.
+//!
+//! A command lists each partition and reads the metadata log once. Beyond about a million files, listings are repeated.
+//! `status` reads no records. It reads a few batch headers if a segment seems to be missing, and with `--json` to find
+//! each log end offset. To predict retention, a plan reads each partition's time indexes up to the first segment that
+//! stays. `segments` reads all of them.
 
 use std::fs;
 use std::path::Path;

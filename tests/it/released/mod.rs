@@ -1,4 +1,7 @@
 //! Programs and files that were made for a released commit keep working. `docs/compatibility.md` lists the commits.
+//!
+//! The pin does not cover the values of constants, or the auto traits of a returned `impl Trait`. A new pin must
+//! compile at its commit, so that it includes the old one. Old fixtures stay.
 
 #[macro_use]
 mod pins;

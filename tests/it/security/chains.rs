@@ -7,7 +7,7 @@ use crate::support::sweep;
 /// A row for each chain: its name, `accepted` or `refused`, and Java's reason.
 const JAVA: &str = include_str!("../../golden/tls/java.tsv");
 
-/// The chains that only krescue refuses, with words of its error. `docs/security.md` lists each kind.
+/// The chains that only krescue refuses, with words of its error. `explain tls_failed` lists each kind.
 const UNSUPPORTED: [(&str, &str); 8] = [
     ("purpose-client-issuer", "CN=Middle 1, O=Shop is not for servers"),
     ("address-same-bytes", "the IP address a01::1, which the name constraints"),

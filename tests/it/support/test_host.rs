@@ -1,6 +1,9 @@
 //! Starts programs on a host that has only what the calling test made. This needs no privilege.
 //!
 //! The machine may have a real Kafka, and other tests run their stand-ins at the same time. `host_libc.rs` hides both.
+//!
+//! That library does not hide a configured log dir, so give each configuration a `log.dirs`: Kafka's default is a folder
+//! of the machine. Tests that call krescue in their own process run without the library.
 
 use std::env;
 use std::ffi::OsStr;

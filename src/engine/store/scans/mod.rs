@@ -4,6 +4,9 @@
 //! Whatever fails here costs a scan and is no error. Nothing is synced, because no record counts after a reboot.
 //!
 //! A saved scan is a record that `prescan` wrote after a sync. It outlasts appends and reboots while its proof holds.
+//!
+//! Nothing is stored where krescue cannot prove that a file is unchanged: on NFS and FUSE, and before Linux 6.8 on
+//! Btrfs, ZFS and overlayfs. The manual and the messages call both kinds of record a saved scan.
 
 mod boots;
 mod folder;

@@ -2,6 +2,10 @@
 //!
 //! Two states look alike and have lost nothing. A failed startup registers a new broker epoch without touching the log
 //! dirs, so the later run must have served. An offline log dir is not written, so the run must have had the dir online.
+//!
+//! A single node that was restored together with its server log leaves no evidence. A snapshot from the broker's last
+//! run looks like a crash, unless the server log, a follower or a group's commit shows later activity. A recovery
+//! replaces the clean-shutdown marker. If its broker epoch was the only evidence, the warning disappears.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;

@@ -34,7 +34,7 @@ pub(crate) const FORGED: &[Kind] = &[
 ];
 
 /// The damage that is never combined with another, because an interrupted split then has the exceptions that
-/// `docs/recovery.md` lists.
+/// `explain interrupted` lists.
 pub(super) const ALONE: &str = "overflow-flushed";
 
 /// Changes one batch of a segment by `change` and writes the segment back.
