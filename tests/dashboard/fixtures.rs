@@ -1,12 +1,13 @@
 //! Sessions over the crashed demo broker, in which payments-1 has a corrupt batch at offset 333.
 
 use std::path::Path;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use super::event_loop::EventLoop;
 use super::facts::NOW;
 use super::session::{SIZES, Session};
 use crate::check::report::Stage;
+use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
@@ -16,6 +17,7 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::plan_request::{PlanRequest, Scope};
 use crate::dashboard::state::view::Pending;
 use crate::plan::OnLoss;
+use crate::plan::retention::{BrokerRules, RetentionLimits};
 
 /// A session after the check, with the event loop that answers its requests.
 pub(super) struct Host {
@@ -44,11 +46,15 @@ impl Host {
         Self { session, event_loop }
     }
 
-    /// Reads the facts of the Segments pane.
+    /// Reads the facts of the Segments pane. The broker has no configuration, so each topic gets Kafka's default retention.
     pub(super) fn with_segments(mut self) -> Self {
         self.event_loop.dashboard.run_effect(AppEffect::ReadRetention);
         self.event_loop.run_until(|world| world.retention.is_some());
-        let facts = self.event_loop.dashboard.state.world.retention.clone().unwrap();
+        let mut facts = self.event_loop.dashboard.state.world.retention.clone().unwrap();
+        for log in &mut Arc::make_mut(&mut facts).host.logs {
+            log.limits =
+                RetentionLimits::of(&log.facts.topic_partition.topic, &LogConfig::default(), BrokerRules::default());
+        }
         self.session.event(AppEvent::Retention(Ok(facts)));
         self
     }

@@ -13,10 +13,15 @@ pub mod canvas {
 
 pub mod keymap {
     pub use crate::compat::tui::keymap::KeyEffect as Does;
-    pub use crate::dashboard::screen::keymap::{
-        Binding, CLUSTER_VOLUMES, DETAIL, GLOBAL, KeyEffect, MIRROR, MOVES, OVERVIEW, REPLICAS, SEGMENTS, TABLE,
-        VOLUMES, edit, find, is_interrupt,
-    };
+    pub use crate::dashboard::panes::cluster_volumes::view::CLUSTER_VOLUMES;
+    pub use crate::dashboard::panes::mirror::view::MIRROR;
+    pub use crate::dashboard::panes::overview::view::OVERVIEW;
+    pub use crate::dashboard::panes::recovery::view::keys::DETAIL;
+    pub use crate::dashboard::panes::recovery::view::keys::TABLE;
+    pub use crate::dashboard::panes::replicas::view::REPLICAS;
+    pub use crate::dashboard::panes::segments::view::SEGMENTS;
+    pub use crate::dashboard::panes::volumes::view::VOLUMES;
+    pub use crate::dashboard::screen::keymap::{Binding, GLOBAL, KeyEffect, MOVES, edit, find, is_interrupt};
 }
 
 pub mod pane {

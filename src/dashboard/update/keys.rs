@@ -14,7 +14,7 @@ use crate::dashboard::panes::records::keys;
 use crate::dashboard::panes::recovery::state::detail::Detail;
 use crate::dashboard::panes::recovery::update::read_bytes;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
-use crate::dashboard::panes::{mirror, records, recovery, replicas, segments, volumes};
+use crate::dashboard::panes::{mirror, overview, records, recovery, replicas, segments, volumes};
 use crate::dashboard::recording::known;
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
@@ -26,10 +26,10 @@ use crate::present::service::ServiceAction;
 
 /// Handles an action without regard to open dialogs.
 pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects) {
-    let is_handled = keys::on_action(state, &action, effects)
+    let is_handled = records::keys::on_action(state, &action, effects)
         || match state.view.pane {
             _ if state.view.dialogs.viewer.is_some() => false,
-            PaneId::Overview => on_overview(state, &action, effects),
+            PaneId::Overview => overview::update::on_action(state, &action),
             PaneId::Recovery => recovery::update::on_action(state, &action, effects),
             PaneId::Segments => segments::update::on_action(state, &action),
             PaneId::Volumes => volumes::update::on_action(state, &action, effects),
@@ -65,7 +65,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::OpenWhatIf => open_form(state, FormKind::Retention, effects),
         Action::OpenForm(kind) => open_form(state, kind, effects),
         Action::ShowFreed => plan::admin_update::show_freed(state, effects),
-        Action::JumpTo(name) => jump(state, &name, effects),
+        Action::JumpTo(name) => recovery::update::jump(state, &name, effects),
         Action::ToggleMark if state.view.pane == PaneId::Volumes => volumes::update::toggle_mark(state),
         Action::ToggleMark => state.view.table.toggle_mark(),
         Action::FreeSpace { target, dir } => free_space::update::open(state, target, dir, effects),
@@ -97,19 +97,6 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::Do(act) => operations::on_operation(state, act, effects),
         Action::SetHandOver(hand_over) => operations::on_hand_over(state, hand_over, effects),
     }
-}
-
-/// Handles the keys that move the focus of the overview or open the focused pane.
-fn on_overview(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
-    match *action {
-        Action::BesidePane(steps) | Action::MoveBy(steps) => state.view.focus.step(steps),
-        Action::First => state.view.focus.set(PaneId::Recovery),
-        Action::Last => state.view.focus.set(PaneId::Replicas),
-        Action::Enter => show(state, state.view.focus.pane(), effects),
-        Action::Choose('d') => dispatch(state, Action::Choose(VERDICT_KEY), effects),
-        _ => return false,
-    }
-    true
 }
 
 /// Lists the log dirs again, and reads the facts of the pane in front.
@@ -196,36 +183,12 @@ pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
 }
 
 fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
-    if state.view.pane == PaneId::Mirror {
-        return mirror::update::move_by(state, rows);
-    }
-    if state.view.pane == PaneId::Segments {
-        return segments::update::move_by(state, rows);
-    }
-    if state.view.pane == PaneId::Volumes {
-        return volumes::update::move_by(state, rows);
-    }
-    if state.view.pane == PaneId::Replicas {
-        let cluster = match &state.frozen {
-            Some(frozen) => &frozen.world.cluster,
-            None => &state.world.cluster,
-        };
-        return state.view.replicas.move_by(cluster, rows);
-    }
-    let Some(detail) = &state.view.detail else {
-        state.view.table.move_by(rows);
-        return;
-    };
-    let world = state.shown();
-    let Some(row) = world.logs.row(detail.log) else {
-        return;
-    };
-    let cursor = cursor::moved(detail.cursor, rows, Detail::items(world, row).len());
-    if let Some(detail) = &mut state.view.detail
-        && detail.cursor != cursor
-    {
-        detail.cursor = cursor;
-        read_bytes(state, effects);
+    match state.view.pane {
+        PaneId::Mirror => mirror::update::move_by(state, rows),
+        PaneId::Segments => segments::update::move_by(state, rows),
+        PaneId::Volumes => volumes::update::move_by(state, rows),
+        PaneId::Replicas => replicas::update::move_by(state, rows),
+        PaneId::Overview | PaneId::Recovery | PaneId::Log => recovery::update::move_by(state, rows, effects),
     }
 }
 
@@ -240,13 +203,7 @@ fn enter(state: &mut State, effects: &mut Effects) {
             records::update::open_selected(state, effects);
         }
         PaneId::Volumes => volumes::update::enter(state, effects),
-        PaneId::Recovery if state.view.detail.is_none() => {
-            state.view.detail = state.view.table.selected().map(Detail::new);
-            if let Some(detail) = &state.view.detail {
-                state.view.table.select(detail.log);
-            }
-            read_bytes(state, effects);
-        }
+        PaneId::Recovery if state.view.detail.is_none() => recovery::update::enter(state, effects),
         PaneId::Mirror => state.view.mirror.enter(),
         PaneId::Overview | PaneId::Recovery | PaneId::Replicas | PaneId::Log => {}
     }
@@ -270,18 +227,4 @@ fn back(state: &mut State) {
         PaneId::Overview => {}
         _ => view.pane = PaneId::Overview,
     }
-}
-
-fn jump(state: &mut State, name: &str, effects: &mut Effects) {
-    let Some(id) = selection::find_log(name, state) else {
-        notify(state, effects, Level::Warn, &format!("There is no partition named {name} on this host."));
-        return;
-    };
-    state.view.pane = PaneId::Recovery;
-    if !state.view.table.order().contains(&id) {
-        set_filter(state, "");
-    }
-    state.view.table.select(id);
-    state.view.detail = Some(Detail::new(id));
-    read_bytes(state, effects);
 }

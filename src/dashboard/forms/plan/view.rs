@@ -195,9 +195,9 @@ impl PlanView<'_> {
         };
         let recovery = self.state.world.plan.as_ref().filter(|_| review.is_recovery);
         let hand_over = recovery.map(|shown| match shown.request.next_hand_over() {
-            HandOver::None => "Let Kafka repeat the recovery",
-            HandOver::Verify => "Let Kafka repeat only a part",
-            HandOver::Clean => "Let Kafka skip the recovery",
+            HandOver::None => "Let Kafka repeat recovery",
+            HandOver::Verify => "Let Kafka repeat a part",
+            HandOver::Clean => "Let Kafka skip recovery",
         });
         let can_proceed = self.refused.is_none() || review.needs_write_mode();
         let keys = [

@@ -31,7 +31,7 @@ use crate::dashboard::kit::Field;
 use crate::present::plan_line::PlanLine;
 
 /// Fewer columns than this beside a dialog are cleared, because they would show only pieces of words.
-const MIN_BACKDROP: u16 = 8;
+const MIN_BACKDROP: u16 = 16;
 /// A page key moves a cursor by at most this many rows.
 const MAX_CURSOR_PAGE: usize = 10;
 
@@ -314,7 +314,8 @@ mod tests {
     }
 
     #[test]
-    fn no_text_stays_beside_a_dialog() {
+    fn text_stays_beside_a_dialog_only_where_there_is_room() {
+        assert!(screen(&long_dialog(), 80, 30).contains("# │ step 0."));
         let screen = screen(&long_dialog(), 60, 30);
         let mut rows = screen.lines().filter(|row| row.contains('│'));
         assert_eq!(rows.clone().count(), 22);

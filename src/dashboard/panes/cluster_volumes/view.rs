@@ -1,6 +1,6 @@
 //! Pane 4 after `v`: the log dirs of every broker, worst first.
 
-use crossterm::event::KeyEvent;
+use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Span;
@@ -10,12 +10,19 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Row, Rows, Theme, stacked_bar};
 use crate::dashboard::panes::volumes::view::parts::usage_style;
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::Binding;
+use crate::dashboard::screen::keymap::{Binding, QUERY_BROKERS, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::{State, Subject};
 use crate::observe::cluster::{BrokerVolume, DirState};
 use crate::present::text;
 use crate::present::volumes::{CAVEAT, TITLES, cells};
+
+/// Keys of the whole cluster's log dirs.
+pub static CLUSTER_VOLUMES: [Binding; 3] = [
+    binding(&[KeyCode::Char('v')], "v", "Show this host's volumes", act(Action::ClusterVolumes)),
+    binding(&[KeyCode::Char('/')], "/", "Filter by dir, state or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
+    QUERY_BROKERS,
+];
 
 /// The log dirs of the whole cluster.
 #[derive(Debug, Default)]
@@ -53,11 +60,11 @@ impl Pane for ClusterVolumesPane {
 
     fn on_key(&self, _: &State, key: KeyEvent) -> Option<Action> {
         let page = self.table.page();
-        keymap::find(&keymap::CLUSTER_VOLUMES, key, page).or_else(|| keymap::find(&keymap::MOVES, key, page))
+        keymap::find(&CLUSTER_VOLUMES, key, page).or_else(|| keymap::find(&keymap::MOVES, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        keymap::CLUSTER_VOLUMES.iter().chain(&keymap::MOVES).collect()
+        CLUSTER_VOLUMES.iter().chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, _: &State) -> Vec<KeyHint> {

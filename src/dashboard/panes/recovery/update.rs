@@ -4,8 +4,13 @@ use super::state::Page;
 use super::state::detail::Detail;
 use super::state::digest::Entry;
 use crate::dashboard::action::Action;
+use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::kit::cursor;
+use crate::dashboard::selection;
 use crate::dashboard::state::State;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::update::common::{notify, set_filter};
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
@@ -94,4 +99,46 @@ pub(crate) fn read_bytes(state: &mut State, effects: &mut Effects) {
     if let Some((file, position)) = place {
         effects.push(AppEffect::ReadBytes { log: detail.log, file, position });
     }
+}
+
+pub(crate) fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
+    let Some(detail) = &state.view.detail else {
+        state.view.table.move_by(rows);
+        return;
+    };
+    let world = state.shown();
+    let Some(row) = world.logs.row(detail.log) else {
+        return;
+    };
+    let cursor = cursor::moved(detail.cursor, rows, Detail::items(world, row).len());
+    if let Some(detail) = &mut state.view.detail
+        && detail.cursor != cursor
+    {
+        detail.cursor = cursor;
+        read_bytes(state, effects);
+    }
+}
+
+/// Opens the selected partition.
+pub(crate) fn enter(state: &mut State, effects: &mut Effects) {
+    state.view.detail = state.view.table.selected().map(Detail::new);
+    if let Some(detail) = &state.view.detail {
+        state.view.table.select(detail.log);
+    }
+    read_bytes(state, effects);
+}
+
+/// Opens the partition `name`, whichever pane is in front.
+pub(crate) fn jump(state: &mut State, name: &str, effects: &mut Effects) {
+    let Some(id) = selection::find_log(name, state) else {
+        notify(state, effects, Level::Warn, &format!("There is no partition named {name} on this host."));
+        return;
+    };
+    state.view.pane = PaneId::Recovery;
+    if !state.view.table.order().contains(&id) {
+        set_filter(state, "");
+    }
+    state.view.table.select(id);
+    state.view.detail = Some(Detail::new(id));
+    read_bytes(state, effects);
 }

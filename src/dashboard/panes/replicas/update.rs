@@ -101,3 +101,8 @@ pub(crate) fn elect(state: &mut State, selected: Option<&str>, effects: &mut Eff
     let partition = selected.and_then(|it| parse_partition(it).ok());
     request::plan_change(state, ClusterRequest::Elect(Vec::from_iter(partition)), effects);
 }
+
+pub(crate) fn move_by(state: &mut State, rows: isize) {
+    let world = state.frozen.as_ref().map_or(&state.world, |frozen| &frozen.world);
+    state.view.replicas.move_by(&world.cluster, rows);
+}

@@ -31,7 +31,7 @@ pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
         let size = text::bytes(expired);
         (format!("retention {verb} delete {bound}{size}"), Fate::Delete)
     } else if has(Fate::Delete) && !is_partly_unknown {
-        (format!("{} is before the log start", size(Fate::Delete)), Fate::Delete)
+        (format!("{} holds only deleted records", size(Fate::Delete)), Fate::Delete)
     } else if is_partly_unknown {
         ("retention settings are unknown".to_owned(), Fate::Unknown)
     } else if has(Fate::Blocked) {

@@ -473,5 +473,6 @@ fn the_help_and_the_menu_show_one_key_for_retention() {
     session.type_keys("x");
     assert!(line_with(&session.screen(120, 32), "Change the retention").contains(" W "));
     session.type_keys("?/try\n");
-    assert_eq!(session.screen(120, 32).matches(" Try ").count(), 1);
+    let screen = session.screen(120, 32);
+    assert!(screen.contains("│   W ") && !screen.contains("│   w "), "{screen}");
 }

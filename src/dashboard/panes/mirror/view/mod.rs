@@ -25,10 +25,21 @@ use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme, cells};
 use crate::dashboard::panes::replicas::text::{Note, Tone};
 use crate::dashboard::panes::replicas::view::notes;
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::keymap::{Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::present::text::plural;
+
+/// Keys of the mirror pane.
+pub static MIRROR: [Binding; 7] = [
+    binding(&[KeyCode::Enter], "Enter", "Open the selected row", act(Action::Enter)),
+    binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[KeyCode::Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[KeyCode::Char('r')], "r", "Read the topics of MirrorMaker 2 again", act(Action::Refresh)),
+];
 
 /// From this width on, the findings are beside the groups.
 const SIDE_BY_SIDE: u16 = 150;
@@ -40,30 +51,20 @@ const MIN_TEXT_HEIGHT: u16 = 4;
 const TABLE_MARGINS: u16 = 3;
 
 static KEYS: [Binding; 5] = [
-    Binding {
-        keys: &[KeyCode::Char('f')],
-        shown: "f",
-        words: "Show the failover plan; there, set or write the offsets",
-        does: KeyEffect::Act(Action::Choose('f')),
-    },
-    Binding {
-        keys: &[KeyCode::Char('C')],
-        shown: "C",
-        words: "Show the checklist of the failover",
-        does: KeyEffect::Act(Action::Choose('C')),
-    },
-    Binding {
-        keys: &[KeyCode::Char('E')],
-        shown: "E",
-        words: "Export the resume offsets for kafka-consumer-groups.sh",
-        does: KeyEffect::Act(Action::Choose('E')),
-    },
-    Binding {
-        keys: &[KeyCode::Char('n')],
-        shown: "n",
-        words: "Go to the findings, or back to the flows",
-        does: KeyEffect::Act(Action::Choose('n')),
-    },
+    binding(
+        &[KeyCode::Char('f')],
+        "f",
+        "Show the failover plan; there, set or write the offsets",
+        act(Action::Choose('f')),
+    ),
+    binding(&[KeyCode::Char('C')], "C", "Show the checklist of the failover", act(Action::Choose('C'))),
+    binding(
+        &[KeyCode::Char('E')],
+        "E",
+        "Export the resume offsets for kafka-consumer-groups.sh",
+        act(Action::Choose('E')),
+    ),
+    binding(&[KeyCode::Char('n')], "n", "Go to the findings, or back to the flows", act(Action::Choose('n'))),
     notes::DETAILS,
 ];
 
@@ -115,12 +116,12 @@ impl Pane for MirrorPane {
             Section::Partitions => self.partitions.page(),
             Section::Findings => self.findings.page(),
         };
-        let tables = [&KEYS[..], &keymap::MIRROR, &keymap::MOVES];
+        let tables = [&KEYS[..], &MIRROR, &keymap::MOVES];
         tables.iter().find_map(|it| keymap::find(it, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
-        let own = KEYS.iter().chain(&keymap::MIRROR);
+        let own = KEYS.iter().chain(&MIRROR);
         own.chain(&keymap::MOVES).collect()
     }
 

@@ -2,7 +2,7 @@
 
 mod layout;
 
-use crossterm::event::KeyEvent;
+use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
@@ -17,10 +17,19 @@ use crate::dashboard::panes::replicas::view::summary::ReplicasSummary;
 use crate::dashboard::panes::segments::view::summary::SegmentsSummary;
 use crate::dashboard::panes::volumes::view::summary::VolumesSummary;
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::Binding;
+use crate::dashboard::screen::keymap::{Binding, act, binding};
 use crate::dashboard::screen::pane::{Pane, Summary};
 use crate::dashboard::state::State;
 use crate::plan::loss::RecordState;
+
+/// Keys of the overview.
+pub static OVERVIEW: [Binding; 1] = [binding(&[KeyCode::Enter], "Enter", "Open the focused pane", act(Action::Enter))];
+
+/// The keys that move the focus of the overview.
+static FOCUS: [Binding; 2] = [
+    binding(&[KeyCode::Tab, KeyCode::Down], "Tab ↓", "Focus the next pane", act(Action::BesidePane(1))),
+    binding(&[KeyCode::BackTab, KeyCode::Up], "Shift-Tab ↑", "Focus the previous pane", act(Action::BesidePane(-1))),
+];
 
 /// From this width on, the footer has room for the keys that move the focus.
 const WIDE_FOOTER: u16 = 110;
@@ -81,13 +90,13 @@ impl Pane for OverviewPane {
     }
 
     fn on_key(&self, _state: &State, key: KeyEvent) -> Option<Action> {
-        keymap::find(&keymap::OVERVIEW, key, 1)
-            .or_else(|| keymap::find(&keymap::FOCUS, key, 1))
+        keymap::find(&OVERVIEW, key, 1)
+            .or_else(|| keymap::find(&FOCUS, key, 1))
             .or_else(|| keymap::find(&keymap::MOVES, key, 1))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
-        keymap::OVERVIEW.iter().chain(&keymap::FOCUS).collect()
+        OVERVIEW.iter().chain(&FOCUS).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {

@@ -147,7 +147,7 @@ pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String 
     }
 }
 
-/// Names what will finish last, with the time left of a scan or an apply.
+/// Names what will finish last, with the time left. That of a startup is in the verdict.
 ///
 /// While partitions wait for a thread, those in progress do not decide the end, so it names a log dir.
 pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
@@ -161,7 +161,7 @@ pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
     } else {
         &row.dir_name
     };
-    if matches!(activity, Some(Activity::Startup(_))) {
+    if total.is_some() && matches!(activity, Some(Activity::Startup(_))) {
         return Some(format!("Slowest: {name}"));
     }
     let left = match (total.or(meter.seconds_left), meter.bytes) {

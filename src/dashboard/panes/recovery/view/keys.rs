@@ -4,28 +4,38 @@ use crossterm::event::KeyCode;
 use crossterm::event::KeyCode::{Char, Enter, Esc};
 
 use crate::dashboard::action::Action;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::keymap::{Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 
-const fn bind(keys: &'static [KeyCode], shown: &'static str, words: &'static str, action: Action) -> Binding {
-    Binding { keys, shown, words, does: KeyEffect::Act(action) }
-}
-
-/// The keys of the table, in addition to those of `keymap::TABLE`.
-pub(super) static TABLE: [Binding; 3] = [
-    bind(&[Char('d'), Char('i')], "d", "Show the findings, segments and bytes of the row", Action::Choose('d')),
-    bind(&[Char('z')], "z", "List or fold the healthy partitions", Action::Choose('z')),
-    bind(&[Char('b')], "b", "Show the broker, its startups and the last job", Action::Choose('b')),
+/// Keys of the table of partitions.
+pub static TABLE: [Binding; 7] = [
+    binding(&[Enter], "Enter", "Show the findings and segments of the partition", act(Action::Enter)),
+    binding(&[Char(' ')], "Space", "Mark or unmark the partition", act(Action::ToggleMark)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[Esc], "Esc", "Clear the filter, or go back to the overview", act(Action::Back)),
 ];
 
-/// The keys of an open partition, in addition to those of `keymap::DETAIL`.
-pub(super) static DETAIL: [Binding; 3] = [
-    bind(&[Enter], "Enter", "Show the records of the finding, or the batches of the segment", Action::Enter),
-    bind(&[Char('J')], "J", "Scroll the text down", Action::Choose('J')),
-    bind(&[Char('K')], "K", "Scroll the text up", Action::Choose('K')),
+/// Keys of an open partition.
+pub static DETAIL: [Binding; 1] = [binding(&[Esc], "Esc", "Go back to the table", act(Action::Back))];
+
+/// The keys of the table, in addition to those of `TABLE`.
+pub(super) static MORE_TABLE: [Binding; 3] = [
+    binding(&[Char('d'), Char('i')], "d", "Show the findings, segments and bytes of the row", act(Action::Choose('d'))),
+    binding(&[Char('z')], "z", "List or fold the healthy partitions", act(Action::Choose('z'))),
+    binding(&[Char('b')], "b", "Show the broker, its startups and the last job", act(Action::Choose('b'))),
+];
+
+/// The keys of an open partition, in addition to those of `DETAIL`.
+pub(super) static MORE_DETAIL: [Binding; 3] = [
+    binding(&[Enter], "Enter", "Show the records of the finding, or the batches of the segment", act(Action::Enter)),
+    binding(&[Char('J')], "J", "Scroll the text down", act(Action::Choose('J'))),
+    binding(&[Char('K')], "K", "Scroll the text up", act(Action::Choose('K'))),
 ];
 
 /// The keys of a page of text.
 pub(super) static PAGE: [Binding; 2] = [
-    bind(&[Esc], "Esc", "Go back to the table", Action::Back),
-    bind(&[Char('b')], "b", "Show or close the broker's facts", Action::Choose('b')),
+    binding(&[Esc], "Esc", "Go back to the table", act(Action::Back)),
+    binding(&[Char('b')], "b", "Show or close the broker's facts", act(Action::Choose('b'))),
 ];

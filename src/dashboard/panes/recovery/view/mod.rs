@@ -16,7 +16,7 @@ mod crash_cost;
 mod detail;
 mod head;
 mod hex;
-mod keys;
+pub(crate) mod keys;
 pub(crate) mod notes;
 mod rows;
 pub(crate) mod summary;
@@ -214,9 +214,9 @@ impl RecoveryPane {
 
 fn key_tables(state: &State) -> [&'static [Binding]; 3] {
     match (&state.view.detail, state.view.table.page) {
-        (Some(_), _) => [&keymap::DETAIL, &keys::DETAIL, &keymap::MOVES],
+        (Some(_), _) => [&keys::DETAIL, &keys::MORE_DETAIL, &keymap::MOVES],
         (None, Some(_)) => [&keys::PAGE, &[], &keymap::MOVES],
-        (None, None) => [&keymap::TABLE, &keys::TABLE, &keymap::MOVES],
+        (None, None) => [&keys::TABLE, &keys::MORE_TABLE, &keymap::MOVES],
     }
 }
 

@@ -26,10 +26,27 @@ use super::text::{Sample, connection, freshness};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme, cells};
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::keymap::{
+    Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, QUERY_BROKERS, REVERSE_ORDER, act, binding,
+};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::present::text::{count, plural};
+
+/// Keys of the table of replicas.
+pub static REPLICAS: [Binding; 6] = [
+    binding(
+        &[KeyCode::Char('v')],
+        "v",
+        "Show all replicas, this broker's followers or its leaders",
+        act(Action::NextScope),
+    ),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[KeyCode::Char('/')], "/", "Filter by partition or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
+    QUERY_BROKERS,
+];
 
 /// From this inner width on, a chart is beside the text or the list that it belongs to.
 const SIDE_BY_SIDE: u16 = 104;
@@ -37,18 +54,8 @@ const SIDE_BY_SIDE: u16 = 104;
 const MIN_TABLE_HEIGHT: u16 = 4;
 
 static KEYS: [Binding; 3] = [
-    Binding {
-        keys: &[KeyCode::Enter],
-        shown: "Enter",
-        words: "List the partitions of the broker",
-        does: KeyEffect::Act(Action::Enter),
-    },
-    Binding {
-        keys: &[KeyCode::Esc],
-        shown: "Esc",
-        words: "Clear the filter, or go back",
-        does: KeyEffect::Act(Action::Back),
-    },
+    binding(&[KeyCode::Enter], "Enter", "List the partitions of the broker", act(Action::Enter)),
+    binding(&[KeyCode::Esc], "Esc", "Clear the filter, or go back", act(Action::Back)),
     notes::DETAILS,
 ];
 
@@ -80,12 +87,12 @@ impl Pane for ReplicasPane {
             ReplicaPage::Brokers => self.brokers.page(),
             _ => self.replicas.page(),
         };
-        let tables = [&KEYS[..], &keymap::REPLICAS, &keymap::MOVES];
+        let tables = [&KEYS[..], &REPLICAS, &keymap::MOVES];
         tables.iter().find_map(|it| keymap::find(it, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
-        let own = KEYS.iter().chain(&keymap::REPLICAS);
+        let own = KEYS.iter().chain(&REPLICAS);
         own.chain(&keymap::MOVES).collect()
     }
 

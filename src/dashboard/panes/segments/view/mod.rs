@@ -17,23 +17,23 @@ use super::state::facts::MapScale;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::keymap::{Binding, KeyEffect, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 
+/// Keys of the segments pane.
+pub static SEGMENTS: [Binding; 6] = [
+    binding(&[KeyCode::Enter], "Enter", "Open the topic, the partition or the segment", act(Action::Enter)),
+    binding(&[KeyCode::Char('b')], "b", "Scale the map by bytes", act(Action::SetScale(MapScale::Bytes))),
+    binding(&[KeyCode::Char('e')], "e", "Show the topic's settings and their sources", act(Action::OpenSettings)),
+    binding(&[KeyCode::Char('t')], "t", "Scale the map by time", act(Action::SetScale(MapScale::Time))),
+    binding(&[KeyCode::Char('w')], "w", "Try other retention limits", act(Action::OpenWhatIf)),
+    binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
+];
+
 static KEYS: [Binding; 2] = [
-    Binding {
-        keys: &[KeyCode::Char('f')],
-        shown: "f",
-        words: "Plan the step that the pane advises",
-        does: KeyEffect::Act(Action::Choose('f')),
-    },
-    Binding {
-        keys: &[KeyCode::Char('C')],
-        shown: "C",
-        words: "Show the advised steps with their commands",
-        does: KeyEffect::Act(Action::Choose('C')),
-    },
+    binding(&[KeyCode::Char('f')], "f", "Plan the step that the pane advises", act(Action::Choose('f'))),
+    binding(&[KeyCode::Char('C')], "C", "Show the advised steps with their commands", act(Action::Choose('C'))),
 ];
 
 /// The Segments pane.
@@ -62,13 +62,13 @@ impl Pane for SegmentsPane {
             Some(_) => self.segments.page(),
             None => self.host.page(),
         };
-        keymap::find(&keymap::SEGMENTS, key, page)
+        keymap::find(&SEGMENTS, key, page)
             .or_else(|| keymap::find(&KEYS, key, page))
             .or_else(|| keymap::find(&keymap::MOVES, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        let own = keymap::SEGMENTS.iter().chain(&KEYS);
+        let own = SEGMENTS.iter().chain(&KEYS);
         own.chain(&keymap::MOVES).collect()
     }
 

@@ -29,30 +29,48 @@ use self::parts::frame;
 use crate::dashboard::action::{Action, FormKind, Operation};
 use crate::dashboard::kit::view::{DataTable, KeyHint, Theme};
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::keymap::{Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::plan::balance::is_uneven;
 
+/// Keys of the volumes pane.
+pub static VOLUMES: [Binding; 9] = [
+    binding(&[KeyCode::Enter], "Enter", "Drill down to topics, partitions and files", act(Action::Enter)),
+    binding(&[KeyCode::Char('f')], "f", "Free disk space", act(Action::FreeSpace { target: None, dir: None })),
+    binding(
+        &[KeyCode::Char(' ')],
+        "Space",
+        "Mark or unmark the row; F deletes marked rows first",
+        act(Action::ToggleMark),
+    ),
+    binding(&[KeyCode::Char('v')], "v", "Show the log dirs of the whole cluster", act(Action::ClusterVolumes)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[KeyCode::Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[KeyCode::Esc], "Esc", "Clear the filter, or go up one level", act(Action::Back)),
+];
+
 static OWN_KEYS: [Binding; 3] = [
-    Binding {
-        keys: &[KeyCode::Char('d'), KeyCode::Char('i')],
-        shown: "d",
-        words: "Show all findings and figures of the log dir",
-        does: KeyEffect::Act(Action::Choose('d')),
-    },
-    Binding {
-        keys: &[KeyCode::Char('b')],
-        shown: "b",
-        words: "Even out the log dirs with the fewest moves",
-        does: KeyEffect::Act(Action::Do(Operation::Balance)),
-    },
-    Binding {
-        keys: &[KeyCode::Char('e')],
-        shown: "e",
-        words: "Evacuate the log dir: copy it off its failing disk",
-        does: KeyEffect::Act(Action::OpenForm(FormKind::Evacuate)),
-    },
+    binding(
+        &[KeyCode::Char('d'), KeyCode::Char('i')],
+        "d",
+        "Show all findings and figures of the log dir",
+        act(Action::Choose('d')),
+    ),
+    binding(
+        &[KeyCode::Char('b')],
+        "b",
+        "Even out the log dirs with the fewest moves",
+        act(Action::Do(Operation::Balance)),
+    ),
+    binding(
+        &[KeyCode::Char('e')],
+        "e",
+        "Evacuate the log dir: copy it off its failing disk",
+        act(Action::OpenForm(FormKind::Evacuate)),
+    ),
 ];
 
 /// The Volumes pane.
@@ -84,12 +102,12 @@ impl Pane for VolumesPane {
             Some(_) => self.items.page(),
             None => self.dirs.page(),
         };
-        let tables: [&[Binding]; 3] = [&keymap::VOLUMES, &OWN_KEYS, &keymap::MOVES];
+        let tables: [&[Binding]; 3] = [&VOLUMES, &OWN_KEYS, &keymap::MOVES];
         tables.iter().find_map(|it| keymap::find(it, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        keymap::VOLUMES.iter().chain(&OWN_KEYS).chain(&keymap::MOVES).collect()
+        VOLUMES.iter().chain(&OWN_KEYS).chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
