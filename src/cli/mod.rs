@@ -1,4 +1,4 @@
-//! The headless root: arguments, one file a command, reports as text and JSON, errors to exit codes.
+//! The headless root: arguments, one module for each command, reports as text and JSON, errors to exit codes.
 
 mod admin_run;
 mod apply;
@@ -11,7 +11,9 @@ mod context;
 mod error;
 mod freed_report;
 mod help;
+mod incomplete;
 mod output;
+mod plan_run;
 mod planning;
 #[cfg(test)]
 mod printed_tests;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::report::{ProgressLine, ProgressReport, RunLine};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::host::{Candidate, Host, SearchResult, only_candidate};
+use crate::ops::check::CheckObserver;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 
@@ -76,3 +77,20 @@ pub(super) fn follow(
 
 /// How often the counters are polled.
 const TICK: Duration = Duration::from_millis(50);
+
+/// Shows only the progress of a check.
+pub(super) struct CheckProgress {
+    pub(super) wants_step: bool,
+}
+
+impl Observer for CheckProgress {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        follow(handle, |_| Ok(()))
+    }
+}
+
+impl CheckObserver for CheckProgress {
+    fn wants_step(&self) -> bool {
+        self.wants_step
+    }
+}

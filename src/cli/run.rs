@@ -3,26 +3,22 @@
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _, Write};
 
-use super::admin_run::run_request;
 use super::args::command::Command;
-use super::args::{
-    ElectArgs, GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineAction, QuarantineCommand, StatusArgs,
-};
-use super::command;
-use super::command::DumpDepth;
-use super::help;
+use super::args::{GlobalArgs, Invocation};
+use super::command::dump::DumpDepth;
+use super::command::metadata::args::{MetadataArgs, MetadataCommand};
+use super::command::status::args::StatusArgs;
+use super::incomplete::list_choices;
 use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter, status_line};
 use super::report::JsonReport;
+use super::{command, help};
 use crate::host::encoding::hidden_settings;
 use crate::host::names::select_on_host;
 use crate::host::partition_paths::check_partition_paths;
 use crate::host::topic_file::topic_config_problems;
 use crate::log::Finding;
-use crate::ops::cluster::connection::BlockingClient;
-use crate::ops::cluster::names::select_for_election;
 use crate::ops::mirror::input_files::halted_connectors;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::ClusterRequest;
 use crate::settings::Flags;
 use crate::terms::CommandLine;
 use crate::terms::printable::{is_unprintable, printable};
@@ -147,7 +143,7 @@ fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
 /// Checks the options that all commands share. Returns a warning to print if the command fails.
 fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
     let Invocation { global, command, .. } = invocation;
-    if matches!(command, Some(Command::Explain { .. } | Command::Json | Command::Options)) {
+    if matches!(command, Some(Command::Explain(_) | Command::Json | Command::Options)) {
         return Ok(None);
     }
     warn_of_unused_topic_config(invocation);
@@ -247,31 +243,6 @@ fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
     Ok(Exit::Ok)
 }
 
-fn quarantine(action: &QuarantineAction, invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let global = &invocation.global;
-    let plain = || Context::read(global, Flags::default());
-    match action {
-        QuarantineAction::Backups(QuarantineCommand::Ls(args)) => command::quarantine_ls(&plain()?, args, out),
-        QuarantineAction::Backups(QuarantineCommand::Purge(args)) => {
-            command::quarantine_purge(&plain()?, args, invocation.is_dry_run, out)
-        }
-        QuarantineAction::Save(args) => {
-            let flags = Flags { quarantine: args.quarantine.clone(), rate: args.rate, ..Flags::default() };
-            command::quarantine_save(&Context::read(global, flags)?, args, out)
-        }
-    }
-}
-
-fn elect(context: &Context, args: &ElectArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let partitions = match args.names.as_slice() {
-        [] => Vec::new(),
-        names => select_for_election(context, names, args.broker)?,
-    };
-    let request = ClusterRequest::elect(partitions, args.broker);
-    let live = BlockingClient::new(context)?;
-    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
-}
-
 fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
     let global = &invocation.global;
     let with_rate = |rate, quarantine| {
@@ -296,7 +267,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Segments(args) => command::segments(&plain()?, args, out),
         Command::Dump(args) => {
             let depth = if args.records { DumpDepth::Records } else { DumpDepth::Batches };
-            command::dump(&args.file, depth, args.json, out)
+            command::dump::dump(&args.file, depth, args.json, out)
         }
         Command::Export(args) => command::export(args, global),
         Command::RescuePod(args) => command::rescue_pod(args, global, out),
@@ -308,14 +279,14 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Replicas { args, reassignment } => command::replicas(&plain()?, (args, reassignment), out),
         Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
         Command::Replay(args) => command::replay(args, global, out),
-        Command::Retention { args, more_topics, keep } => command::retention(&plain()?, args, more_topics, *keep, out),
+        Command::Retention { args, more } => command::retention(&plain()?, args, &more.more_topics, more.keep, out),
         Command::DeleteRecords(args) => command::delete_records(&plain()?, args, out),
-        Command::Quota { args, keep } => command::quota(&plain()?, args, *keep, out),
+        Command::Quota { args, more } => command::quota(&plain()?, args, more.keep, out),
         Command::Move(args) => command::move_replica(&plain()?, args, out),
         Command::Balance(args) => command::balance(&plain()?, args, out),
         Command::Transactions(args) => command::transactions(&plain()?, args, out),
         Command::Cordon(args) => command::cordon(&plain()?, args, out),
-        Command::Quarantine(action) => quarantine(action, invocation, out),
+        Command::Quarantine(action) => command::quarantine(action, global, invocation.is_dry_run, out),
         Command::Mirror(args) => command::mirror(&plain()?, args, out),
         Command::Audit(args) => command::audit(&plain()?, args, out),
         Command::Jobs(args) => command::jobs(&plain()?, args, out),
@@ -325,12 +296,12 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Man => command::man(out),
         Command::AcceptLoss(args) => command::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Evacuate(args) => command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Elect(args) => elect(&plain()?, args, out),
+        Command::Elect(args) => command::elect(&plain()?, args, out),
         Command::Groups(args) => command::groups(&plain()?, args, out),
-        Command::Explain { code, json } => command::explain(code.as_deref(), *json, out),
+        Command::Explain(args) => command::explain(args.code.as_deref(), args.json, out),
         Command::Json => print_topic("json", out),
         Command::Options => print_topic("options", out),
-        Command::Incomplete(incomplete) => Ok(command::list_choices(incomplete, global)),
+        Command::Incomplete(incomplete) => Ok(list_choices(incomplete, global)),
         #[cfg(feature = "tui")]
         Command::Demo(args) => command::demo(args, global),
         #[cfg(not(feature = "tui"))]

@@ -3,12 +3,14 @@
 //! Sizes and rates are parsed in [`settings`](crate::settings). The parsers that the dashboard shares are in
 //! [`argument`](crate::format::argument).
 
+use crate::engine::{JobId, ParseJobIdError};
 use crate::format::argument::{parse_duration_ms, parse_percent};
 pub(super) use crate::format::argument::{parse_partition, parse_time};
+use crate::ops::OpError;
 use crate::ops::offline::lists;
 use crate::ops::offline::request::REST_BEST;
 use crate::plan::OnLoss;
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 /// The leading digits of a plan's hash, lower case.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -108,6 +110,12 @@ pub(super) fn parse_whole_percent(text: &str) -> Result<u8, String> {
     whole
         .filter(|_| hundredths.is_multiple_of(100))
         .ok_or_else(|| "expected a whole percentage, such as 90%".to_owned())
+}
+
+pub(super) fn parse_job_id(text: &str) -> Result<JobId, OpError> {
+    text.parse().map_err(|error: ParseJobIdError| {
+        OpError::usage(error.to_string()).hint(format!("List the jobs and their ids: {}", CommandLine::jobs()))
+    })
 }
 
 #[cfg(test)]

@@ -4,14 +4,45 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 
-use super::demo::DemoArgs;
-use super::{
-    AcceptLossArgs, AuditArgs, BalanceArgs, CleanupArgs, CleanupChoiceArgs, CompletionsArgs, CordonArgs,
-    DeleteRecordsArgs, DumpArgs, ElectArgs, EvacuateArgs, ExportArgs, GroupsArgs, JobArgs, JobsArgs, MetadataArgs,
-    MirrorArgs, MoreRecoverArgs, MoveArgs, PreflightArgs, PrescanArgs, QuarantineAction, QuotaArgs, ReassignmentArgs,
-    RecoverArgs, ReplayArgs, ReplicasArgs, RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs,
-    StatusArgs, StopArgs, TransactionsArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
-};
+use crate::cli::command::accept_loss::AcceptLossArgs;
+use crate::cli::command::audit::AuditArgs;
+use crate::cli::command::balance::BalanceArgs;
+use crate::cli::command::cleanup::args::{CleanupArgs, CleanupChoiceArgs};
+use crate::cli::command::completions::CompletionsArgs;
+use crate::cli::command::cordon::CordonArgs;
+use crate::cli::command::delete_records::DeleteRecordsArgs;
+use crate::cli::command::demo::args::DemoArgs;
+use crate::cli::command::dump::args::DumpArgs;
+use crate::cli::command::elect::ElectArgs;
+use crate::cli::command::evacuate::EvacuateArgs;
+use crate::cli::command::explain::ExplainArgs;
+use crate::cli::command::export::args::ExportArgs;
+use crate::cli::command::groups::GroupsArgs;
+use crate::cli::command::job::JobArgs;
+use crate::cli::command::jobs::JobsArgs;
+use crate::cli::command::metadata::args::MetadataArgs;
+use crate::cli::command::mirror::args::MirrorArgs;
+use crate::cli::command::move_replica::MoveArgs;
+use crate::cli::command::preflight::PreflightArgs;
+use crate::cli::command::prescan::PrescanArgs;
+use crate::cli::command::quarantine::QuarantineAction;
+use crate::cli::command::quota::{MoreQuotaArgs, QuotaArgs};
+use crate::cli::command::recover::{MoreRecoverArgs, RecoverArgs};
+use crate::cli::command::replay::ReplayArgs;
+use crate::cli::command::replicas::args::{ReassignmentArgs, ReplicasArgs};
+use crate::cli::command::rescue_pod::RescuePodArgs;
+use crate::cli::command::retention::{MoreRetentionArgs, RetentionArgs};
+use crate::cli::command::salvage::SalvageArgs;
+use crate::cli::command::scan::ScanArgs;
+use crate::cli::command::segments::args::SegmentsArgs;
+use crate::cli::command::status::args::StatusArgs;
+use crate::cli::command::stop::StopArgs;
+use crate::cli::command::transactions::TransactionsArgs;
+use crate::cli::command::truncate::TruncateArgs;
+use crate::cli::command::undo::UndoArgs;
+use crate::cli::command::verify::VerifyArgs;
+use crate::cli::command::volumes::args::VolumesArgs;
+use crate::cli::command::watch::args::WatchArgs;
 use crate::terms::TopicPartition;
 
 /// The commands.
@@ -70,12 +101,8 @@ pub(in crate::cli) enum Command {
     Retention {
         #[command(flatten)]
         args: RetentionArgs,
-        /// Further topics, which change in the same plan
-        #[arg(value_name = "MORE", value_parser = crate::cli::value::parse_further_topic)]
-        more_topics: Vec<String>,
-        /// Keep krescue's changes of the topic for good, and forget the old values
-        #[arg(long, conflicts_with_all = ["set", "reset", "restore", "wait_freed"])]
-        keep: bool,
+        #[command(flatten)]
+        more: MoreRetentionArgs,
     },
     /// Delete a partition's records before an offset or a time
     DeleteRecords(DeleteRecordsArgs),
@@ -83,9 +110,8 @@ pub(in crate::cli) enum Command {
     Quota {
         #[command(flatten)]
         args: QuotaArgs,
-        /// Keep krescue's quota for good, and forget the old value
-        #[arg(long, group = "cap")]
-        keep: bool,
+        #[command(flatten)]
+        more: MoreQuotaArgs,
     },
     /// Move a replica to another log dir of the same broker
     Move(MoveArgs),
@@ -128,14 +154,7 @@ pub(in crate::cli) enum Command {
     /// Show consumer groups, or reset those that would skip records
     Groups(GroupsArgs),
     /// Explain the code of a finding, lint or error, and its fix
-    Explain {
-        /// The code to explain [default: list all codes]
-        #[arg(value_name = "CODE")]
-        code: Option<String>,
-        /// Print JSON lines
-        #[arg(long)]
-        json: bool,
-    },
+    Explain(ExplainArgs),
     // clap's `help` accepts only commands, so each help topic is a hidden command.
     #[command(hide = true)]
     Json,

@@ -118,7 +118,7 @@ impl Invocation {
                 Some(
                     Command::Audit(_)
                         | Command::Dump(_)
-                        | Command::Explain { .. }
+                        | Command::Explain(_)
                         | Command::Export(_)
                         | Command::Jobs(_)
                         | Command::Quarantine(_)

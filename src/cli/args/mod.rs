@@ -1,90 +1,23 @@
-//! The command line, with one file for each command. Doc comments on the fields are the help text.
-//!
-//! Scripts depend on these names. Add an alias instead of renaming an option.
+//! Parses the command line: the list of commands, and the options that several of them share.
 
-mod accept_loss;
 mod answers;
-mod audit;
-mod balance;
-mod cleanup;
 pub(super) mod command;
-mod completions;
-pub(super) mod demo;
-mod dump;
-mod evacuate;
-mod export;
 mod global;
 mod guesses;
 mod invocation;
-mod jobs;
-mod leaders;
-mod live;
-mod metadata;
-mod mirror;
-mod mirror_sources;
 mod output;
-mod preflight;
-mod prescan;
 mod printed;
-mod quarantine;
-mod recover;
-mod replay;
-mod replicas;
-pub(crate) mod rescue_pod;
-mod salvage;
-mod scan;
-mod segments;
 pub(super) mod shared;
-mod status;
-mod transactions;
-mod truncate;
-mod undo;
-mod verify;
-mod volumes;
-mod watch;
 mod words;
 
 #[doc(hidden)]
 pub use crate::compat::cli::args::*;
 pub use crate::compat::cli_args::{Args, Command, DemoArgs, Scenario};
-pub(super) use accept_loss::AcceptLossArgs;
 pub use answers::{Answers, HandOverArg};
-pub use audit::AuditArgs;
-pub use balance::BalanceArgs;
-pub(super) use cleanup::CleanupChoiceArgs;
-pub use cleanup::{CleanupArgs, CleanupWhat};
 pub(super) use command::Incomplete;
-pub use completions::CompletionsArgs;
-pub use dump::DumpArgs;
-pub(super) use evacuate::EvacuateArgs;
-pub use export::ExportArgs;
 pub use global::GlobalArgs;
 pub(super) use invocation::Invocation;
-pub use jobs::{JobArgs, JobsArgs, StopArgs};
-pub(super) use leaders::{ElectArgs, GroupsArgs, ReassignmentArgs};
-pub use live::{CordonArgs, DeleteRecordsArgs, MoveArgs, QuotaArgs, RetentionArgs};
-pub use metadata::{MetadataArgs, MetadataCommand, MetadataPlanArgs};
-pub use mirror::{FailoverArgs, MirrorArgs, MirrorCommand, MirrorFlowsArgs, PromoteArgs, TranslateArgs};
 pub(super) use output::OutputArgs;
-pub use preflight::{FailOn, PreflightArgs};
-pub(super) use prescan::PrescanArgs;
-pub use quarantine::{LsArgs, PurgeArgs, QuarantineArgs, QuarantineCommand};
-pub(super) use quarantine::{QuarantineAction, SaveArgs};
-pub(super) use recover::MoreRecoverArgs;
-pub use recover::RecoverArgs;
-pub use replay::ReplayArgs;
-pub use replicas::ReplicasArgs;
-pub use rescue_pod::RescuePodArgs;
-pub use salvage::SalvageArgs;
-pub use scan::ScanArgs;
-pub use segments::SegmentsArgs;
-pub use status::StatusArgs;
-pub use transactions::TransactionsArgs;
-pub use truncate::{TargetArgs, TruncateArgs};
-pub use undo::UndoArgs;
-pub use verify::VerifyArgs;
-pub use volumes::VolumesArgs;
-pub use watch::WatchArgs;
 #[doc(hidden)]
 pub use words::normalized;
 

@@ -2,17 +2,38 @@
 
 use std::io::{self, Write};
 
+use clap::Args as ClapArgs;
 use jiff::tz::TimeZone;
 
-use crate::cli::args::AuditArgs;
 use crate::cli::output::{self, heading, name_some, paragraph};
-use crate::cli::report::{JsonReport, Line, MAX_NAMES, write_lines};
+use crate::cli::report::{JsonReport, MAX_NAMES, write_lines};
+use crate::cli::value::{HashPrefix, parse_hash};
 use crate::engine::{AuditAction, AuditRecord, read_audit_records};
 use crate::ops::{Context, Exit, OpError};
 use crate::present::account;
 use crate::present::audit::{action_text, group_heading, is_same_group, step_text};
 use crate::present::loss::partitions;
 use crate::present::text::plural;
+
+pub(super) const HELP: &str = "\
+== audit
+Lists every apply, undo, purge and refusal that is recorded in the state dir.
+
+Examples:
+  krescue audit
+  krescue audit --plan 7f3a91c2 --json
+";
+
+/// Arguments of `audit`.
+#[derive(Debug, ClapArgs)]
+pub struct AuditArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Show only this plan (8 or more hex digits of its hash)
+    #[arg(long, value_name = "HASH", value_parser = parse_hash)]
+    pub plan: Option<HashPrefix>,
+}
 
 pub(in crate::cli) fn audit(context: &Context, args: &AuditArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
@@ -33,7 +54,7 @@ pub(in crate::cli) fn audit(context: &Context, args: &AuditArgs, out: &mut dyn W
     if args.json {
         let mut report = JsonReport::new(out);
         for entry in &entries {
-            report.line(&Line::Audit(entry))?;
+            report.line_of("audit", entry)?;
         }
         // Programs expect only audit entries on standard output.
         if let Some(warning) = warning {

@@ -3,22 +3,87 @@
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
-use super::plan_run::PlanRun;
+use clap::Args as ClapArgs;
+use serde::Serialize;
+
 use crate::cli::admin_run::AdminRun;
-use crate::cli::args::BalanceArgs;
-use crate::cli::output;
-use crate::cli::report::balance::{end_without_moves, write_balance};
-use crate::cli::report::{JsonReport, Summary};
+use crate::cli::args::Answers;
+use crate::cli::output::{self, Align, Fold, Table};
+use crate::cli::plan_run::PlanRun;
+use crate::cli::report::{JsonReport, Report as _, Summary};
+use crate::cli::value::parse_whole_percent;
 use crate::host::Presence;
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::balance::plan_live_balance;
 use crate::ops::admin::move_route::inspect_local_broker;
 use crate::ops::admin::throttle;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{AdminPlan, AdminRequest, LiveAction, Pace, PlanFormat};
-use crate::present::text::sentence;
+use crate::present::balance::BalanceReport;
+use crate::present::text::{bytes, sentence};
+use crate::settings::parse_rate;
 use crate::terms::shell;
+
+pub(super) const HELP: &str = "\
+== balance
+Gives each log dir a share of the partitions' bytes, in proportion to the space
+that it has for them. A running broker moves the replicas itself. If this host's
+broker is stopped, krescue copies the files, compares them and then deletes the
+sources. If that is interrupted, apply the same hash again before you start the
+broker. With nothing to move, the exit code is 0 if the dirs are even, else 3.
+
+Kafka pauses retention and compaction for a moving partition, so a running
+broker gets a few moves at a time. The throttle is removed even after a kill.
+
+Examples:
+  krescue balance
+  krescue balance --tolerance 5 --throttle 50MiB/s --apply
+  krescue balance --bootstrap kafka-1:9092 --broker 3
+
+{cluster}
+";
+
+/// Arguments of `balance`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
+pub struct BalanceArgs {
+    /// How far a log dir may be from its share. A lower value needs more moves
+    #[arg(long, value_name = "PERCENT", default_value_t = DEFAULT_TOLERANCE, value_parser = parse_whole_percent)]
+    pub tolerance: u8,
+    /// How many partitions a running broker moves at the same time [default: 2]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) at_once: Option<u16>,
+    /// Limit a running broker's moves to this rate, such as 50MiB/s, until they end
+    #[arg(long, value_name = "RATE", value_parser = parse_throttle, visible_alias = "replica-alter-log-dirs-throttle")]
+    pub(crate) throttle: Option<u64>,
+    /// Remove the throttle that an interrupted balance has left, without asking
+    #[arg(long, conflicts_with_all = ["at_once", "throttle", "tolerance", "apply"])]
+    pub(crate) remove_throttle: bool,
+    /// Wait for the end of the input first, and retry. Only krescue itself passes this
+    #[arg(long, hide = true, requires = "remove_throttle")]
+    pub(crate) as_guard: bool,
+    /// The running broker to balance [default: this host's]
+    #[arg(long, value_name = "ID", visible_alias = "broker-id")]
+    pub broker: Option<i32>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
+
+/// Parses a rate that fits into Kafka's setting.
+fn parse_throttle(text: &str) -> Result<u64, String> {
+    let rate = parse_rate(text)?;
+    let fits = i64::try_from(rate).is_ok();
+    fits.then_some(rate).ok_or_else(|| "the rate is too large".to_owned())
+}
 
 /// How long the guard of a throttle waits for a broker that is down, and the time between its attempts.
 const GUARD_TIMEOUT: Duration = Duration::from_mins(15);
@@ -109,4 +174,64 @@ fn remove_throttle(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -
         output::paragraph(out, 0, text)?;
     }
     Ok(Exit::Ok)
+}
+
+/// The bytes of the partitions in one log dir. The fields are documented in `docs/json.md`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct BalanceLine {
+    dir: String,
+    bytes: u64,
+    share: u64,
+    bytes_after: u64,
+}
+
+/// Writes the answer, the log dirs before and after the moves, and what was left out.
+pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<()> {
+    let dirs = &report.balance.dirs;
+    if json {
+        let mut json = JsonReport::new(out);
+        for it in dirs {
+            json.line_of(
+                "balance",
+                &BalanceLine {
+                    dir: it.dir.display().to_string(),
+                    bytes: it.bytes,
+                    share: it.share,
+                    bytes_after: it.bytes_after,
+                },
+            )?;
+        }
+        return report.left_out.iter().try_for_each(|text| {
+            let finding = Finding::new(FindingCode::Volume, Severity::Warning, text);
+            json.finding(None, None, &finding)
+        });
+    }
+    output::paragraph(out, 0, output::heading(report.headline()))?;
+    let mut table = Table::new(&[
+        ("LOG DIR", Align::Left),
+        ("NOW", Align::Right),
+        ("AFTER", Align::Right),
+        ("SHARE", Align::Right),
+    ]);
+    for it in dirs {
+        let [now, after, share] = [it.bytes, it.bytes_after, it.share].map(bytes);
+        table.row(vec![it.dir.display().to_string(), now, after, share]);
+        table.fold(Fold::Item(1));
+    }
+    writeln!(out)?;
+    table.write(out)?;
+    for (index, text) in report.left_out.iter().enumerate() {
+        let label = format!("{} ", output::warning("Warning:"));
+        Fold::Item(index).write(out, |out| output::hanging(out, label, text))?;
+    }
+    Ok(())
+}
+
+/// Ends a run that has nothing to move, and returns its exit code.
+pub(crate) fn end_without_moves(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<Exit> {
+    let exit = if report.balance.ends_even() && !report.lacks_dir { Exit::Ok } else { Exit::Findings };
+    if json {
+        JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
+    }
+    Ok(exit)
 }

@@ -2,11 +2,46 @@
 
 use std::io::Write;
 
+use clap::Args as ClapArgs;
+
 use crate::cli::admin_run::run_request;
-use crate::cli::args::CordonArgs;
+use crate::cli::args::Answers;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::AdminRequest;
+
+pub(super) const HELP: &str = "\
+== cordon
+The broker must be running. Replicas that are already in the log dir stay there.
+
+Examples:
+  krescue cordon /data1 --apply
+  krescue cordon /data1 --uncordon --apply
+
+{cluster}
+";
+
+/// Arguments of `cordon`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct CordonArgs {
+    /// The log dir: its path in log.dirs, or on its host a short name such as data1
+    #[arg(value_name = "DIR")]
+    pub dir: String,
+    /// Allow new replicas in the log dir again
+    #[arg(long, visible_alias = "uncordon")]
+    pub lift: bool,
+    /// The broker that has the log dir [default: this host's]
+    #[arg(long, value_name = "ID", visible_alias = "broker-id")]
+    pub broker: Option<i32>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
 
 pub(in crate::cli) fn cordon(context: &Context, args: &CordonArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = BlockingClient::new(context)?;

@@ -3,14 +3,59 @@
 use std::io::Write;
 use std::time::Duration;
 
+use clap::Args as ClapArgs;
+
 use crate::cli::admin_run::{RequestOutcome, run_request};
-use crate::cli::args::DeleteRecordsArgs;
+use crate::cli::args::Answers;
 use crate::cli::freed_report::FreedReport;
+use crate::cli::value::{parse_duration, parse_partition, parse_time};
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, RecordsTo};
-use crate::terms::Offset;
+use crate::settings::parse_size;
+use crate::terms::{Offset, Timestamp, TopicPartition};
+
+pub(super) const HELP: &str = "\
+== delete-records
+Asks the partition's leader to delete the records. This cannot be undone. The
+plan shows which groups have not read them.
+
+Examples:
+  krescue delete-records orders-7 --delete-before 1500
+  krescue delete-records orders-7 --delete-before-time 2026-11-30T00:00:00Z
+  krescue delete-records orders-7 --free 20GiB --apply
+
+{cluster}
+";
+
+/// Arguments of `delete-records`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+#[command(group(clap::ArgGroup::new("below").required(true).args(["to_offset", "to_time", "free"])))]
+pub struct DeleteRecordsArgs {
+    /// The partition, such as orders-7
+    #[arg(value_name = "PARTITION", value_parser = parse_partition)]
+    pub partition: TopicPartition,
+    /// Delete the records before this offset
+    #[arg(long = "delete-before", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset", alias = "offset")]
+    pub to_offset: Option<i64>,
+    /// Delete the records before the first one at or after this time (RFC 3339, or ms since 1970)
+    #[arg(long = "delete-before-time", value_name = "TIME", value_parser = parse_time, visible_alias = "to-time", alias = "to-datetime")]
+    pub to_time: Option<Timestamp>,
+    /// Free about this much on each replica, estimated from the average record size. Only whole segments are freed
+    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
+    pub free: Option<u64>,
+    /// After applying, wait up to this long (such as 10m) for the brokers to free the space, then explain what is left
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    pub wait_freed: Option<u64>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
 
 pub(in crate::cli) fn delete_records(
     context: &Context,

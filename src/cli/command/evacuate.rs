@@ -3,13 +3,63 @@
 //! These are two plans, because only the copy shows what is unreadable, and a loss is shown before it is confirmed.
 
 use std::io::Write;
+use std::path::PathBuf;
 
-use super::plan_run::PlanRun;
-use crate::cli::args::{Answers, EvacuateArgs};
+use clap::Args as ClapArgs;
+
+use crate::cli::args::Answers;
+use crate::cli::plan_run::PlanRun;
 use crate::host::presence::wait_for_job_exit;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
+use crate::settings::Quarantine;
+
+pub(super) const HELP: &str = "\
+== evacuate
+Shows a plan that copies every partition of a log dir to other disks. Changes
+nothing without --apply. The broker must be stopped. LOG_DIR is only read, so it
+may be mounted read-only.
+
+Partitions without another in-sync replica come first, and bad sectors last.
+If bytes of a segment stay unreadable, a second plan salvages the copy and shows
+what is lost. Run the same command again to resume after a kill or a hang.
+
+Examples:
+  krescue evacuate /data1/kafka --to /data2/kafka /data3/kafka
+  krescue evacuate /data1/kafka --to /mnt/new/kafka --apply
+  krescue evacuate /data1/kafka --bootstrap kafka-2:9092 --apply
+
+Afterwards, change log.dirs as the result says.
+
+";
+
+/// Arguments of `evacuate`.
+#[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
+pub(in crate::cli) struct EvacuateArgs {
+    /// The log dir on the failing disk
+    #[arg(value_name = "LOG_DIR")]
+    pub(in crate::cli) source: PathBuf,
+    /// Other log dirs of the broker, or empty directories [default: its log dirs on other disks]
+    #[arg(long, value_name = "DIR", num_args = 1.., value_delimiter = ',')]
+    pub(in crate::cli) to: Vec<PathBuf>,
+    /// Copy unreadable batches from this copy of another broker's log dir
+    #[arg(long, value_name = "LOG_DIR")]
+    pub(in crate::cli) from: Option<PathBuf>,
+    /// State that no other replica has the unreadable records, so that they may be dropped
+    #[arg(long)]
+    pub(in crate::cli) no_other_copy: bool,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(in crate::cli) json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub(in crate::cli) answers: Answers,
+    /// Back up the copies that are salvaged here, or "none" [default: quarantine in the state dir]
+    #[arg(long, value_name = "DIR|none")]
+    pub(in crate::cli) quarantine: Option<Quarantine>,
+}
 
 pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if let Some(from) = args.from.as_ref().filter(|it| !it.join("meta.properties").is_file()) {

@@ -2,12 +2,37 @@
 
 use std::io::{self, Write};
 
+use clap::Args as ClapArgs;
 use serde::Serialize;
 
 use crate::cli::output::{self, Align, Table, command, dim, heading};
 use crate::ops::{Exit, OpError};
-use crate::present::explain::{self as catalog, Entry, Group, Step};
+use crate::present::explain as catalog;
+use crate::present::explain::{Entry, Group, Step};
 use crate::terms::{CommandLine, Placeholder};
+
+pub(super) const HELP: &str = "\
+== explain
+Findings, lints and errors show their code in brackets. Terms such as set-aside,
+hand-over and class-c have entries too. Needs no broker and no configuration.
+
+Examples:
+  krescue explain crc_mismatch
+  krescue explain set-aside
+  krescue explain                # list all codes
+";
+
+/// Arguments of `explain`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+pub(in crate::cli) struct ExplainArgs {
+    /// The code to explain [default: list all codes]
+    #[arg(value_name = "CODE")]
+    pub(in crate::cli) code: Option<String>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(in crate::cli) json: bool,
+}
 
 /// The JSON line of an entry.
 #[derive(Serialize)]

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use super::findings::{write_answer, write_next_step};
+use clap::Args as ClapArgs;
+use serde::Serialize;
+
 use crate::check::step::NextStep;
 use crate::cli::admin_run::run_request;
-use crate::cli::args::GroupsArgs;
+use crate::cli::args::Answers;
 use crate::cli::output::{self, Align, Style, Table};
-use crate::cli::report::{Advice, GroupLine, JsonReport, Line, Report as _, Summary};
-use crate::host::Host;
-use crate::host::HostAccess;
+use crate::cli::report::findings::{write_answer, write_next_step};
+use crate::cli::report::{Advice, JsonReport, Report as _, Summary};
+use crate::host::{Host, HostAccess};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::leaders::groups::{on_cluster, on_disk};
@@ -18,9 +20,48 @@ use crate::ops::leaders::next_step::after_groups;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::ClusterRequest;
-use crate::present::groups::GroupReport;
+use crate::present::groups::{CommitState, CutSource, GroupReport, GroupRow};
 use crate::present::text::{count, offset, sentence};
-use crate::terms::Order;
+use crate::terms::{LeaderEpoch, Offset, Order};
+
+pub(super) const HELP: &str = "\
+== groups
+Shows each commit against its partition's log. If no broker answers, it reads
+this host's stopped broker. A commit beyond the point where a log was cut makes
+a group skip new records. The exit code is 3 if there is one, or may be.
+
+Run it on the host where the loss was applied or accepted: the audit log there
+shows the cut even after the log has grown. --reset needs a group without
+members.
+
+Examples:
+  krescue groups
+  krescue groups billing --reset --apply
+
+{cluster}
+";
+
+/// Arguments of `groups`.
+#[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+#[command(mut_arg("apply", |apply| apply.requires("reset")))]
+pub(in crate::cli) struct GroupsArgs {
+    /// Only these groups, topics or partitions. With --reset and no --group, each is a group
+    #[arg(value_name = "NAME")]
+    pub(in crate::cli) only: Vec<String>,
+    /// Only this group; can be repeated
+    #[arg(long, value_name = "GROUP")]
+    pub(in crate::cli) group: Vec<String>,
+    /// Plan to move each commit that is beyond a cut back to that cut
+    #[arg(long)]
+    pub(in crate::cli) reset: bool,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(in crate::cli) json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub(in crate::cli) answers: Answers,
+}
 
 /// The number of commits in the table without `--verbose`.
 const MAX_ROWS: usize = 40;
@@ -42,7 +83,7 @@ pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn
     if args.json {
         let mut json = JsonReport::new(out);
         for row in &report.rows {
-            json.line(&Line::Group(Box::new(GroupLine::of(row, report.is_from_disk))))?;
+            json.line_of("commit", &GroupLine::of(row, report.is_from_disk))?;
         }
         for (severity, text) in unknown {
             let finding = Finding::new(FindingCode::ClusterNotAsked, severity, text);
@@ -142,4 +183,42 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "{}", output::dim(format!("{more} more. Show them with --verbose.")))?;
     }
     Ok(())
+}
+
+/// One commit of one group.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct GroupLine<'a> {
+    group: &'a str,
+    topic: &'a str,
+    partition: i32,
+    committed: Offset,
+    leader_epoch: Option<LeaderEpoch>,
+    log_start_offset: Option<Offset>,
+    log_end_offset: Option<Offset>,
+    lag_records: Option<u64>,
+    state: CommitState,
+    cut_offset: Option<Offset>,
+    cut_source: Option<CutSource>,
+    has_members: Option<bool>,
+    from_disk: bool,
+}
+
+impl<'a> GroupLine<'a> {
+    pub(crate) fn of(row: &'a GroupRow, from_disk: bool) -> Self {
+        Self {
+            group: &row.group,
+            topic: &row.partition.topic,
+            partition: row.partition.partition,
+            committed: row.commit.offset,
+            leader_epoch: row.commit.leader_epoch,
+            log_start_offset: row.log.map(|it| it.0),
+            log_end_offset: row.log.map(|it| it.1),
+            lag_records: row.lag(),
+            state: row.state(),
+            cut_offset: row.cut.map(|it| it.offset),
+            cut_source: row.cut.map(|it| it.source),
+            has_members: row.has_members,
+            from_disk,
+        }
+    }
 }

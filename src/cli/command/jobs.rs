@@ -1,20 +1,44 @@
-//! `jobs`, `stop` and the hidden `__job`: the processes that apply plans.
+//! `jobs`: lists the processes that apply plans.
 
 use std::io::{self, Write};
 use std::path::Path;
 
-use crate::cli::args::{JobArgs, JobsArgs, StopArgs};
-use crate::cli::output::{self, Align, Style, Table, bar, next_command, paragraph};
-use crate::cli::report::{BootFindingLine, JobLine, JsonReport, Line, ProgressLine, time};
-use crate::engine::{JobId, JobOutcome, JobState, JobSummary, ParseJobIdError, PlanStore, list_jobs, request_stop};
-use crate::log::Severity;
-use crate::ops::offline::job::run_job;
-use crate::ops::offline::{exit_of, killed_job_advice, location_options};
+use clap::Args as ClapArgs;
+use serde::Serialize;
+
+use crate::cli::output::{self, Align, Style, Table, bar, paragraph};
+use crate::cli::report::findings::report_unreadable;
+use crate::cli::report::{JsonReport, Line, ProgressLine, time};
+use crate::engine::{JobOutcome, JobState, JobSummary, PlanStore, list_jobs};
+use crate::ops::offline::{killed_job_advice, location_options};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
 use crate::present::offline::review::title;
 use crate::present::text::{age, count, plural, sentence};
 use crate::terms::{CommandLine, Timestamp};
+
+pub(super) const HELP: &str = "\
+== jobs
+A job applies one plan. It keeps running if the terminal is closed.
+
+Examples:
+  krescue jobs
+  krescue jobs --json
+
+Exit codes:
+  0  The jobs were listed
+  1  krescue failed
+  2  Usage error
+  3  A job's record cannot be read
+";
+
+/// Arguments of `jobs`.
+#[derive(Debug, ClapArgs)]
+pub struct JobsArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+}
 
 /// The width of a progress bar, in columns.
 const BAR_CELLS: usize = 20;
@@ -28,7 +52,7 @@ pub(in crate::cli) fn jobs(context: &Context, args: &JobsArgs, out: &mut dyn Wri
     if args.json {
         let mut report = JsonReport::new(out);
         for job in &jobs {
-            report.line(&Line::Job(job_line(context, &state_dir.value, job)))?;
+            report.line_of("job", &job_line(context, &state_dir.value, job))?;
             if let Some(progress) = progress_line(job) {
                 report.line(&Line::Progress(progress))?;
             }
@@ -83,55 +107,6 @@ fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mu
     Ok(())
 }
 
-/// Prints a warning for each record of the state dir that cannot be read, and returns the exit status for them.
-pub(super) fn report_unreadable(messages: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    for text in messages {
-        if json {
-            JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
-                base_offset: None,
-                code: "state_unreadable",
-                severity: Severity::Warning,
-                dir: None,
-                partition: None,
-                lost_bytes: None,
-                text,
-                next: &CommandLine::audit().to_string(),
-            }))?;
-        } else {
-            paragraph(out, 0, output::warning(text))?;
-        }
-    }
-    Ok(if messages.is_empty() { Exit::Ok } else { Exit::Findings })
-}
-
-pub(in crate::cli) fn stop(context: &Context, args: &StopArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let state_dir = &context.state_dir()?.value;
-    let id = parse_id(&args.id)?;
-    request_stop(state_dir, &id)?;
-    let running = list_jobs(state_dir)?.into_iter().any(|job| job.id == id && job.state == JobState::Running);
-    if running {
-        writeln!(out, "Job {id} will stop after its current step.")?;
-        let jobs = CommandLine::jobs().with(&location_options(context)).to_string();
-        next_command(out, "Check that it has stopped:", jobs)?;
-    } else {
-        writeln!(out, "Job {id} is not running, so there is nothing to stop.")?;
-    }
-    Ok(Exit::Ok)
-}
-
-/// Runs a job in this process. [`crate::engine::start_job`] starts krescue with this subcommand.
-pub(in crate::cli) fn job(context: &Context, args: &JobArgs) -> Result<Exit, OpError> {
-    let id = parse_id(&args.id)?;
-    let outcome = run_job(context, &id)?;
-    Ok(exit_of(&outcome))
-}
-
-fn parse_id(text: &str) -> Result<JobId, OpError> {
-    text.parse().map_err(|error: ParseJobIdError| {
-        OpError::usage(error.to_string()).hint(format!("List the jobs and their ids: {}", CommandLine::jobs()))
-    })
-}
-
 fn job_line(context: &Context, state_dir: &Path, job: &JobSummary) -> JobLine {
     let (state, cause) = match &job.state {
         JobState::Running => ("running", None),
@@ -181,4 +156,19 @@ fn progress_line(job: &JobSummary) -> Option<ProgressLine> {
         bytes_per_s,
         end_time,
     })
+}
+
+/// A job of the state dir.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct JobLine {
+    pub(crate) id: String,
+    /// `running`, `done`, `done_but_left`, `refused`, `stopped`, `failed` or `killed`.
+    pub(crate) state: &'static str,
+    pub(crate) cause: Option<String>,
+    pub(crate) plan: String,
+    /// When the job started, in RFC 3339 format.
+    pub(crate) started: String,
+    pub(crate) who: String,
+    /// How the plan was confirmed.
+    pub(crate) confirmed: crate::engine::Confirmed,
 }

@@ -1,83 +1,140 @@
-//! One file a command: from its arguments to an [`Exit`](crate::ops::Exit).
+//! One module for each command, with its arguments, help, action, text and JSON.
+//!
+//! Doc comments on the arguments are their help text. Scripts depend on the names: add an alias instead of renaming one.
 
-mod audit;
-mod balance;
-mod cleanup;
-mod cluster_volumes;
-mod cordon;
+pub(super) mod accept_loss;
+pub(crate) mod audit;
+pub(crate) mod balance;
+pub(crate) mod cleanup;
+pub(crate) mod completions;
+pub(crate) mod cordon;
 #[cfg(feature = "tui")]
 mod dashboard;
-mod delete_records;
+pub(crate) mod delete_records;
 #[cfg(feature = "tui")]
-mod demo;
-mod dump;
-mod evacuate;
-mod explain;
-mod export;
-mod findings;
-mod generate;
-mod groups;
-mod incomplete;
-mod jobs;
-mod metadata;
-mod mirror;
-mod move_replica;
-mod plan_observer;
-mod plan_run;
-mod plan_text;
-mod preflight;
-mod prescan;
-mod quarantine;
-mod quota;
-mod recover;
-mod repair_options;
-mod replay;
-mod replicas;
-mod rescue_pod;
-mod retention;
-mod scan;
-mod segments;
-mod status;
-mod transactions;
-mod verify;
-mod volumes;
-mod watch;
+pub(super) mod demo;
+/// A build without the dashboard still parses `demo`, to say why it cannot run.
+#[cfg(not(feature = "tui"))]
+pub(super) mod demo {
+    pub(in crate::cli) mod args;
+}
+pub(crate) mod dump;
+pub(super) mod elect;
+pub(super) mod evacuate;
+pub(super) mod explain;
+pub(crate) mod export;
+pub(super) mod groups;
+pub(crate) mod job;
+pub(crate) mod jobs;
+mod man;
+pub(crate) mod metadata;
+pub(crate) mod mirror;
+pub(crate) mod move_replica;
+pub(crate) mod preflight;
+pub(super) mod prescan;
+pub(crate) mod quarantine;
+pub(crate) mod quota;
+pub(crate) mod recover;
+pub(crate) mod replay;
+pub(crate) mod replicas;
+pub(crate) mod rescue_pod;
+pub(crate) mod retention;
+pub(crate) mod salvage;
+pub(crate) mod scan;
+pub(crate) mod segments;
+pub(crate) mod status;
+pub(crate) mod stop;
+pub(crate) mod transactions;
+pub(crate) mod truncate;
+pub(crate) mod undo;
+pub(crate) mod verify;
+pub(crate) mod volumes;
+pub(crate) mod watch;
 
 #[doc(hidden)]
 pub use crate::compat::cli::command::*;
+pub(super) use accept_loss::accept_loss;
 pub(super) use audit::audit;
 pub(super) use balance::balance;
 pub(super) use cleanup::cleanup;
+pub(super) use completions::completions;
 pub(super) use cordon::cordon;
 #[cfg(feature = "tui")]
 pub(super) use dashboard::{dashboard, has_terminal};
 pub(super) use delete_records::delete_records;
 #[cfg(feature = "tui")]
 pub(super) use demo::demo;
-pub use dump::{DumpDepth, dump};
+pub(super) use elect::elect;
 pub(super) use evacuate::evacuate;
 pub(super) use explain::explain;
 pub(super) use export::export;
-pub(super) use generate::{completions, man};
 pub(super) use groups::groups;
-pub(super) use incomplete::list_choices;
-pub(super) use jobs::{job, jobs, stop};
+pub(super) use job::job;
+pub(super) use jobs::jobs;
+pub(super) use man::man;
 pub(super) use metadata::metadata;
 pub(super) use mirror::mirror;
 pub(super) use move_replica::move_replica;
 pub(super) use preflight::preflight;
 pub(super) use prescan::prescan;
-pub(super) use quarantine::{quarantine_ls, quarantine_purge, quarantine_save};
+pub(super) use quarantine::quarantine;
 pub(super) use quota::quota;
-pub(super) use recover::{accept_loss, recover, salvage, truncate, undo};
+pub(super) use recover::recover;
 pub(super) use replay::replay;
 pub(super) use replicas::replicas;
 pub(super) use rescue_pod::rescue_pod;
 pub(super) use retention::retention;
+pub(super) use salvage::salvage;
 pub(super) use scan::scan;
 pub(super) use segments::segments;
 pub(super) use status::status;
+pub(super) use stop::stop;
 pub(super) use transactions::transactions;
+pub(super) use truncate::truncate;
+pub(super) use undo::undo;
 pub(super) use verify::verify;
 pub(super) use volumes::volumes;
 pub(super) use watch::watch;
+
+/// The help pages of the commands.
+pub(super) const HELP: &[&str] = &[
+    accept_loss::HELP,
+    audit::HELP,
+    balance::HELP,
+    cleanup::args::HELP,
+    completions::HELP,
+    cordon::HELP,
+    delete_records::HELP,
+    demo::args::HELP,
+    dump::args::HELP,
+    elect::HELP,
+    evacuate::HELP,
+    explain::HELP,
+    export::args::HELP,
+    groups::HELP,
+    jobs::HELP,
+    man::HELP,
+    metadata::args::HELP,
+    mirror::args::HELP,
+    move_replica::HELP,
+    preflight::HELP,
+    prescan::HELP,
+    quarantine::HELP,
+    quota::HELP,
+    recover::HELP,
+    replay::HELP,
+    replicas::args::HELP,
+    rescue_pod::HELP,
+    retention::HELP,
+    salvage::HELP,
+    scan::HELP,
+    segments::args::HELP,
+    status::args::HELP,
+    stop::HELP,
+    transactions::HELP,
+    truncate::HELP,
+    undo::HELP,
+    verify::HELP,
+    volumes::args::HELP,
+    watch::args::HELP,
+];

@@ -2,15 +2,63 @@
 
 use std::io::Write;
 
-use super::plan_run::PlanRun;
+use clap::Args as ClapArgs;
+
 use crate::cli::admin_run::run_request;
-use crate::cli::args::MoveArgs;
+use crate::cli::args::Answers;
+use crate::cli::plan_run::PlanRun;
+use crate::cli::value::parse_partition;
 use crate::host::Presence;
 use crate::ops::admin::move_route::{inspect_local_broker, no_listener_refusal, offline_refusal};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::AdminRequest;
+use crate::terms::TopicPartition;
+
+pub(super) const HELP: &str = "\
+== move
+A running broker moves the replica itself. If this host's broker is stopped,
+krescue copies the files, compares them and then deletes the source.
+
+The copy has a -delete name until it is verified, so Kafka removes an unfinished
+one. If krescue is killed between the last two renames, Kafka refuses to start
+(duplicate log directories). Run the same command again to finish the move.
+With the broker stopped, the exit codes are those of krescue recover.
+
+Examples:
+  krescue move orders-7 --to /data2
+  krescue move orders-7 --to /data2 --broker 3 --apply
+  krescue move orders-7 --cancel --apply
+
+{cluster}
+";
+
+/// Arguments of `move`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+#[command(group(clap::ArgGroup::new("where").required(true).args(["to", "cancel"])))]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct MoveArgs {
+    /// The partition, such as orders-7
+    #[arg(value_name = "PARTITION", value_parser = parse_partition)]
+    pub partition: TopicPartition,
+    /// The destination log dir: its path in log.dirs, or on its host a short name such as data1
+    #[arg(long, value_name = "DIR")]
+    pub to: Option<String>,
+    /// Cancel the move in progress. The replica stays where it is
+    #[arg(long)]
+    pub cancel: bool,
+    /// The broker that has the replica [default: this host's]
+    #[arg(long, value_name = "ID", visible_alias = "broker-id")]
+    pub broker: Option<i32>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
 
 pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // Only a running broker can cancel a move, or be addressed by its id.

@@ -1,41 +1,103 @@
 //! `preflight`: checks whether the broker can be started or stopped, and plans repairs.
 
 use std::io::Write;
+use std::path::PathBuf;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
-use super::findings::{
-    layout, verdict_style, worst_style, write_account, write_answer, write_findings, write_last_stop, write_next_step,
-    write_provenance,
-};
-use super::plan_run::PlanRun;
+use clap::{Args as ClapArgs, ValueEnum};
+
 use crate::check::report::{HostReport, Stage, StartRisk};
 use crate::check::verdict::StartVerdict;
-use crate::cli::args::{FailOn, PreflightArgs};
-use crate::cli::output::Style;
-use crate::cli::output::flush_keeping;
-use crate::cli::output::next_command;
-use crate::cli::planning::follow;
-use crate::cli::planning::only_candidate_with_notes;
+use crate::cli::args::Answers;
+use crate::cli::output::{Style, flush_keeping, next_command};
+use crate::cli::plan_run::PlanRun;
+use crate::cli::planning::{follow, only_candidate_with_notes};
+use crate::cli::report::findings::{
+    layout, verdict_style, worst_style, write_account, write_answer, write_diagnoses, write_filled_volume,
+    write_findings, write_last_stop, write_next_step, write_provenance,
+};
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
+use crate::cli::value::parse_seconds;
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::host::HostAccess;
-use crate::host::{Host, SearchResult};
+use crate::host::{Host, HostAccess, SearchResult};
 use crate::log::Severity;
 use crate::ops::check::{CheckObserver, Checked, Depth, FailPolicy, check, exit_of};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
-use crate::ops::service;
-use crate::ops::{Context, Exit, OpError};
+use crate::ops::{Context, Exit, OpError, service};
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::findings::{Layout, Occasion, printable};
 use crate::present::health::{health_headline, health_step};
 use crate::present::service::ServiceAction;
 use crate::present::start_verdict::start_headline;
 use crate::present::text::plural;
+use crate::settings::Quarantine;
 use crate::terms::CommandLine;
+
+pub(super) const HELP: &str = "\
+== preflight
+Reports what Kafka would refuse to load, truncate, empty or mark as stray at its
+next startup. Changes nothing without --fix --apply.
+
+{checks}
+
+Examples:
+  krescue preflight
+  krescue preflight --fail-on loss    # in a start script
+  krescue preflight --fix --apply
+
+Levels of --fail-on:
+  loss     Exit with 3 only if the verdict is DO NOT START or is unknown
+  warning  Exit with 3 for any warning too
+
+{plan}
+";
+
+/// Arguments of `preflight`.
+#[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct PreflightArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Exit with 3 only at this level or worse: loss or warning (see below)
+    #[arg(long, value_name = "LEVEL", conflicts_with_all = ["fix", "apply", "stop", "failed"], hide_possible_values = true)]
+    pub fail_on: Option<FailOn>,
+    /// Read only names, sizes and small files. Damaged batches are not found
+    #[arg(long, visible_alias = "skip-batches")]
+    pub structure: bool,
+    /// Check a shutdown instead: how long it takes, and which partitions fall below min.insync.replicas
+    #[arg(long, conflicts_with_all = ["fix", "apply", "failed"])]
+    pub stop: bool,
+    /// The time until the broker is killed, if no systemd unit gives it (terminationGracePeriodSeconds, docker stop -t)
+    #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, requires = "stop")]
+    pub grace: Option<u64>,
+    /// For this failed log dir, show which partitions have no other copy, and what to do before and after startup
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["fix", "apply"])]
+    pub failed: Option<PathBuf>,
+    /// Plan the repairs that are safe
+    #[arg(long)]
+    pub fix: bool,
+    /// Whether to apply the plan of `--fix`.
+    #[command(flatten)]
+    pub answers: Answers,
+    /// Back up replaced files here for undo, or "none" [default: quarantine in the state dir]
+    #[arg(long, value_name = "DIR|none")]
+    pub quarantine: Option<Quarantine>,
+}
+
+/// The least severe verdict of `preflight` that gives a non-zero exit code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[non_exhaustive]
+pub enum FailOn {
+    /// The broker must not be started, or the verdict is unknown
+    Loss,
+    /// Any warning, too
+    Warning,
+}
 
 /// The answer for a running broker whose next startup nothing forbids.
 fn running_text() -> String {
@@ -121,23 +183,6 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs)
         write_next_step(run.out, report.next_step())?;
     }
     Ok(exit)
-}
-
-/// Shows only the progress of a check.
-pub(super) struct CheckProgress {
-    pub(super) wants_step: bool,
-}
-
-impl Observer for CheckProgress {
-    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        follow(handle, |_| Ok(()))
-    }
-}
-
-impl CheckObserver for CheckProgress {
-    fn wants_step(&self) -> bool {
-        self.wants_step
-    }
 }
 
 /// Prints each part of a report as soon as it is known.
@@ -244,9 +289,9 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
             }
         }
     }
-    super::findings::write_filled_volume(run.out, report)?;
+    write_filled_volume(run.out, report)?;
     write_last_stop(run.out, report.last_stop.as_ref())?;
-    super::findings::write_diagnoses(run.out, report)?;
+    write_diagnoses(run.out, report)?;
     Ok(write_findings(run.out, &listed, Occasion::Startup, layout())?)
 }
 

@@ -1,18 +1,61 @@
 //! `prescan`: prints a line for each pass, and a warning for each new problem.
 
 use std::io::Write;
+use std::time::Duration;
 
-use crate::cli::args::PrescanArgs;
+use clap::Args as ClapArgs;
+
 use crate::cli::output::warn;
 use crate::cli::planning::only_candidate_with_notes;
-use crate::cli::report::{JsonReport, Line};
+use crate::cli::report::JsonReport;
 use crate::cli::signals::StopSignal;
+use crate::format::argument::parse_duration_ms;
 use crate::host::find_candidates;
 use crate::ops::prescan::run_prescan;
 use crate::ops::service::unattended::without_controllers;
 use crate::ops::{Context, Exit, OpError};
 use crate::present::prescan::PassReport;
-use crate::settings::state_dir_warning;
+use crate::settings::{parse_rate, state_dir_warning};
+
+pub(super) const HELP: &str = "\
+== prescan
+Runs until it is stopped. Each pass checks the newly written batches, syncs the
+volumes, and saves the scan in the state dir. After a crash, preflight and
+recover read only the rest. Needs Linux 5.8 or later, but no root.
+
+Examples:
+  krescue prescan
+  krescue prescan --interval 30s --rate 20MiB/s --json
+
+Exit codes:
+  0  Stopped by SIGINT or SIGTERM
+  1  krescue failed
+  2  Usage error, or no broker was found
+  4  Refused: an unusable state dir, a read-only session or an old kernel
+";
+
+/// Arguments of `prescan`.
+#[derive(Debug, ClapArgs)]
+pub(in crate::cli) struct PrescanArgs {
+    /// The time from one pass to the next
+    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_interval)]
+    pub(in crate::cli) interval: Duration,
+    /// The limit for reads that miss the page cache [default: 50MiB/s]
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    pub(in crate::cli) rate: Option<u64>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(in crate::cli) json: bool,
+}
+
+/// Parses a number of seconds, or a duration with units.
+fn parse_interval(text: &str) -> Result<Duration, String> {
+    let seconds = text.trim().parse::<i32>();
+    match seconds.map(|it| i64::from(it) * 1000).or_else(|_| parse_duration_ms(text))? {
+        ..=0 => Err("the interval must be greater than 0".to_owned()),
+        ms => Ok(Duration::from_millis(ms.unsigned_abs())),
+    }
+}
 
 pub(in crate::cli) fn prescan(context: &Context, args: &PrescanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let stop = StopSignal::on_signals();
@@ -27,7 +70,7 @@ pub(in crate::cli) fn prescan(context: &Context, args: &PrescanArgs, out: &mut d
             warn(&problem.text);
         }
         let written =
-            if args.json { JsonReport::new(out).line(&Line::Pass(&pass)) } else { writeln!(out, "{}", pass.text()) };
+            if args.json { JsonReport::new(out).line_of("pass", &pass) } else { writeln!(out, "{}", pass.text()) };
         // The scans matter more than their log, whose volume may be full.
         let _ = written.and_then(|()| out.flush());
         reported = pass.problems;

@@ -1,15 +1,18 @@
 //! `quarantine`: lists and deletes the backups of applied plans, and saves deleted segments.
 
-use super::findings::write_next;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use clap::{Args as ClapArgs, Subcommand};
 use nix::sys::signal::{SigSet, Signal};
+use serde::Serialize;
 
-use crate::cli::args::{LsArgs, PurgeArgs, SaveArgs};
+use crate::cli::args::GlobalArgs;
 use crate::cli::confirm::{self, check_answer};
 use crate::cli::output::{self, Align, Table, name_some, paragraph};
-use crate::cli::report::{BackupLine, JsonReport, Line, MAX_NAMES};
+use crate::cli::report::findings::write_next;
+use crate::cli::report::{JsonReport, MAX_NAMES};
+use crate::cli::value::{HashPrefix, parse_duration, parse_hash};
 use crate::disk::DeletedSegment;
 use crate::engine::{JobOutcome, PlanBackup, purge_backup};
 use crate::ops::deleted::save::save;
@@ -18,7 +21,127 @@ use crate::ops::offline::{backups, location_options, undo_command};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, plural, topic_list, with_period};
+use crate::settings::{Flags, Quarantine, parse_rate};
 use crate::terms::{CommandLine, shell};
+
+pub(super) const HELP: &str = "\
+== quarantine
+Before krescue truncates, replaces or deletes data, it saves a backup in the
+quarantine directory.
+
+Examples:
+  krescue quarantine ls
+  krescue quarantine purge --older-than 30d
+== quarantine ls
+Examples:
+  krescue quarantine ls
+  krescue quarantine ls --json
+== quarantine save
+Saves the segments of a deleted topic, those that retention has just deleted,
+and those that were removed under the running broker. It opens all of them
+before it copies any, so only its start must be within Kafka's delay of 60 s.
+
+Examples:
+  krescue quarantine save orders
+  krescue quarantine save --quarantine /mnt/spare
+
+Exit codes:
+  0  Every deleted segment was saved
+  1  Some could not be saved
+  2  Usage error
+  4  None was found, space is lacking, or changes are forbidden
+== quarantine purge
+Examples:
+  krescue quarantine purge --older-than 30d
+  krescue quarantine purge --plan 7f3a91c2 --yes-to-all
+";
+
+/// Arguments of `quarantine`.
+#[derive(Debug, ClapArgs)]
+pub struct QuarantineArgs {
+    /// The subcommand.
+    #[command(subcommand)]
+    pub command: QuarantineCommand,
+}
+
+/// The subcommands of `quarantine`.
+#[derive(Debug, Subcommand)]
+pub enum QuarantineCommand {
+    /// List each plan's backup: age, size and whether it can be undone
+    Ls(LsArgs),
+    /// Delete backups. Their plans can no longer be undone
+    Purge(PurgeArgs),
+}
+
+/// All subcommands of `quarantine`. [`QuarantineCommand`] is released and cannot grow.
+#[derive(Debug, Subcommand)]
+pub(in crate::cli) enum QuarantineAction {
+    #[command(flatten)]
+    Backups(QuarantineCommand),
+    /// Save deleted segments that still exist, for export
+    Save(SaveArgs),
+}
+
+/// Arguments of `quarantine save`.
+#[derive(Debug, ClapArgs)]
+pub(in crate::cli) struct SaveArgs {
+    /// Save only this topic or partition
+    #[arg(value_name = "TOPIC[-N]")]
+    pub(crate) topic: Option<String>,
+    /// Save them here [default: quarantine in the state dir]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) quarantine: Option<Quarantine>,
+    /// The read limit [default: 50MiB/s while the broker is running]
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    pub(crate) rate: Option<u64>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// Arguments of `quarantine ls`.
+#[derive(Debug, ClapArgs)]
+pub struct LsArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// Arguments of `quarantine purge`.
+#[derive(Debug, ClapArgs)]
+#[command(group(clap::ArgGroup::new("which").required(true).multiple(true).args(["older_than", "plan"])))]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct PurgeArgs {
+    /// Delete only backups older than this, such as 30d, 12h or 90m
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    pub older_than: Option<u64>,
+    /// Delete only this plan's backup (8 or more hex digits of its hash)
+    #[arg(long, value_name = "HASH", value_parser = parse_hash)]
+    pub plan: Option<HashPrefix>,
+    /// Do not ask for confirmation, for scripts
+    #[arg(long)]
+    pub yes_to_all: bool,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+}
+
+pub(in crate::cli) fn quarantine(
+    action: &QuarantineAction,
+    global: &GlobalArgs,
+    is_dry_run: bool,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let plain = || Context::read(global, Flags::default());
+    match action {
+        QuarantineAction::Backups(QuarantineCommand::Ls(args)) => quarantine_ls(&plain()?, args, out),
+        QuarantineAction::Backups(QuarantineCommand::Purge(args)) => quarantine_purge(&plain()?, args, is_dry_run, out),
+        QuarantineAction::Save(args) => {
+            let flags = Flags { quarantine: args.quarantine.clone(), rate: args.rate, ..Flags::default() };
+            quarantine_save(&Context::read(global, flags)?, args, out)
+        }
+    }
+}
 
 pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
@@ -26,7 +149,7 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
     if args.json {
         let mut report = JsonReport::new(out);
         for kept in &plans {
-            report.line(&Line::Kept(line(context, kept, false)))?;
+            report.line_of("kept", &line(context, kept, false))?;
         }
         return Ok(Exit::Ok);
     }
@@ -46,7 +169,7 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
     Ok(Exit::Ok)
 }
 
-pub(in crate::cli) fn quarantine_purge(
+fn quarantine_purge(
     context: &Context,
     args: &PurgeArgs,
     is_dry_run: bool,
@@ -77,7 +200,7 @@ pub(in crate::cli) fn quarantine_purge(
     if is_dry_run {
         if args.json {
             for kept in &plans {
-                JsonReport::new(out).line(&Line::Kept(line(context, kept, false)))?;
+                JsonReport::new(out).line_of("kept", &line(context, kept, false))?;
             }
         } else {
             writeln!(out, "Nothing was deleted. To delete, replace --dry-run with --apply.")?;
@@ -100,7 +223,7 @@ pub(in crate::cli) fn quarantine_purge(
         let at = clock::now();
         purge_backup(state_dir, kept, (&who, at), &context.settings.policy)?;
         if args.json {
-            JsonReport::new(out).line(&Line::Kept(line(context, kept, true)))?;
+            JsonReport::new(out).line_of("kept", &line(context, kept, true))?;
         }
     }
     if !args.json {
@@ -109,11 +232,7 @@ pub(in crate::cli) fn quarantine_purge(
     Ok(Exit::Ok)
 }
 
-pub(in crate::cli) fn quarantine_save(
-    context: &Context,
-    args: &SaveArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+fn quarantine_save(context: &Context, args: &SaveArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // This process soon has the last copy, so a lost terminal must not end it.
     let _ = SigSet::from(Signal::SIGHUP).thread_block();
     let saved = save(context, args.topic.as_deref(), |size| {
@@ -221,4 +340,26 @@ fn write_table(context: &Context, plans: &[PlanBackup], out: &mut dyn Write) -> 
         }
     }
     table.write(out)
+}
+
+/// The backup of an applied plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "a field each, as printed")]
+pub(crate) struct BackupLine {
+    pub(crate) plan: String,
+    /// The time of the apply, in RFC 3339.
+    pub(crate) at: String,
+    pub(crate) age_s: u64,
+    pub(crate) who: String,
+    pub(crate) dir: String,
+    pub(crate) bytes: u64,
+    pub(crate) files: u64,
+    /// The directory names of the partitions that the plan changed.
+    pub(crate) partitions: Vec<String>,
+    /// `done`, `done_but_left`, `stopped`, `failed`, `refused` or `killed`.
+    pub(crate) state: &'static str,
+    pub(crate) can_undo: bool,
+    pub(crate) why_not: Option<String>,
+    /// Whether this run removed it.
+    pub(crate) purged: bool,
 }

@@ -2,12 +2,62 @@
 
 use std::io::Write;
 
+use clap::Args as ClapArgs;
+
 use crate::cli::admin_run::run_request;
-use crate::cli::args::QuotaArgs;
+use crate::cli::args::Answers;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::ClusterRequest;
-use crate::plan::{AdminRequest, QuotaLimit};
+use crate::plan::{AdminRequest, ClusterRequest, QuotaLimit};
+use crate::settings::parse_rate;
+
+pub(super) const HELP: &str = "\
+== quota
+Sets the producer byte rate quota on the running cluster. A higher default for
+users would override it, so that changes too. --restore sets the old values.
+
+Examples:
+  krescue quota --producer-rate 10MiB/s
+  krescue quota --producer-rate 1MiB/s --client-id importer --apply
+  krescue quota --restore --apply
+
+{cluster}
+";
+
+/// Arguments of `quota`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+#[command(group(clap::ArgGroup::new("cap").required(true).args(["producer_rate", "none", "restore"])))]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct QuotaArgs {
+    /// The most that a client may write to each broker, such as 10MiB/s
+    #[arg(long, value_name = "RATE", value_parser = parse_rate, visible_alias = "producer-byte-rate")]
+    pub producer_rate: Option<u64>,
+    /// Remove the quota
+    #[arg(long)]
+    pub none: bool,
+    /// Restore the quota from before krescue changed it
+    #[arg(long)]
+    pub restore: bool,
+    /// Limit only this client [default: all clients without a quota of their own]
+    #[arg(long, value_name = "ID")]
+    pub client_id: Option<String>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
+
+/// The options that [`QuotaArgs`] does not have, because it is public API and cannot grow.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+pub(in crate::cli) struct MoreQuotaArgs {
+    /// Keep krescue's quota for good, and forget the old value
+    #[arg(long, group = "cap")]
+    pub(in crate::cli) keep: bool,
+}
 
 pub(in crate::cli) fn quota(
     context: &Context,

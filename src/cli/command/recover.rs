@@ -1,21 +1,89 @@
-//! `recover`, `truncate`, `salvage`, `accept-loss` and `undo`: turn the arguments into a request for a stopped broker.
+//! `recover`: recovers the partitions of a stopped broker after a crash.
 
-use std::collections::BTreeMap;
 use std::io::Write;
+use std::path::PathBuf;
 
-use super::plan_run::PlanRun;
-use crate::cli::args::{AcceptLossArgs, MoreRecoverArgs, RecoverArgs, SalvageArgs, TruncateArgs, UndoArgs};
+use clap::Args as ClapArgs;
+
+use crate::cli::args::{Answers, HandOverArg};
+use crate::cli::plan_run::PlanRun;
 use crate::cli::report::{JsonReport, Summary};
-use crate::engine::plan_undo;
-use crate::ops::offline::gate::check_stopped;
+use crate::cli::value::{parse_decision, parse_partition};
 use crate::ops::offline::lists;
-use crate::ops::offline::prepare::Draft;
 use crate::ops::offline::request::{Recovery, Request, Rest};
-use crate::ops::offline::stored::inspect_broker_of;
 use crate::ops::service::unattended::{await_stopped_broker, without_controllers};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::OnLoss;
-use crate::plan::salvage::choices::SalvageChoices;
+use crate::settings::Quarantine;
+use crate::terms::TopicPartition;
+
+pub(super) const HELP: &str = "\
+== recover
+Shows a plan for the log recovery that Kafka would run at startup. Changes
+nothing without --apply. A partition where Kafka would delete records that a
+repair could keep is left unchanged until you choose with --decide or
+--like-kafka. A damaged last batch is salvaged if that keeps every record.
+
+Examples:
+  krescue recover
+  krescue recover --hand-over clean --apply
+  krescue recover --hand-over clean --decide orders-7=set-aside --apply
+
+Repairs for --decide:
+  salvage     Repair the damaged batches, or drop only them (krescue salvage)
+  set-aside   Quarantine the replica; the broker refetches it from the leader
+  cut-here    Truncate only the damaged segment; leaves a gap in the offsets
+  like-kafka  Truncate at the damage and delete all later segments (DATA LOSS)
+  leave       Keep the damage, and make Kafka skip it at startup
+--decide rest=best gives each other partition the repair that loses the least.
+
+{hand-over}
+
+{plan}
+";
+
+// These options are added to `recover` beside `RecoverArgs`, whose fields are public API.
+#[derive(Debug, ClapArgs)]
+pub(in crate::cli) struct MoreRecoverArgs {
+    /// For a salvage, copy the damaged batches from this copy of the partition or of the log dir
+    #[arg(long, value_name = "DIR")]
+    pub(in crate::cli) from: Option<PathBuf>,
+
+    /// For a service manager: succeed if the broker is running, and wait for its volumes while the host boots
+    #[arg(long)]
+    pub(in crate::cli) before_start: bool,
+}
+
+/// Arguments of `recover`.
+#[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct RecoverArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+    /// What to write after recovery: none, verify or clean (see below) [default: verify]
+    #[arg(long, value_enum, value_name = "MODE", visible_alias = "after-recovery", hide_possible_values = true)]
+    pub hand_over: Option<HandOverArg>,
+    /// Back up truncated data here for undo, or "none" [default: quarantine in the state dir]
+    #[arg(long, value_name = "DIR|none")]
+    pub quarantine: Option<Quarantine>,
+    /// Recover only these partitions, such as orders-7
+    #[arg(long, value_name = "PARTITION", num_args = 1.., value_delimiter = ',', value_parser = parse_partition)]
+    pub partition: Vec<TopicPartition>,
+    /// Do what Kafka would do, even where that deletes valid records
+    #[arg(long)]
+    pub like_kafka: bool,
+    /// Recover as after a crash, despite a clean-shutdown marker. Use it when a power cut left zeros that make startup
+    /// fail
+    #[arg(long, visible_alias = "ignore-clean-shutdown")]
+    pub distrust_marker: bool,
+    /// Choose the repair for a partition where Kafka would delete valid records (see below). Repeatable
+    #[arg(long, value_name = "PARTITION=HOW", value_parser = parse_decision)]
+    pub decide: Vec<(TopicPartition, OnLoss)>,
+}
 
 pub(in crate::cli) fn recover(
     context: &Context,
@@ -53,56 +121,4 @@ pub(in crate::cli) fn recover(
         from: more.from.clone(),
     });
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
-}
-
-pub(in crate::cli) fn truncate(context: &Context, args: &TruncateArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let request = Request::Truncate {
-        partition: args.partition.clone(),
-        target: args.target.target(),
-        hand_over: args.hand_over.map(Into::into),
-    };
-    PlanRun::new(context, request, (&args.answers, args.json), out).run()
-}
-
-pub(in crate::cli) fn salvage(context: &Context, args: &SalvageArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let mut transactions = BTreeMap::new();
-    for (first, outcome) in &args.transaction {
-        if transactions.insert(*first, *outcome).is_some_and(|it| it != *outcome) {
-            return Err(OpError::usage(format!("--transaction gives both commit and abort for offset {first}")));
-        }
-    }
-    let choices = SalvageChoices {
-        from: args.from.clone(),
-        no_other_copy: args.no_other_copy,
-        accepts_large_correction: args.accept_large_correction,
-        keeps_ambiguous: args.keep_ambiguous,
-        drops_ambiguous: args.drop_ambiguous,
-        transactions,
-    };
-    let request = Request::Salvage(args.partition.clone(), choices);
-    PlanRun::new(context, request, (&args.answers, args.json), out).run()
-}
-
-pub(in crate::cli) fn accept_loss(
-    context: &Context,
-    args: &AcceptLossArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
-    PlanRun::new(context, Request::AcceptLoss, (&args.answers, args.json), out).run()
-}
-
-pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let undone = &args.plan.0;
-    let request = Request::Undo(undone.clone());
-    let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
-    if let Some(exit) = run.begin()? {
-        return Ok(exit);
-    }
-    // The plan comes first, because it names the broker.
-    let made = plan_undo(&context.state_dir()?.value, undone, context.now)?;
-    let host = inspect_broker_of(context, &made.plan)?;
-    check_stopped(&host)?;
-    let prepared = Draft::from(made).store(context, &host)?;
-    run.print_run(&host, prepared.kept.plan())?;
-    run.show(&host, &prepared)
 }

@@ -1,10 +1,13 @@
 //! `replay`: shows a recording in the dashboard on a terminal, and as lines elsewhere. It needs no broker.
 
 use std::io::{self, Write};
+use std::path::PathBuf;
 
-use super::watch::{StartupText, labelled};
-use crate::cli::args::{GlobalArgs, ReplayArgs};
+use clap::Args as ClapArgs;
+
+use crate::cli::args::GlobalArgs;
 use crate::cli::output;
+use crate::cli::report::startup::{StartupText, labelled};
 use crate::observe::cluster::HiddenTopics;
 use crate::ops::recording::Recording;
 use crate::ops::startup::follow::Update;
@@ -14,11 +17,32 @@ use crate::present::recording::{Fact, Recorded};
 use crate::present::startup::status;
 use crate::present::text::{clock, sentence};
 
+pub(super) const HELP: &str = "\
+== replay
+On a terminal, plays the recording in the dashboard at its original speed.
+Otherwise prints it as lines.
+
+Examples:
+  krescue replay startup.rec
+  krescue replay startup.rec --speed 10
+";
+
+/// Arguments of `replay`.
+#[derive(Debug, ClapArgs)]
+pub struct ReplayArgs {
+    /// The recording, made with --record or the dashboard's :record
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// Play this many times faster
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub speed: u32,
+}
+
 #[cfg_attr(not(feature = "tui"), expect(unused_variables, reason = "only the dashboard uses the flags"))]
 pub(in crate::cli) fn replay(args: &ReplayArgs, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let recording = Recording::open(&args.file)?;
     #[cfg(feature = "tui")]
-    if super::has_terminal() {
+    if super::dashboard::has_terminal() {
         return super::dashboard::show_recording(recording, args.speed, global);
     }
     print(&recording, out)?;

@@ -3,12 +3,16 @@
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
-use super::jobs::report_unreadable;
+use clap::Args as ClapArgs;
+use serde::Serialize;
+
 use crate::cli::admin_run::{KEEP_LIMIT, run_request};
-use crate::cli::args::RetentionArgs;
+use crate::cli::args::Answers;
 use crate::cli::freed_report::FreedReport;
 use crate::cli::output::{self, Align, Table};
-use crate::cli::report::{ConfigLine, JsonReport, Line};
+use crate::cli::report::JsonReport;
+use crate::cli::report::findings::report_unreadable;
+use crate::cli::value::{parse_duration, parse_setting};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::ops::admin::facts::retention_configs;
 use crate::ops::admin::freed::FreedWatch;
@@ -20,6 +24,64 @@ use crate::plan::{AdminRequest, ChangeRequest, ClusterRequest};
 use crate::present::admin::report::{changed_values, retention_summary, value_text};
 use crate::present::text::age;
 use crate::terms::{CommandLine, Timestamp, shell};
+
+pub(super) const HELP: &str = "\
+== retention
+Changes topics on the running cluster. One plan shows what will be deleted
+and which groups have not read it. krescue keeps the old values for --restore.
+
+Examples:
+  krescue retention orders --set retention.ms=6h --apply --wait-freed 10m
+  krescue retention a b --set a:retention.ms=6d b:retention.ms=60h
+  krescue retention orders --restore --apply
+
+{cluster}
+
+To change the default for all topics, use Kafka's tool:
+  kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type brokers \\
+    --entity-default --add-config log.retention.ms=MS
+";
+
+/// Arguments of `retention`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct RetentionArgs {
+    /// The topic to show or change (--topic TOPIC works too)
+    // In the protocol, an empty name means the default for all topics.
+    #[arg(value_name = "TOPIC", value_parser = crate::cli::value::parse_topic)]
+    pub topic: String,
+    /// Set topic configs. Times and sizes take units, such as retention.ms=1h or retention.bytes=20GiB
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_setting, num_args = 1.., visible_alias = "add-config")]
+    pub set: Vec<(String, String)>,
+    /// Remove the topic's overrides of these configs
+    #[arg(long, value_name = "KEY", num_args = 1.., value_delimiter = ',', visible_alias = "delete-config")]
+    pub reset: Vec<String>,
+    /// Restore the values that the topic had before krescue changed them
+    #[arg(long, conflicts_with_all = ["set", "reset"])]
+    pub restore: bool,
+    /// Wait up to this long (such as 10m) for the brokers to free the space, then explain what is left
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    pub wait_freed: Option<u64>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
+
+/// The options that [`RetentionArgs`] does not have, because it is public API and cannot grow.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+pub(in crate::cli) struct MoreRetentionArgs {
+    /// Further topics, which change in the same plan
+    #[arg(value_name = "MORE", value_parser = crate::cli::value::parse_further_topic)]
+    pub(in crate::cli) more_topics: Vec<String>,
+    /// Keep krescue's changes of the topic for good, and forget the old values
+    #[arg(long, conflicts_with_all = ["set", "reset", "restore", "wait_freed"])]
+    pub(in crate::cli) keep: bool,
+}
 
 pub(in crate::cli) fn retention(
     context: &Context,
@@ -134,12 +196,15 @@ fn write_configs(live: &BlockingClient, topic: &str, json: bool, out: &mut dyn W
     let configs = live.run(retention_configs(&live.client, topic))?;
     if json {
         for config in configs {
-            JsonReport::new(out).line(&Line::Config(ConfigLine {
-                topic: topic.to_owned(),
-                key: config.key.to_owned(),
-                value: config.value,
-                source: config.source.to_owned(),
-            }))?;
+            JsonReport::new(out).line_of(
+                "config",
+                &ConfigLine {
+                    topic: topic.to_owned(),
+                    key: config.key.to_owned(),
+                    value: config.value,
+                    source: config.source.to_owned(),
+                },
+            )?;
         }
         return Ok(());
     }
@@ -164,4 +229,14 @@ fn write_changes(changes: &[ActiveChange], out: &mut dyn Write) -> io::Result<()
         }
     }
     Ok(())
+}
+
+/// One config of a topic.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct ConfigLine {
+    pub(crate) topic: String,
+    pub(crate) key: String,
+    pub(crate) value: String,
+    /// `topic`, `broker`, `all brokers`, `broker's file` or `default`.
+    pub(crate) source: String,
 }

@@ -3,15 +3,16 @@
 use std::io::Write;
 use std::sync::Arc;
 
-use super::findings::{
-    layout, worst_style, write_answer, write_findings, write_next, write_next_step, write_provenance,
-};
-use super::repair_options::write_options;
-use super::status::write_log_dirs;
-use crate::cli::args::ScanArgs;
+use clap::Args as ClapArgs;
+
 use crate::cli::output::{self, Style};
 use crate::cli::planning::{ScanProgress, follow};
+use crate::cli::report::findings::{
+    layout, worst_style, write_answer, write_findings, write_log_dirs, write_next, write_next_step, write_provenance,
+};
+use crate::cli::report::repair_options::write_options;
 use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
+use crate::cli::value::parse_partition;
 use crate::engine::Reading;
 use crate::host::Host;
 use crate::ops::next_step::Advisor;
@@ -23,7 +24,44 @@ use crate::present::findings::Occasion;
 use crate::present::offline::decision::start_warning;
 use crate::present::scan::{scan_summary, unread_text};
 use crate::present::status::StatusLogDir;
-use crate::terms::CommandLine;
+use crate::settings::parse_rate;
+use crate::terms::{CommandLine, TopicPartition};
+
+pub(super) const HELP: &str = "\
+== scan
+Changes nothing. While the broker is running, batches are read only with
+--read-batches.
+
+{checks}
+
+Examples:
+  krescue scan
+  krescue scan orders --read-batches --rate 20MiB/s
+  krescue scan --log-dirs /data1,/data2 --json
+
+{inspect}
+";
+
+/// Arguments of `scan`.
+#[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct ScanArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Read only names, sizes and checkpoints. Damaged batches are not found
+    #[arg(long, conflicts_with = "read_batches", visible_alias = "skip-batches")]
+    pub structure: bool,
+    /// Read batches even while the broker is running, limited by --rate
+    #[arg(long)]
+    pub read_batches: bool,
+    /// The read limit while the broker is running [default: 50MiB/s]
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    pub rate: Option<u64>,
+    /// Scan only these partitions, such as orders-7
+    #[arg(long, value_name = "PARTITION", num_args = 1.., value_delimiter = ',', value_parser = parse_partition)]
+    pub partition: Vec<TopicPartition>,
+}
 
 pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let batches = match (args.structure, args.read_batches) {

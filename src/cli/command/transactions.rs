@@ -1,15 +1,64 @@
 //! `transactions`: finds the hanging transactions of the running cluster, and aborts one.
 
-use std::io::Write;
+use std::io::{self, Write};
+
+use clap::Args as ClapArgs;
+use serde::Serialize;
 
 use crate::cli::admin_run::run_request;
-use crate::cli::args::TransactionsArgs;
-use crate::cli::report::transaction::{write_json, write_text};
+use crate::cli::args::Answers;
+use crate::cli::output::{self, Align, Style, Table};
+use crate::cli::report::{JsonReport, Report as _, Summary};
+use crate::cli::value::parse_partition;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::admin::abort::export_first;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::transactions::inspect_transactions;
+use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::AdminRequest;
-use crate::terms::Offset;
+use crate::plan::{AdminRequest, abort_command};
+use crate::present::text::{count, offset, sentence};
+use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState, idle_time};
+use crate::terms::{Offset, TopicPartition};
+
+pub(super) const HELP: &str = "\
+== transactions
+Asks each leader for its open transactions, and the coordinators whether they
+will end them. A hanging one stops read_committed consumers and compaction.
+The exit code is 3 if one hangs, or if that could not be checked. --abort
+refuses a transaction that is not proved to hang. For a stopped broker, krescue
+segments reports the transactions that look old.
+
+Examples:
+  krescue transactions
+  krescue transactions --abort orders-7 --start-offset 57
+  krescue transactions --abort orders-7 --start-offset 57 --apply
+
+{cluster}
+";
+
+/// Arguments of `transactions`.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+#[command(mut_arg("apply", |apply| apply.requires("abort")))]
+#[non_exhaustive]
+pub struct TransactionsArgs {
+    /// Check only these topics or partitions
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', conflicts_with = "abort", value_parser = crate::cli::value::parse_topic)]
+    pub topic: Vec<String>,
+    /// Plan to abort a hanging transaction in this partition, such as orders-7
+    #[arg(long, value_name = "PARTITION", requires = "start_offset", value_parser = parse_partition)]
+    pub abort: Option<TopicPartition>,
+    /// The first offset of the transaction to abort
+    #[arg(long, value_name = "N", requires = "abort", value_parser = clap::value_parser!(i64).range(0..))]
+    pub start_offset: Option<i64>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
 
 pub(in crate::cli) fn transactions(
     context: &Context,
@@ -29,4 +78,126 @@ pub(in crate::cli) fn transactions(
         write_text(out, context, &report)?;
     }
     Ok(exit)
+}
+
+/// The number of transactions in the table without `--verbose`.
+const MAX_ROWS: usize = 30;
+/// The number of partitions that are named for one reason.
+const MAX_NAMES: usize = 3;
+
+/// An open transaction. The fields are documented in `docs/json.md`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct TransactionLine<'a> {
+    topic: &'a str,
+    partition: i32,
+    leader_id: i32,
+    producer_id: i64,
+    producer_epoch: i16,
+    transactional_id: Option<&'a str>,
+    start_offset: i64,
+    last_timestamp: i64,
+    age_ms: i64,
+    state: &'static str,
+    text: &'a str,
+    next: Option<String>,
+}
+
+fn abort_of(context: &Context, row: &TransactionRow) -> Option<String> {
+    let abort = abort_command(&row.partition, row.start_offset);
+    (row.state == TransactionState::Hanging).then(|| abort.with(&planning_options(context)).to_string())
+}
+
+/// Returns one message for each reason why partitions were not checked.
+fn unchecked(report: &TransactionReport) -> Vec<String> {
+    let groups = output::group_by(&report.unchecked, |(_, why)| why.clone());
+    let message = |(why, members): (String, Vec<&(_, String)>)| {
+        let names = output::name_some(members.iter().map(|(partition, _)| partition), MAX_NAMES);
+        sentence(&format!("not checked: {names}: {why}"))
+    };
+    groups.into_iter().map(message).collect()
+}
+
+/// Writes a line for each transaction and for each reason why partitions were not checked, then the summary.
+pub(crate) fn write_json(
+    out: &mut dyn Write,
+    context: &Context,
+    report: &TransactionReport,
+    exit: Exit,
+) -> io::Result<()> {
+    let mut json = JsonReport::new(out);
+    for row in &report.rows {
+        json.line_of(
+            "transaction",
+            &TransactionLine {
+                topic: &row.partition.topic,
+                partition: row.partition.partition,
+                leader_id: row.leader,
+                producer_id: row.producer_id.0,
+                producer_epoch: row.producer_epoch.0,
+                transactional_id: row.transactional_id.as_deref(),
+                start_offset: row.start_offset.0,
+                last_timestamp: row.last_timestamp.0,
+                age_ms: report.at.0.saturating_sub(row.last_timestamp.0),
+                state: row.state.name(),
+                text: &row.reason,
+                next: abort_of(context, row),
+            },
+        )?;
+    }
+    for text in unchecked(report) {
+        let finding = Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text);
+        json.finding(None, None, &finding)?;
+    }
+    json.end(&Summary { exit, ..Summary::empty() })
+}
+
+/// Writes the answer, a table of the transactions, and the commands that plan their aborts.
+pub(crate) fn write_text(out: &mut dyn Write, context: &Context, report: &TransactionReport) -> io::Result<()> {
+    let style = if report.has_findings() { Style::Warning } else { Style::Good };
+    output::paragraph(out, 0, style.paint(report.headline()))?;
+    let limit = if output::verbose() { usize::MAX } else { MAX_ROWS };
+    let shown = report.rows.get(..limit).unwrap_or(&report.rows);
+    let mut table = Table::new(&[
+        ("PARTITION", Align::Left),
+        ("START OFFSET", Align::Right),
+        ("PRODUCER", Align::Right),
+        ("DATED", Align::Right),
+        ("STATE", Align::Left),
+        ("TRANSACTIONAL ID", Align::Left),
+    ]);
+    for row in shown {
+        table.row(vec![
+            row.partition.to_string(),
+            offset(row.start_offset),
+            row.producer_id.to_string(),
+            format!("{} ago", idle_time(row.last_timestamp, report.at)),
+            row.state.name().to_owned(),
+            row.transactional_id.as_deref().unwrap_or("-").to_owned(),
+        ]);
+        if row.state != TransactionState::Active {
+            table.under(format!("  {}", sentence(&row.reason)));
+        }
+    }
+    if !shown.is_empty() {
+        writeln!(out)?;
+        table.write(out)?;
+    }
+    if report.rows.len() > limit {
+        let more = count((report.rows.len() - limit) as u64);
+        writeln!(out, "{}", output::dim(format!("{more} more. Show them with --verbose.")))?;
+    }
+    for text in unchecked(report) {
+        output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+    }
+    for row in shown {
+        let Some(command) = abort_of(context, row) else {
+            continue;
+        };
+        writeln!(out)?;
+        match export_first(context, row) {
+            Some(advice) => output::next(out, advice)?,
+            None => output::next_command(out, "Plan the abort:", command)?,
+        }
+    }
+    Ok(())
 }

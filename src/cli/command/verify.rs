@@ -3,21 +3,25 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 
-use super::findings::{headline, layout, worst_style, write_answer, write_findings, write_next_step, write_provenance};
-use super::plan_run::PlanRun;
-use super::preflight::CheckProgress;
+use clap::Args as ClapArgs;
+use serde::Serialize;
+
 use crate::check::report::HostReport;
 use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
-use crate::cli::args::VerifyArgs;
+use crate::cli::args::Answers;
 use crate::cli::output::{self, Style};
-use crate::cli::planning::follow;
-use crate::cli::report::{Advice, JsonReport, Line, ProgressReport, Report, Summary, VerifiedLine};
+use crate::cli::plan_run::PlanRun;
+use crate::cli::planning::{CheckProgress, follow};
+use crate::cli::report::findings::{
+    headline, layout, worst_style, write_answer, write_findings, write_next_step, write_provenance,
+};
+use crate::cli::report::{Advice, JsonReport, ProgressReport, Report, Summary};
 use crate::cli::signals::StopSignal;
+use crate::cli::value::parse_partition;
 use crate::engine::{DraftPlan, PlanHandle, Reading, VerifiedLog};
 use crate::format::file_name::DirName;
-use crate::host::HostAccess;
-use crate::host::{Host, has_problems};
+use crate::host::{Host, HostAccess, has_problems};
 use crate::log::FindingCode;
 use crate::ops::check::{CheckObserver, Depth, check};
 use crate::ops::next_step::Advisor;
@@ -28,6 +32,50 @@ use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Occasion, code_name};
+use crate::settings::{Quarantine, parse_rate};
+use crate::terms::TopicPartition;
+
+pub(super) const HELP: &str = "\
+== verify
+Also reads the data before the recovery point, which Kafka does not check at
+startup. Changes nothing without --fix --apply.
+
+{checks}
+
+Examples:
+  krescue verify
+  krescue verify --resume --rate 20MiB/s
+  krescue verify orders-7 --fix --apply
+
+{plan}
+";
+
+/// Arguments of `verify`.
+#[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub struct VerifyArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Continue an interrupted run. Skips verified partitions that have not changed
+    #[arg(long)]
+    pub resume: bool,
+    /// The read limit while the broker is running [default: 50MiB/s]
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    pub rate: Option<u64>,
+    /// Plan to rebuild invalid indexes from the batches
+    #[arg(long)]
+    pub fix: bool,
+    /// Whether to apply the plan of `--fix`.
+    #[command(flatten)]
+    pub answers: Answers,
+    /// Back up replaced files here for undo, or "none" [default: quarantine in the state dir]
+    #[arg(long, value_name = "DIR|none")]
+    pub quarantine: Option<Quarantine>,
+    /// Verify only these partitions, such as orders-7
+    #[arg(long, value_name = "PARTITION", num_args = 1.., value_delimiter = ',', value_parser = parse_partition)]
+    pub partition: Vec<TopicPartition>,
+}
 
 pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let answers = &args.answers;
@@ -197,18 +245,35 @@ fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
 fn write_json_log(report: &mut JsonReport<'_>, log: &VerifiedLog) -> Result<(), OpError> {
     let dir_name = DirName::parse(&log.dir_name);
     let partition = dir_name.partition();
-    report.line(&Line::Verified(VerifiedLine {
-        dir: log.log_dir.display().to_string(),
-        dir_name: &log.dir_name,
-        topic: partition.map(|partition| partition.topic.as_str()),
-        partition: partition.map(|partition| partition.partition),
-        segments: log.segments,
-        bytes: log.bytes,
-        findings: log.findings.len() as u64,
-        good: !has_problems(&log.findings),
-    }))?;
+    report.line_of(
+        "verified",
+        &VerifiedLine {
+            dir: log.log_dir.display().to_string(),
+            dir_name: &log.dir_name,
+            topic: partition.map(|partition| partition.topic.as_str()),
+            partition: partition.map(|partition| partition.partition),
+            segments: log.segments,
+            bytes: log.bytes,
+            findings: log.findings.len() as u64,
+            good: !has_problems(&log.findings),
+        },
+    )?;
     for finding in &log.findings {
         report.log_finding(&log.log_dir, &log.dir_name, finding)?;
     }
     Ok(())
+}
+
+/// A log that was verified.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct VerifiedLine<'a> {
+    pub(crate) dir: String,
+    pub(crate) dir_name: &'a str,
+    pub(crate) topic: Option<&'a str>,
+    pub(crate) partition: Option<i32>,
+    pub(crate) segments: u64,
+    pub(crate) bytes: u64,
+    pub(crate) findings: u64,
+    /// Whether the partition has only harmless findings.
+    pub(crate) good: bool,
 }

@@ -1,7 +1,7 @@
-//! Builds the complete command line: the arguments of [`args`](super::args), with help pages, examples and topics.
+//! Builds the complete command line: the arguments of every command, with help pages, examples and topics.
 //!
-//! The text after each command's options is in `pages.txt`. A page starts with `== COMMAND`. A page named `{name}` is
-//! a shared paragraph, which replaces that name in other pages. Lines are at most 80 columns wide.
+//! The text after each command's options is the `HELP` of its module. A page starts with `== COMMAND`. A page named
+//! `{name}` in `shared.txt` replaces that name in other pages. Lines are at most 80 columns wide.
 
 mod overview;
 
@@ -10,8 +10,9 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::args::Invocation;
 use super::args::shared::with_shared_arguments;
+use super::command::HELP;
 
-const PAGES: &str = include_str!("pages.txt");
+const SHARED: &str = include_str!("shared.txt");
 const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
 const FOOTER: &str = "Global options: krescue help options. JSON fields: krescue help json.";
 
@@ -90,7 +91,7 @@ fn with_footer(command: Command) -> Command {
 
 /// Returns the title and the text of each page.
 fn pages() -> Vec<(&'static str, &'static str)> {
-    let pages = PAGES.trim_start_matches("== ").split("\n== ");
+    let pages = HELP.iter().copied().chain([SHARED]).flat_map(|text| text.trim_start_matches("== ").split("\n== "));
     pages.filter_map(|page| page.trim_end().split_once('\n')).collect()
 }
 
@@ -155,7 +156,7 @@ mod tests {
 
     #[test]
     fn pages_fit_80_columns() {
-        for line in PAGES.lines() {
+        for line in pages().iter().flat_map(|(_, text)| text.lines()) {
             assert!(line.len() <= 80, "{line}");
         }
     }

@@ -3,6 +3,8 @@
 use std::io::{self, Write};
 use std::path::Path;
 
+use serde::Serialize;
+
 use super::line::{
     FindingLine, Line, LogDirLine, PartitionLine, ProblemLine, RunLine, SegmentLine, StepLine, SummaryLine, Totals,
     path, time,
@@ -38,6 +40,18 @@ impl<'a> JsonReport<'a> {
             Line::Progress(_) => self.out.flush(),
             _ => Ok(()),
         }
+    }
+
+    /// Prints a line that only one command has: its `kind`, and then its `fields`.
+    pub(crate) fn line_of<T: Serialize>(&mut self, kind: &str, fields: &T) -> io::Result<()> {
+        #[derive(Serialize)]
+        struct Tagged<'a, T> {
+            kind: &'a str,
+            #[serde(flatten)]
+            fields: &'a T,
+        }
+        serde_json::to_writer(&mut *self.out, &Tagged { kind, fields })?;
+        self.out.write_all(b"\n")
     }
 }
 

@@ -1,27 +1,21 @@
-//! The JSON lines, with one struct for each kind. Scripts rely on the field names, and an unknown value is `null`.
+//! The JSON lines that several commands print. Scripts rely on the field names, and an unknown value is `null`.
 
 use std::path::Path;
 
 use serde::Serialize;
 
-use super::boot_line::{BootEndLine, BootFindingLine, BootLine};
-use super::live::{
-    AdminPlanLine, BrokerLine, CatchUpLine, ConfigLine, FreedLine, LiveRunLine, LiveSummaryLine, MovingLine,
-    QuorumLine, ReplicaLine, ReplicasSummaryLine,
-};
-use crate::check::verdict::StartVerdict;
-use crate::plan::saved_scan::SavedScanUse;
-use crate::present::health::health_headline;
-use crate::present::next_step::NextFields;
-
+use super::live::{AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine};
 use crate::check::health::diagnosis::{Diagnosis, DiagnosisFields};
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
+use crate::check::verdict::StartVerdict;
 use crate::log::{FindingCode, Severity};
-use crate::observe::cluster::BrokerVolume;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::StartupEffect;
+use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
+use crate::present::health::health_headline;
+use crate::present::next_step::NextFields;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
@@ -35,93 +29,30 @@ pub(crate) enum Line<'a> {
     LogDir(LogDirLine),
     Partition(Box<PartitionLine<'a>>),
     Segment(SegmentLine<'a>),
-    /// The retention state of a partition.
-    Retention(Box<super::retention::RetentionLine<'a>>),
-    /// A segment with its retention verdict.
-    #[serde(rename = "segment")]
-    Judged(super::retention::JudgedLine<'a>),
     Finding(FindingLine<'a>),
     Step(StepLine<'a>),
     /// A damaged range and its repair.
     Range(Box<super::range_line::RangeLine<'a>>),
-    /// Data that a cleanup could delete.
-    Freeable(Box<super::cleanup::FreeableLine<'a>>),
-    /// Another row of a cleanup's list.
-    FreeableOther(super::cleanup::OtherLine),
-    /// A way to free space while the broker runs.
-    LiveWay(super::live_ways::LiveWayLine<'a>),
-    /// Another way to free space.
-    Way(super::cleanup::AlternativeLine),
-    /// The free space and the time that the next startup needs.
-    BootNeeds(super::cleanup::StartupNeedsLine),
-    /// An assumption or a missing fact that affects a cleanup.
-    Doubt(super::cleanup::WarningLine<'a>),
-    /// A log dir and its volume.
-    Volume(Box<super::volume::VolumeLine>),
     Progress(ProgressLine),
-    /// A pass of `prescan`.
-    Pass(&'a crate::present::prescan::PassReport),
-    Job(JobLine),
-    /// The backup of an applied plan.
-    Kept(BackupLine),
-    Audit(&'a crate::engine::AuditRecord),
     /// The last line of a run.
     Summary(SummaryLine<'a>),
-    /// A log that was verified.
-    Verified(VerifiedLine<'a>),
-    /// The progress of a startup.
-    #[serde(rename = "progress")]
-    Boot(Box<BootLine<'a>>),
     /// A problem that `preflight` found.
     #[serde(rename = "finding")]
     Problem(Box<ProblemLine<'a>>),
     /// A problem during a startup.
     #[serde(rename = "finding")]
     BootFinding(BootFindingLine<'a>),
-    /// The result of a startup.
-    #[serde(rename = "summary")]
-    BootEnd(BootEndLine<'a>),
-    /// The first line of a command that queries the running cluster.
-    #[serde(rename = "run")]
-    LiveRun(LiveRunLine),
-    /// A broker of the running cluster.
-    Broker(BrokerLine),
-    /// A replica in the running cluster.
-    Replica(Box<ReplicaLine<'a>>),
-    /// The progress of the replicas that the command waits for.
-    #[serde(rename = "progress")]
-    CatchUp(CatchUpLine),
     /// The progress of a move that the running broker performs.
     #[serde(rename = "progress")]
     Moving(MovingLine),
     /// A plan for the running cluster.
     #[serde(rename = "live_plan")]
     AdminPlan(Box<AdminPlanLine<'a>>),
-    /// A running reassignment.
-    Reassignment(&'a crate::plan::Reassignment),
-    /// One commit of a consumer group.
-    #[serde(rename = "commit")]
-    Group(Box<super::GroupLine<'a>>),
-    /// A setting of a topic.
-    Config(ConfigLine),
-    /// A setting of a topic, with the values that it overrides.
-    #[serde(rename = "config")]
-    Setting(super::retention::SettingLine<'a>),
-    /// A log dir as its broker reports it.
-    BrokerVolume(BrokerVolume),
-    /// The bytes of a log dir before and after a balance.
-    Balance(super::balance::BalanceLine),
-    /// An open transaction.
-    Transaction(Box<super::transaction::TransactionLine<'a>>),
-    Quorum(QuorumLine),
     /// What a broker has freed since a change of retention.
     Freed(FreedLine),
     /// The last line of a change to the running cluster.
     #[serde(rename = "summary")]
     LiveSummary(LiveSummaryLine),
-    /// The last line of `replicas`.
-    #[serde(rename = "summary")]
-    ReplicasSummary(ReplicasSummaryLine),
 }
 
 /// The broker that a command inspects, and the settings that it uses.
@@ -301,43 +232,6 @@ pub(crate) struct ProgressLine {
     pub(crate) end_time: Option<String>,
 }
 
-/// A job of the state dir.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct JobLine {
-    pub(crate) id: String,
-    /// `running`, `done`, `done_but_left`, `refused`, `stopped`, `failed` or `killed`.
-    pub(crate) state: &'static str,
-    pub(crate) cause: Option<String>,
-    pub(crate) plan: String,
-    /// When the job started, in RFC 3339 format.
-    pub(crate) started: String,
-    pub(crate) who: String,
-    /// How the plan was confirmed.
-    pub(crate) confirmed: crate::engine::Confirmed,
-}
-
-/// The backup of an applied plan.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(clippy::struct_excessive_bools, reason = "a field each, as printed")]
-pub(crate) struct BackupLine {
-    pub(crate) plan: String,
-    /// The time of the apply, in RFC 3339.
-    pub(crate) at: String,
-    pub(crate) age_s: u64,
-    pub(crate) who: String,
-    pub(crate) dir: String,
-    pub(crate) bytes: u64,
-    pub(crate) files: u64,
-    /// The directory names of the partitions that the plan changed.
-    pub(crate) partitions: Vec<String>,
-    /// `done`, `done_but_left`, `stopped`, `failed`, `refused` or `killed`.
-    pub(crate) state: &'static str,
-    pub(crate) can_undo: bool,
-    pub(crate) why_not: Option<String>,
-    /// Whether this run removed it.
-    pub(crate) purged: bool,
-}
-
 /// The end of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct SummaryLine<'a> {
@@ -433,20 +327,6 @@ pub(crate) struct Totals {
     pub(crate) freed_bytes: u64,
 }
 
-/// A log that was verified.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct VerifiedLine<'a> {
-    pub(crate) dir: String,
-    pub(crate) dir_name: &'a str,
-    pub(crate) topic: Option<&'a str>,
-    pub(crate) partition: Option<i32>,
-    pub(crate) segments: u64,
-    pub(crate) bytes: u64,
-    pub(crate) findings: u64,
-    /// Whether the partition has only harmless findings.
-    pub(crate) good: bool,
-}
-
 /// Returns a time as RFC 3339; `None` for Kafka's "none".
 pub(crate) fn time(time: Timestamp) -> Option<String> {
     (time != Timestamp::NONE).then(|| time.rfc3339())
@@ -455,4 +335,21 @@ pub(crate) fn time(time: Timestamp) -> Option<String> {
 /// Returns a path as text; bytes that are not UTF-8 become U+FFFD.
 pub(crate) fn path(path: &Path) -> String {
     path.display().to_string()
+}
+
+/// A problem that Kafka logged during the startup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct BootFindingLine<'a> {
+    pub(crate) code: &'static str,
+    pub(crate) severity: Severity,
+    pub(crate) dir: Option<&'a str>,
+    /// The partition dir's name.
+    pub(crate) partition: Option<&'a str>,
+    /// The base offset of the truncated segment. It is absent if nothing was truncated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) base_offset: Option<i64>,
+    /// The bytes truncated from a segment; `null` if that is unknown or nothing was truncated.
+    pub(crate) lost_bytes: Option<u64>,
+    pub(crate) text: &'a str,
+    pub(crate) next: &'a str,
 }

@@ -1,43 +1,23 @@
 //! The output of a command: text for people, JSON lines for programs, and progress on standard error.
 
-pub(super) mod balance;
-mod boot_line;
-pub(super) mod cleanup;
-pub(super) mod cleanup_text;
+pub(super) mod findings;
 mod json;
-mod leaders;
 mod line;
 mod live;
-pub(super) mod live_ways;
-mod mirror_line;
 mod plan;
 mod progress;
 mod range_line;
-mod retention;
-pub(super) mod retention_advice;
-pub(super) mod retention_text;
+pub(super) mod repair_options;
+pub(super) mod startup;
 mod text;
-pub(super) mod transaction;
-mod volume;
-pub(super) mod volume_text;
 
-pub(super) use boot_line::{BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine};
+pub(super) use crate::present::offline::PartitionState;
 pub(super) use json::JsonReport;
-pub(super) use leaders::GroupLine;
-pub(super) use line::{Advice, BackupLine, JobLine, Line, ProgressLine, RunLine, VerifiedLine, time};
-pub(super) use live::{
-    AdminPlanLine, BrokerLine, CatchUpLine, ConfigLine, FreedLine, LiveRunLine, LiveSummaryLine, MovingLine,
-    QuorumLine, ReplicaLine, ReplicasSummaryLine,
-};
-pub(super) use mirror_line::{
-    ClusterLine, FlowLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, MirroredPartitionLine, MirroredTopicLine,
-    PositionLine, PromoteStepLine, SkippedCheckLine, SourceLine, TranslationLine,
-};
+pub(super) use line::{Advice, BootFindingLine, Line, ProgressLine, RunLine, path, time};
+pub(super) use live::{AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine};
 pub(super) use plan::{MAX_NAMES, write_lines};
 pub(super) use progress::ProgressReport;
-pub(super) use retention::{log_line, segment_lines, setting_lines};
 pub(super) use text::TextReport;
-pub(super) use volume::VolumeLine;
 
 use std::io;
 use std::path::Path;
@@ -46,7 +26,6 @@ use crate::log::Finding;
 use crate::ops::{Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
-pub(super) use crate::present::offline::PartitionState;
 
 /// Lets `f` report as JSON lines or as text.
 pub(super) fn with_report(

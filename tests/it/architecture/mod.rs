@@ -1,5 +1,6 @@
 //! Checks the code against the layer table in `src/lib.rs`.
 
+mod command_modules;
 mod commands;
 mod names;
 pub(crate) mod source;

@@ -11,14 +11,20 @@ pub(crate) struct SourceFile {
     pub(super) path: PathBuf,
     /// The text up to the test module.
     pub(super) text: String,
-    /// The same text without comments.
+    /// The same text without comments and help pages.
     pub(crate) code: String,
 }
 
 impl SourceFile {
     pub(crate) fn new(path: impl Into<PathBuf>, text: &str) -> Self {
         let text = without_tests(text).to_owned();
-        let lines = text.lines().map(|line| line.split("//").next().unwrap());
+        let mut is_help = false;
+        let lines = text.lines().map(|line| {
+            is_help |= line.ends_with("const HELP: &str = \"\\");
+            let code = if is_help { "" } else { line.split("//").next().unwrap() };
+            is_help &= !line.ends_with("\";");
+            code
+        });
         Self { path: path.into(), code: lines.collect::<Vec<_>>().join("\n"), text }
     }
 

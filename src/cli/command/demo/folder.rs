@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use crate::cli::args::demo::Scenario;
+use super::args::Scenario;
 use crate::disk::files;
 use crate::engine::{JobState, list_jobs};
 use crate::ops::context::demo_folder::is_marked;

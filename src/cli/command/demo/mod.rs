@@ -1,5 +1,6 @@
 //! `demo`: the dashboard on embedded data, in a temporary folder.
 
+pub(in crate::cli) mod args;
 mod dying_disk;
 mod folder;
 mod large;
@@ -8,9 +9,9 @@ mod scenario;
 use std::io::Write as _;
 use std::path::Path;
 
+use self::args::{DemoArgs, Scenario};
 use super::dashboard::{has_terminal, open, open_recording};
 use crate::cli::args::GlobalArgs;
-use crate::cli::args::demo::{DemoArgs, Scenario};
 use crate::dashboard::Show;
 use crate::demo::{
     DemoError, DemoTree, FullVolume, Marker, fill_disk, write_lost_metadata, write_mirror, write_no_leader,

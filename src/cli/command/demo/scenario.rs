@@ -1,7 +1,7 @@
 //! Where each scenario starts, and what it suggests.
 
+use super::args::Scenario;
 use crate::app::PaneId;
-use crate::cli::args::demo::Scenario;
 use crate::dashboard::Start;
 use crate::demo::{boot_recording, cluster_recording};
 use crate::ops::OpError;

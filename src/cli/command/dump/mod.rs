@@ -18,6 +18,7 @@
 //! | `finding` | any damaged file | `code`, `severity`, `file`, `position`, `text` |
 //! | `summary` | every file, last | counts, `findings`, `exit` |
 
+pub(crate) mod args;
 mod batches;
 mod index;
 mod record_row;

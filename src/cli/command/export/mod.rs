@@ -1,13 +1,15 @@
 //! `export`: prints the records of a topic or a partition as JSON lines.
 
+pub(crate) mod args;
 mod report;
 
 use std::fs::File;
 use std::io::{self, IsTerminal as _};
 use std::os::fd::AsFd as _;
 
+use self::args::ExportArgs;
 use self::report::Report;
-use crate::cli::args::{ExportArgs, GlobalArgs};
+use crate::cli::args::GlobalArgs;
 use crate::cli::report::ProgressReport;
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::{

@@ -6,8 +6,8 @@ use std::path::Path;
 use serde_json::json;
 
 use super::write_json;
-use crate::cli::command::findings::{layout, worst_style, write_answer, write_findings, write_next, write_provenance};
 use crate::cli::output::{self, Align, Style, Table};
+use crate::cli::report::findings::{layout, worst_style, write_answer, write_findings, write_next, write_provenance};
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::Reading;
 use crate::host::HostAccess;

@@ -1,17 +1,19 @@
 //! `metadata`: checks, shows, saves, repairs and rebuilds the KRaft metadata log.
 
+pub(crate) mod args;
 mod backup;
 mod check;
 mod nodes;
 mod show;
 
+pub(in crate::cli) use nodes::write_nodes;
+
 use std::io::{self, Write};
 
 use serde::Serialize;
 
-pub(super) use self::nodes::write_nodes;
-use super::plan_run::PlanRun;
-use crate::cli::args::{MetadataArgs, MetadataCommand};
+use self::args::{MetadataArgs, MetadataCommand};
+use crate::cli::plan_run::PlanRun;
 use crate::ops::metadata::{Sources, export};
 use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::{Context, Exit, OpError};

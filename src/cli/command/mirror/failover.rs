@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
+use super::args::FailoverArgs;
+use super::json::{FlowLine, MirrorLine, MirroredPartitionLine, PositionLine};
 use super::report::MirrorReport;
 use super::set::set_offsets;
-use crate::cli::args::FailoverArgs;
 use crate::cli::output::{self, Align, Style, Table};
-use crate::cli::report::{FlowLine, MirrorLine, MirroredPartitionLine, PositionLine};
 use crate::mirror::FailoverPosition;
 use crate::ops::mirror::csv::write_csv;
 use crate::ops::mirror::failover::Failover;

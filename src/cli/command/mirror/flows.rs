@@ -2,9 +2,9 @@
 
 use std::io;
 
+use super::json::{FlowLine, MirrorLine, MirroredPartitionLine, MirroredTopicLine};
 use super::report::MirrorReport;
 use crate::cli::output::{self, Align, Style, Table, name_some};
-use crate::cli::report::{FlowLine, MirrorLine, MirroredPartitionLine, MirroredTopicLine};
 use crate::mirror::rate::FlowRate;
 use crate::mirror::{ConfigOrigin, Flow, FlowState, FlowStatus, PartitionLag, flow_status};
 use crate::ops::mirror::left_out::unknown_topics_finding;

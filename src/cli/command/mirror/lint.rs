@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use super::json::{MirrorLine, SkippedCheckLine};
 use super::report::MirrorReport;
 use crate::cli::output::{self, Style};
-use crate::cli::report::{MirrorLine, SkippedCheckLine};
 use crate::mirror::lint_with_version;
 use crate::ops::{Exit, OpError};
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding, read_problems};

@@ -2,10 +2,10 @@
 
 use std::io;
 
+use super::args::PromoteArgs;
+use super::json::{MirrorLine, PromoteStepLine};
 use super::report::MirrorReport;
-use crate::cli::args::PromoteArgs;
 use crate::cli::output;
-use crate::cli::report::{MirrorLine, PromoteStepLine};
 use crate::mirror::{PromoteStep, RESET_FROM_FILE, checklist, flow_status};
 use crate::ops::mirror::left_out::{unknown_groups_finding, unknown_topics_finding};
 use crate::ops::{Exit, OpError};

@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 
-use crate::cli::args::MirrorArgs;
+use super::args::MirrorArgs;
+use super::json::{ClusterLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, SourceLine};
 use crate::cli::output::{self, Align, Style, Table, dim, group_by, name_some};
-use crate::cli::report::{ClusterLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, SourceLine, time};
+use crate::cli::report::time;
 use crate::mirror::ClusterFacts;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::mirror::sources::MirrorInspection;

@@ -2,9 +2,9 @@
 
 use std::io::Write;
 
+use super::args::{MirrorArgs, MirrorCommand};
 use super::report::MirrorReport;
 use super::{failover, flows, lint, promote, translate};
-use crate::cli::args::{MirrorArgs, MirrorCommand};
 #[cfg(feature = "tui")]
 use crate::cli::command::dashboard;
 use crate::ops::mirror::sources::{self, FactsObject};

@@ -1,8 +1,8 @@
 //! `mirror failover --set` and `--restore`: shows and applies a plan that changes offsets on the running target.
 
+use super::args::FailoverArgs;
 use super::report::MirrorReport;
 use crate::cli::admin_run::AdminRun;
-use crate::cli::args::FailoverArgs;
 use crate::ops::mirror::failover::Failover;
 use crate::ops::mirror::plan::{NOTHING_TO_SET, plan_matches};
 use crate::ops::{Exit, OpError};

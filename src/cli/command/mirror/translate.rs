@@ -2,10 +2,10 @@
 
 use std::io;
 
+use super::args::TranslateArgs;
+use super::json::{MirrorLine, TranslationLine};
 use super::report::MirrorReport;
-use crate::cli::args::TranslateArgs;
 use crate::cli::output::{self, Align, Table, dim};
-use crate::cli::report::{MirrorLine, TranslationLine};
 use crate::mirror::{Flow, Translation, TranslationReason};
 use crate::ops::mirror::translate as ops;
 use crate::ops::{Exit, OpError};

@@ -1,5 +1,7 @@
 //! `replicas`: shows which replicas are lagging, by how much and why, or waits until they are in sync.
 
+pub(crate) mod args;
+mod json;
 mod run;
 mod text;
 

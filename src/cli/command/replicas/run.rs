@@ -3,14 +3,13 @@
 use std::io::Write;
 use std::time::{Duration, Instant};
 
+use super::args::{ReassignmentArgs, ReplicasArgs};
+use super::json::{BrokerLine, CatchUpLine, LiveRunLine, QuorumLine, ReplicaLine, ReplicasSummaryLine};
 use super::text::write_report;
 use crate::check::step::NextStep;
 use crate::cli::admin_run::run_request;
-use crate::cli::args::{ReassignmentArgs, ReplicasArgs};
 use crate::cli::output;
-use crate::cli::report::{
-    BrokerLine, CatchUpLine, JsonReport, Line, LiveRunLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
-};
+use crate::cli::report::JsonReport;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::names::scope_of;
 use crate::ops::cluster::next_step::after_sample;
@@ -79,7 +78,7 @@ fn wait(
         last_line = Some(Instant::now());
         let progress = CatchUpProgress::of(&report.rows);
         if json {
-            JsonReport::new(out).line(&Line::CatchUp(CatchUpLine::of(progress)))?;
+            JsonReport::new(out).line_of("progress", &CatchUpLine::of(progress))?;
         } else {
             let bar = output::bar(progress.in_sync, progress.replicas, BAR_CELLS);
             writeln!(out, "{bar} {}", progress.text)?;
@@ -103,34 +102,37 @@ fn write_json(
 ) -> Result<(), OpError> {
     let (sample, now) = (&report.sample, clock::now());
     let mut json = JsonReport::new(out);
-    json.line(&Line::LiveRun(LiveRunLine {
-        schema: 1,
-        krescue_version: env!("CARGO_PKG_VERSION"),
-        command: "replicas",
-        kafka_version: None,
-        now: sample.at.rfc3339(),
-        host: context.host.clone(),
-        node_id: live.node_id,
-        cluster_id: sample.metadata.cluster_id.clone(),
-        bootstrap: live.bootstrap(),
-        found_by: live.found_by.clone(),
-        brokers: sample.metadata.brokers.iter().map(|it| it.id).collect(),
-        requests: sample.requests,
-        took_ms: sample.took_ms,
-    }))?;
+    json.line_of(
+        "run",
+        &LiveRunLine {
+            schema: 1,
+            krescue_version: env!("CARGO_PKG_VERSION"),
+            command: "replicas",
+            kafka_version: None,
+            now: sample.at.rfc3339(),
+            host: context.host.clone(),
+            node_id: live.node_id,
+            cluster_id: sample.metadata.cluster_id.clone(),
+            bootstrap: live.bootstrap(),
+            found_by: live.found_by.clone(),
+            brokers: sample.metadata.brokers.iter().map(|it| it.id).collect(),
+            requests: sample.requests,
+            took_ms: sample.took_ms,
+        },
+    )?;
     for broker in BrokerLine::all_of(sample) {
-        json.line(&Line::Broker(broker))?;
+        json.line_of("broker", &broker)?;
     }
     if let Some(quorum) = &report.quorum {
-        json.line(&Line::Quorum(QuorumLine::of(quorum)))?;
+        json.line_of("quorum", &QuorumLine::of(quorum))?;
     }
     for reassignment in &report.reassignments {
-        json.line(&Line::Reassignment(reassignment))?;
+        json.line_of("reassignment", reassignment)?;
     }
     for row in &report.rows {
         let replica = ReplicaLine::of(row, report.forecast(row), now);
-        json.line(&Line::Replica(Box::new(replica)))?;
+        json.line_of("replica", &replica)?;
     }
     let summary = ReplicasSummaryLine::of(report, exit, next);
-    Ok(json.line(&Line::ReplicasSummary(summary))?)
+    Ok(json.line_of("summary", &summary)?)
 }

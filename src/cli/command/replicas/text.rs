@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use crate::check::step::NextStep;
-use crate::cli::command::findings::write_next_step;
 use crate::cli::output::{self, Align, Style, Table};
+use crate::cli::report::findings::write_next_step;
 use crate::observe::cluster::ReplicaRow;
 use crate::ops::cluster::next_step::HIDDEN_TOPICS;
 use crate::present::replicas::report::ReplicaReport;

@@ -6,8 +6,8 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::write_json_line;
-use crate::cli::command::findings::write_answer;
 use crate::cli::output::{self, Align, Style, Table};
+use crate::cli::report::findings::write_answer;
 use crate::ops::status::merge::{ColdStart, Fleet};
 use crate::ops::{Exit, OpError};
 use crate::plan::refill::{StartMethod, StartSteps};

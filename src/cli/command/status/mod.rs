@@ -1,5 +1,6 @@
 //! `status`: the state of one broker, or of many hosts in one table.
 
+pub(crate) mod args;
 mod merge;
 mod text;
 
@@ -7,15 +8,12 @@ use std::io::Write;
 
 use serde::Serialize;
 
-pub(super) use self::text::write_log_dirs;
-use super::findings::write_next_step;
-use super::preflight::CheckProgress;
-use crate::cli::args::StatusArgs;
-use crate::cli::planning::only_candidate_with_notes;
+use self::args::StatusArgs;
+use crate::cli::planning::{CheckProgress, only_candidate_with_notes};
+use crate::cli::report::findings::write_next_step;
 use crate::cli::report::{Advice, RunLine};
 use crate::engine::Reading;
-use crate::host::HostAccess;
-use crate::host::{Host, find_candidates};
+use crate::host::{Host, HostAccess, find_candidates};
 use crate::ops::status::textfile::write_metrics;
 use crate::ops::status::{LogEnds, inspect};
 use crate::ops::{Context, Exit, OpError};

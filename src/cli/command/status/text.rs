@@ -2,20 +2,18 @@
 
 use std::io::{self, Write};
 
-use crate::cli::command::findings::{
-    headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume, write_findings,
-    write_last_stop, write_provenance,
-};
-use crate::cli::output::Fold;
-use crate::cli::output::{self, Align, Style, Table};
+use crate::cli::output::{self, Fold, Style};
 use crate::cli::report::RunLine;
+use crate::cli::report::findings::{
+    headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume, write_findings,
+    write_last_stop, write_log_dirs, write_provenance,
+};
 use crate::engine::Reading;
-use crate::host::{Host, Presence};
+use crate::host::Host;
 use crate::ops::status::StatusReport;
 use crate::present::findings::{Occasion, printable};
 use crate::present::health::unreachable_text;
-use crate::present::status::{ShutdownState, Status, StatusLogDir};
-use crate::present::text::{bytes, count};
+use crate::present::status::Status;
 
 /// Prints the verdict, the broker's state, its log dirs, the problems and the known loss.
 pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusReport, run: &RunLine) -> io::Result<()> {
@@ -41,50 +39,6 @@ pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusRepo
         output::detail(out, printable(line))?;
     }
     Ok(())
-}
-
-/// Prints the table of log dirs, after an empty line.
-pub(in crate::cli::command) fn write_log_dirs(
-    out: &mut dyn Write,
-    dirs: &[StatusLogDir],
-    presence: &Presence,
-    reading: Reading,
-) -> io::Result<()> {
-    let is_running = matches!(presence, Presence::Running { .. });
-    let scan_heading = if is_running {
-        "SCAN AFTER CRASH"
-    } else if reading == Reading::Structure {
-        // Kafka deletes the segments after a corrupt batch without reading them.
-        "SCAN IF UNDAMAGED"
-    } else {
-        "SCAN AT STARTUP"
-    };
-    let mut table = Table::new(&[
-        ("LOG DIR", Align::Left),
-        ("STATE", Align::Left),
-        ("PARTITIONS", Align::Right),
-        ("SIZE", Align::Right),
-        (scan_heading, Align::Right),
-    ]);
-    for dir in dirs {
-        let state = match dir.state {
-            ShutdownState::Unreadable => output::danger("unreadable"),
-            _ if presence.is_offline(dir.dir.as_ref()) => output::danger("offline"),
-            _ if is_running => Style::Plain.paint("in use"),
-            ShutdownState::Clean if dir.is_recovered => output::good("recovered"),
-            ShutdownState::Clean => output::good("clean"),
-            ShutdownState::Unclean => output::warning("unclean"),
-        };
-        let (partitions, size) = dir.shown;
-        let totals = [dir.logs.map(|_| count(partitions)), dir.bytes.map(|_| bytes(size)), dir.scan_bytes.map(bytes)];
-        let mut cells = vec![printable(&dir.dir), state.to_string()];
-        cells.extend(totals.map(|total| total.unwrap_or_else(|| "unknown".to_owned())));
-        table.row(cells);
-        let is_failed = matches!(dir.state, ShutdownState::Unreadable) || presence.is_offline(dir.dir.as_ref());
-        table.fold(Fold::Item(if is_failed { 0 } else { 3 }));
-    }
-    writeln!(out)?;
-    table.write(out)
 }
 
 /// Prints the jobs and the changes to running clusters that are not finished.

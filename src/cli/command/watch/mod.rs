@@ -1,14 +1,14 @@
 //! `watch`: prints the progress of a broker's startup every second, and how it ended.
 
+pub(crate) mod args;
 mod json;
 mod text;
 
 use std::io::Write;
 use std::path::Path;
 
-pub(super) use text::{StartupText, labelled};
-
-use crate::cli::args::WatchArgs;
+use self::args::WatchArgs;
+use crate::cli::report::startup::StartupText;
 use crate::ops::startup::follow::{Update, WatchRequest, follow_startup};
 use crate::ops::{Context, Exit, OpError};
 

@@ -1,0 +1,165 @@
+//! The list that `cleanup --free` prints for a volume that a running broker serves.
+
+use std::io::{self, Write};
+
+use serde::Serialize;
+
+use super::text::risk_style;
+use crate::cli::output::{self, Fold};
+use crate::cli::report::JsonReport;
+use crate::ops::Context;
+use crate::ops::cleanup::way_command;
+use crate::plan::Class;
+use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
+use crate::plan::volumes::Fit;
+use crate::present::cleanup::live;
+use crate::present::text::{bytes, capitalized, plural, sentence};
+
+/// How many rows of one kind are listed without `--verbose`.
+const MAX_ROWS: usize = 2;
+
+/// A way to free space while the broker runs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct LiveWayLine<'a> {
+    what: &'static str,
+    text: String,
+    topic: Option<&'a str>,
+    class: Class,
+    allocated: u64,
+    within_ms: Option<u64>,
+    brokers: &'a [i32],
+    best: bool,
+    command: Vec<String>,
+    #[serde(flatten)]
+    fit: Option<FitFields<'a>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FitFields<'a> {
+    level_percent: u64,
+    needed_size: u64,
+    topics: Vec<FitTopicFields<'a>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FitTopicFields<'a> {
+    topic: &'a str,
+    kept_seconds: u64,
+    new_seconds: Option<u64>,
+}
+
+impl<'a> FitFields<'a> {
+    fn of(fit: &'a Fit) -> Self {
+        let topics = fit.topics.iter().map(|it| FitTopicFields {
+            topic: &it.name,
+            kept_seconds: it.before,
+            new_seconds: it.after,
+        });
+        Self { level_percent: fit.percent, needed_size: fit.needed_size, topics: topics.collect() }
+    }
+}
+
+fn kind(way: &LiveWay) -> &'static str {
+    match way.action {
+        LiveStep::Files(_) => "other_files",
+        LiveStep::Balance { .. } | LiveStep::Move { .. } => "move",
+        LiveStep::LocalRetention { .. } => "local_retention",
+        LiveStep::Roll { .. } => "roll",
+        LiveStep::Fit(_) => "fit",
+        LiveStep::Retention { .. } => "retention",
+        LiveStep::DeleteRecords { .. } => "delete_records",
+    }
+}
+
+pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
+    let mut report = JsonReport::new(out);
+    for (at, way) in list.ways.iter().enumerate().filter(|it| has_command(it.1)) {
+        report.line_of(
+            "live_way",
+            &LiveWayLine {
+                what: kind(way),
+                text: live::what(way),
+                topic: way.topic(),
+                class: live::risk(way).1,
+                allocated: way.freed,
+                within_ms: way.within_ms,
+                brokers: &way.brokers,
+                best: list.best == Some(at),
+                fit: way.fit().map(FitFields::of),
+                command: way_command(context, &list.dir, way).arguments(),
+            },
+        )?;
+    }
+    Ok(())
+}
+
+fn has_command(way: &LiveWay) -> bool {
+    way.fit().is_none() || way.request().is_some()
+}
+
+fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
+    let mut table = output::Table::without_headings(&[output::Align::Left; 2]).indented(4);
+    for topic in &fit.topics {
+        table.row(vec![topic.name.clone(), live::fit_topic_text(topic)]);
+    }
+    table.write(out)?;
+    let level = fit.shortened().next().map(|_| format!("The volume then levels off at {}%. ", fit.percent));
+    let choice = "Choose the topics with --except-topic and --also-topic.";
+    output::paragraph(out, 4, format!("{}{} {choice}", level.unwrap_or_default(), live::needed_size_text(fit)))
+}
+
+/// Writes the rows, each with its command. Returns how many are hidden.
+pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<usize> {
+    let (size, dir) = (bytes(list.target), list.dir.display());
+    let title = if list.ways.is_empty() {
+        format!("krescue found no way to free {dir} while the broker is running.")
+    } else {
+        format!("Ways to free {size} in {dir} while the broker is running, least loss first:")
+    };
+    for text in &list.warnings {
+        output::paragraph(out, 0, output::warning(text))?;
+    }
+    output::paragraph(out, 0, output::heading(title))?;
+    let limit = if output::verbose() { usize::MAX } else { MAX_ROWS };
+    let groups = list.ways.chunk_by(|a, b| kind(a) == kind(b));
+    let shown: Vec<&LiveWay> = groups.flat_map(|it| it.iter().take(limit)).collect();
+    for way in &shown {
+        let earlier = shown.iter().take_while(|it| !std::ptr::eq(**it, *way));
+        let rank = earlier.filter(|it| kind(it) == kind(way)).count();
+        Fold::Detail(rank).write(out, |out| {
+            let (risk, class) = live::risk(way);
+            let (what, risk) = (sentence(&live::what(way)), risk_style(class).paint(capitalized(risk)));
+            writeln!(out)?;
+            output::paragraph(out, 2, what)?;
+            if let Some(fit) = way.fit() {
+                write_fit(out, fit)?;
+            }
+            if !has_command(way) {
+                return Ok(());
+            }
+            let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
+            let effect = if way.deletes_only_later() {
+                "No record here is that old yet".to_owned()
+            } else {
+                format!("Frees {size} {when}")
+            };
+            output::paragraph(out, 4, format!("{risk}. {effect}. Affects {brokers}."))?;
+            let command = way_command(context, &list.dir, way);
+            writeln!(out, "    {}", output::command(command))
+        })?;
+    }
+    Ok(list.ways.len() - shown.len())
+}
+
+pub(crate) fn write_text(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
+    let hidden = write_rows(out, context, list)?;
+    if output::verbose() {
+        return writeln!(out, "\n{}", output::heading("If the broker were stopped"));
+    }
+    let more = match hidden {
+        0 => String::new(),
+        count => format!("{} and ", plural(count as u64, "more way", "more ways")),
+    };
+    writeln!(out)?;
+    output::paragraph(out, 0, output::dim(format!("Add --verbose to see {more}the plan for a stopped broker.")))
+}

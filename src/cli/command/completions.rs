@@ -1,0 +1,32 @@
+//! `completions`: prints the completion script of a shell.
+
+use std::io::Write;
+
+use clap::Args as ClapArgs;
+
+use crate::cli::help;
+use crate::ops::{Exit, OpError};
+
+pub(super) const HELP: &str = "\
+== completions
+Examples:
+  krescue completions bash > /etc/bash_completion.d/krescue
+  krescue completions fish > ~/.config/fish/completions/krescue.fish
+";
+
+/// Arguments of `completions`.
+#[derive(Debug, ClapArgs)]
+pub struct CompletionsArgs {
+    /// The shell to print the script for
+    #[arg(value_enum)]
+    pub shell: clap_complete::Shell,
+}
+
+/// Writes the completion script of a shell.
+pub(in crate::cli) fn completions(args: &CompletionsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    // The generator panics if its writer fails, as on a closed pipe, so it writes to memory.
+    let mut script = Vec::new();
+    clap_complete::generate(args.shell, &mut help::documented(), "krescue", &mut script);
+    out.write_all(&script)?;
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,22 @@
+//! The hidden `__job`: the process that applies a plan.
+
+use clap::Args as ClapArgs;
+
+use crate::cli::value::parse_job_id;
+use crate::ops::offline::exit_of;
+use crate::ops::offline::job::run_job;
+use crate::ops::{Context, Exit, OpError};
+
+/// Arguments of the hidden `__job`.
+#[derive(Debug, ClapArgs)]
+pub struct JobArgs {
+    /// The job's id
+    pub id: String,
+}
+
+/// Runs a job in this process. [`crate::engine::start_job`] starts krescue with this subcommand.
+pub(in crate::cli) fn job(context: &Context, args: &JobArgs) -> Result<Exit, OpError> {
+    let id = parse_job_id(&args.id)?;
+    let outcome = run_job(context, &id)?;
+    Ok(exit_of(&outcome))
+}

@@ -1,0 +1,334 @@
+//! The JSON lines of `segments`.
+
+use serde::Serialize;
+
+use super::advice::Explanation;
+use crate::cli::report::path;
+use crate::cluster::SettingsTable;
+use crate::plan::retention::{
+    FactSources, HighWatermark, HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionTotals,
+    RetentionVerdict, StaleSegment, StaleSegmentKind, TimeSource,
+};
+use crate::present::retention;
+use crate::terms::{Offset, Timestamp};
+
+/// The retention verdict on a partition.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "fields of a JSON line")]
+pub(crate) struct RetentionLine<'a> {
+    pub(crate) dir: String,
+    pub(crate) dir_name: &'a str,
+    pub(crate) topic: &'a str,
+    pub(crate) partition: i32,
+    pub(crate) cleanup_policy: &'static str,
+    /// The limit that was applied; -1 means no limit.
+    pub(crate) retention_ms: i64,
+    pub(crate) retention_ms_source: String,
+    pub(crate) retention_bytes: i64,
+    pub(crate) retention_bytes_source: String,
+    /// False if one of the limits above is only assumed. An assumed limit deletes nothing.
+    pub(crate) retention_known: bool,
+    /// Whether the topic has or may have segments in tiered storage.
+    pub(crate) tiered: bool,
+    /// The local records below this offset are in tiered storage.
+    pub(crate) uploaded_until: Option<i64>,
+    pub(crate) log_start_offset: i64,
+    /// The log start offset after the next retention check.
+    pub(crate) log_start_offset_after: i64,
+    pub(crate) log_end_offset: Option<i64>,
+    pub(crate) high_watermark: Option<i64>,
+    /// `broker` (its leader was asked), `sole_in_sync` or `checkpoint`.
+    pub(crate) high_watermark_source: Option<&'static str>,
+    /// `broker` (this host's was asked) or `checkpoint`.
+    pub(crate) log_start_offset_source: &'static str,
+    /// `broker` (this host's was asked), `other_brokers` (it is down) or `files`: the metadata log, `server.properties`, `--topic-config`.
+    pub(crate) settings_source: &'static str,
+    /// When the brokers were asked, RFC 3339; null if they were not.
+    pub(crate) asked_at: Option<String>,
+    /// The base offset of the empty segment that Kafka creates because all segments expired.
+    pub(crate) rolls_at: Option<i64>,
+    /// When the active segment rolls, in RFC 3339.
+    pub(crate) active_rolls_at: Option<String>,
+    /// The earliest time of that roll, if `segment.jitter.ms` is set.
+    pub(crate) active_rolls_from: Option<String>,
+    pub(crate) dirty_ratio: Option<f64>,
+    pub(crate) dirty_bytes: Option<u64>,
+    pub(crate) clean_bytes: Option<u64>,
+    /// The number of offsets in the dirty part, an upper bound on its keys.
+    pub(crate) dirty_offsets: Option<u64>,
+    /// The maximum number of keys in the cleaner's map.
+    pub(crate) cleaner_map_keys: i64,
+    /// Whether a dirty segment spans more offsets than that.
+    pub(crate) dense: Option<bool>,
+    /// Whether the cleaner skipped the partition although it was due, and compacted others much later.
+    pub(crate) passed_over: Option<bool>,
+    /// When and why the running broker's cleaner marked the partition as uncleanable.
+    pub(crate) cleaner_gave_up: Option<String>,
+    /// The first offset of the earliest open transaction.
+    pub(crate) open_transaction: Option<i64>,
+    /// Whether this broker leads it, by the metadata.
+    pub(crate) leads: Option<bool>,
+    /// Why the verdicts may be unexpected, and the steps that change them.
+    pub(crate) explanation: Option<Explanation>,
+    #[serde(flatten)]
+    pub(crate) totals: TotalsLine,
+}
+
+/// Sums, in segments and in bytes on the volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub(crate) struct TotalsLine {
+    pub(crate) segments: u64,
+    pub(crate) allocated: u64,
+    pub(crate) delete_segments: u64,
+    pub(crate) delete_bytes: u64,
+    /// The segments that `retention.ms` deletes within the next 24 hours.
+    pub(crate) next_day_segments: u64,
+    pub(crate) next_day_bytes: u64,
+    pub(crate) held_segments: u64,
+    pub(crate) held_bytes: u64,
+    pub(crate) keep_segments: u64,
+    pub(crate) keep_bytes: u64,
+    pub(crate) compact_segments: u64,
+    pub(crate) compact_bytes: u64,
+}
+
+impl From<RetentionTotals> for TotalsLine {
+    fn from(totals: RetentionTotals) -> Self {
+        Self {
+            segments: totals.all.segments,
+            allocated: totals.all.bytes,
+            delete_segments: totals.delete.segments,
+            delete_bytes: totals.delete.bytes,
+            next_day_segments: totals.next_day.segments,
+            next_day_bytes: totals.next_day.bytes,
+            held_segments: totals.held.segments,
+            held_bytes: totals.held.bytes,
+            keep_segments: totals.keep.segments,
+            keep_bytes: totals.keep.bytes,
+            compact_segments: totals.compact.segments,
+            compact_bytes: totals.compact.bytes,
+        }
+    }
+}
+
+/// A setting of a topic, with the levels that have a value.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct SettingLine<'a> {
+    pub(crate) topic: &'a str,
+    pub(crate) key: String,
+    /// The value in effect.
+    pub(crate) value: String,
+    /// `topic`, `dynamic broker`, `dynamic default`, `server.properties` or `default`.
+    pub(crate) source: String,
+    /// The key as that level spells it, such as `log.retention.hours`.
+    pub(crate) source_key: String,
+    /// The values that it overrides, highest precedence first.
+    pub(crate) behind: Vec<OverriddenLine>,
+}
+
+/// A value that another one overrides.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct OverriddenLine {
+    pub(crate) value: String,
+    pub(crate) source: String,
+    pub(crate) source_key: String,
+}
+
+/// Returns the lines of a topic's settings.
+pub(crate) fn setting_lines<'a>(table: &SettingsTable, topic: &'a str) -> Vec<SettingLine<'a>> {
+    let settings = table.of(topic).into_iter();
+    settings
+        .map(|of| SettingLine {
+            topic,
+            key: of.name,
+            value: of.in_force.value,
+            source: of.in_force.source.to_string(),
+            source_key: of.in_force.key,
+            behind: of
+                .behind
+                .into_iter()
+                .map(|of| OverriddenLine { value: of.value, source: of.source.to_string(), source_key: of.key })
+                .collect(),
+        })
+        .collect()
+}
+
+/// The retention verdict on a segment or a stale file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct JudgedLine<'a> {
+    pub(crate) dir: String,
+    pub(crate) dir_name: &'a str,
+    pub(crate) topic: &'a str,
+    pub(crate) partition: i32,
+    pub(crate) base_offset: Option<i64>,
+    /// The offset after its last record.
+    pub(crate) next_offset: Option<i64>,
+    pub(crate) bytes: u64,
+    /// The disk space of the `.log` file.
+    pub(crate) allocated: u64,
+    /// The disk space of all its files.
+    pub(crate) freed: u64,
+    /// The timestamp that retention uses, in RFC 3339.
+    pub(crate) largest_timestamp: Option<String>,
+    /// `time_index`, `batches` or `file_time`.
+    pub(crate) timestamp_source: Option<&'static str>,
+    pub(crate) verdict: RetentionVerdict,
+    pub(crate) reason: RetentionReason,
+    /// A second rule that would delete it too.
+    pub(crate) also: Option<RetentionReason>,
+    /// How far it is past `retention.ms`; negative if it has not expired.
+    pub(crate) over_ms: Option<i64>,
+    /// How far the partition exceeds `retention.bytes` without it; negative if it does not.
+    pub(crate) over_bytes: Option<i64>,
+    /// When time alone changes the verdict, RFC 3339.
+    pub(crate) changes_at: Option<String>,
+    /// The base offset of the older segment that blocks it.
+    pub(crate) held_by: Option<i64>,
+    /// When a stale file was renamed, in RFC 3339.
+    pub(crate) renamed_at: Option<String>,
+    /// When the running broker deletes a stale file; `null` if the next startup does.
+    pub(crate) unlinked_at: Option<String>,
+    /// Why a stale file exists, and when Kafka deletes it.
+    pub(crate) text: Option<String>,
+}
+
+/// Returns the line of a partition.
+pub(crate) fn log_line<'a>(
+    log: &'a RetainedLog,
+    judged: &LogRetention,
+    sources: &FactSources,
+    explanation: Option<Explanation>,
+) -> RetentionLine<'a> {
+    let facts = &log.facts;
+    let source = |was_asked: bool, fallback: &'static str| if was_asked { "broker" } else { fallback };
+    let topic = &facts.topic_partition.topic;
+    let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
+    RetentionLine {
+        dir: path(&facts.log_dir),
+        dir_name: &facts.dir_name,
+        topic: &facts.topic_partition.topic,
+        partition: facts.topic_partition.partition,
+        cleanup_policy: match retention::policy(log.limits.policy) {
+            "\"\"" => "",
+            other => other,
+        },
+        retention_ms: log.limits.retention_ms,
+        retention_ms_source: retention::source(log.time_setting()),
+        retention_bytes: log.limits.retention_bytes,
+        retention_bytes_source: retention::source(log.size_setting()),
+        retention_known: log.limits.evidence.is_sufficient(),
+        tiered: log.limits.may_be_tiered(),
+        uploaded_until: number(log.limits.evidence.uploaded_until),
+        log_start_offset: facts.log_start_offset.0,
+        log_start_offset_after: judged.log_start_offset.0,
+        log_end_offset: number(facts.log_end_offset),
+        high_watermark: number(facts.high_watermark.offset()),
+        high_watermark_source: match facts.high_watermark {
+            HighWatermark::SoleInSync(_) => Some("sole_in_sync"),
+            HighWatermark::Told(_) => Some("broker"),
+            HighWatermark::Checkpoint(_) => Some("checkpoint"),
+            HighWatermark::Unknown => None,
+        },
+        log_start_offset_source: source(sources.log_starts.contains(&facts.topic_partition), "checkpoint"),
+        settings_source: if log.limits.evidence.from_other_brokers {
+            "other_brokers"
+        } else if sources.from_zookeeper && sources.metadata.is_some() {
+            source(sources.settings.contains(topic), "zookeeper")
+        } else {
+            source(sources.settings.contains(topic), "files")
+        },
+        asked_at: sources.asked.map(Timestamp::rfc3339),
+        rolls_at: number(judged.rolls_at),
+        active_rolls_at: judged.active_rolls_at.map(Timestamp::rfc3339),
+        active_rolls_from: judged.active_rolls_from.map(Timestamp::rfc3339),
+        dirty_ratio: judged.dirty.map(|dirty| dirty.ratio),
+        dirty_bytes: judged.dirty.map(|dirty| dirty.dirty_bytes),
+        clean_bytes: judged.dirty.map(|dirty| dirty.clean_bytes),
+        dirty_offsets: judged.dirty.map(|dirty| dirty.dirty_offsets),
+        cleaner_map_keys: log.limits.cleaner_map_keys,
+        dense: judged.dirty.map(|dirty| dirty.is_dense),
+        passed_over: judged.dirty.map(|dirty| dirty.is_passed_over),
+        cleaner_gave_up: log.gave_up.as_ref().map(|gave_up| {
+            let cause = gave_up.cause.as_deref().unwrap_or("no cause is logged");
+            format!("{}: {cause}", gave_up.at)
+        }),
+        open_transaction: facts.open_transaction.map(|open| open.first_offset.0),
+        leads: log.leads,
+        explanation,
+        totals: judged.totals.into(),
+    }
+}
+
+/// Returns the lines of a partition's segments, then of its stale files.
+pub(crate) fn segment_lines<'a>(
+    host: &HostRetention,
+    log: &'a RetainedLog,
+    judged: &'a LogRetention,
+) -> impl Iterator<Item = JudgedLine<'a>> {
+    let facts = &log.facts;
+    let (now, is_served) = (host.now, host.is_served);
+    let segments = facts.segments.iter().zip(&judged.segments).enumerate();
+    let segments = segments.map(move |(index, (segment, of))| JudgedLine {
+        dir: path(&facts.log_dir),
+        dir_name: &facts.dir_name,
+        topic: &facts.topic_partition.topic,
+        partition: facts.topic_partition.partition,
+        base_offset: Some(segment.base_offset.0),
+        next_offset: facts.next_offset(index).map(|offset| offset.0),
+        bytes: segment.bytes,
+        allocated: segment.allocated,
+        freed: segment.freed,
+        largest_timestamp: Some(segment.largest_timestamp.rfc3339()),
+        timestamp_source: Some(match segment.time_source {
+            TimeSource::TimeIndex => "time_index",
+            TimeSource::Batches => "batches",
+            TimeSource::FileTime => "file_time",
+        }),
+        verdict: of.verdict,
+        reason: of.reason,
+        also: of.also,
+        over_ms: of.over_ms,
+        over_bytes: of.over_bytes,
+        changes_at: of.changes_at.map(Timestamp::rfc3339),
+        held_by: of.held_by.map(|offset| offset.0),
+        renamed_at: None,
+        unlinked_at: None,
+        text: None,
+    });
+    let leftovers = facts.leftovers.iter();
+    segments.chain(leftovers.map(move |of| stale_file_line(log, of, now, is_served)))
+}
+
+fn stale_file_line<'a>(log: &'a RetainedLog, of: &StaleSegment, now: Timestamp, is_served: bool) -> JudgedLine<'a> {
+    let facts = &log.facts;
+    let delay = log.config.file_delete_delay_ms.value;
+    let unlinked = Timestamp(of.changed_at.0.saturating_add(delay));
+    let has_timer = of.kind == StaleSegmentKind::Deleted && is_served && unlinked >= now;
+    JudgedLine {
+        dir: path(&facts.log_dir),
+        dir_name: &facts.dir_name,
+        topic: &facts.topic_partition.topic,
+        partition: facts.topic_partition.partition,
+        base_offset: of.base_offset.map(|offset| offset.0),
+        next_offset: None,
+        bytes: of.bytes,
+        allocated: of.allocated,
+        freed: of.allocated,
+        largest_timestamp: None,
+        timestamp_source: None,
+        verdict: RetentionVerdict::Leftover,
+        reason: match of.kind {
+            StaleSegmentKind::Deleted => RetentionReason::Deleted,
+            StaleSegmentKind::Cleaned => RetentionReason::Cleaned,
+            StaleSegmentKind::Swap => RetentionReason::Swap,
+        },
+        also: None,
+        over_ms: None,
+        over_bytes: None,
+        changes_at: None,
+        held_by: None,
+        renamed_at: Some(of.changed_at.rfc3339()),
+        unlinked_at: has_timer.then(|| unlinked.rfc3339()),
+        text: Some(retention::leftover(log, of, now, is_served)),
+    }
+}

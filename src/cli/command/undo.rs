@@ -1,0 +1,57 @@
+//! `undo`: restores what an applied plan changed.
+
+use std::io::Write;
+
+use clap::Args as ClapArgs;
+
+use crate::cli::args::Answers;
+use crate::cli::plan_run::PlanRun;
+use crate::cli::value::{HashPrefix, parse_hash};
+use crate::engine::plan_undo;
+use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::prepare::Draft;
+use crate::ops::offline::request::Request;
+use crate::ops::offline::stored::inspect_broker_of;
+use crate::ops::{Context, Exit, OpError};
+
+pub(super) const HELP: &str = "\
+== undo
+Works until the broker writes to the partition again. Changes nothing without
+--apply. Without a PLAN, lists the plans that can be undone.
+
+Examples:
+  krescue undo 7f3a91c2
+  krescue undo 7f3a91c2 --apply
+
+{plan}
+";
+
+/// Arguments of `undo`.
+#[derive(Debug, ClapArgs)]
+pub struct UndoArgs {
+    /// The applied plan (8 or more hex digits of its hash)
+    #[arg(value_name = "PLAN", value_parser = parse_hash)]
+    pub plan: HashPrefix,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub answers: Answers,
+}
+
+pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let undone = &args.plan.0;
+    let request = Request::Undo(undone.clone());
+    let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
+    if let Some(exit) = run.begin()? {
+        return Ok(exit);
+    }
+    // The plan comes first, because it names the broker.
+    let made = plan_undo(&context.state_dir()?.value, undone, context.now)?;
+    let host = inspect_broker_of(context, &made.plan)?;
+    check_stopped(&host)?;
+    let prepared = Draft::from(made).store(context, &host)?;
+    run.print_run(&host, prepared.kept.plan())?;
+    run.show(&host, &prepared)
+}

@@ -1,0 +1,81 @@
+//! `volumes`: the state, usage and growth of each log dir and of its volume.
+
+pub(crate) mod args;
+mod cluster;
+mod json;
+mod text;
+
+use std::io::Write;
+use std::ops::ControlFlow;
+
+use self::args::VolumesArgs;
+use self::cluster::cluster_volumes;
+use self::json::VolumeLine;
+use self::text::{write_next, write_volumes};
+use crate::cli::output;
+use crate::cli::report::findings::write_next_step;
+use crate::cli::report::{Advice, JsonReport, Report, Summary, TextReport};
+use crate::engine::Reading;
+use crate::host::{Host, HostAccess, has_problems};
+use crate::log::Finding;
+use crate::ops::listing::metadata_lines;
+use crate::ops::next_step::Advisor;
+use crate::ops::offline::planning_options;
+use crate::ops::offline::prepare::Unobserved;
+use crate::ops::volumes::pressure::{Examine, read_pressures};
+use crate::ops::volumes::usage;
+use crate::ops::volumes::walk::Walk;
+use crate::ops::{Context, Exit, OpError};
+use crate::plan::volumes::VolumeRow;
+
+pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    if context.bootstrap.is_some() {
+        return cluster_volumes(context, args, out);
+    }
+    // Which dirs are cordoned is a dynamic setting.
+    let host = Host::find(context, HostAccess::METADATA)?;
+    let (volumes, log_problem) = usage::inspect_volumes_and_log(&host, args.log.as_deref());
+    if let Some(problem) = log_problem {
+        output::warn(problem);
+    }
+    let mut walk = Walk::new(context, volumes);
+    walk.run(host.disk(), |_| ControlFlow::Continue(()));
+    let report = walk.report(u64::from(args.full_at));
+    let pressures = read_pressures(context, &host, Examine::UntilDecided);
+    let is_stopped = host.presence.is_down();
+    let run = host.run_line(context, "volumes", Reading::Structure);
+    let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
+    let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));
+    let exit = if has_problems { Exit::Findings } else { Exit::Ok };
+    let next =
+        host.presence.is_running().then(|| Advisor::new(context, &host, None, &mut Unobserved).for_tight_volume());
+    let next = next.flatten().map(|it| it.shown);
+    if args.json {
+        let mut json = JsonReport::new(out);
+        json.run(&run)?;
+        for (row, found) in &findings {
+            let pressure = pressures.iter().find(|it| it.holds(&row.facts.dir));
+            json.line_of("volume", &VolumeLine::of(row, pressure, report.full_at, is_stopped))?;
+            for finding in found {
+                json.finding(Some(&row.facts.dir), None, finding)?;
+            }
+        }
+        json.end(&Summary {
+            exit,
+            advice: next.map(|it| Advice::of(&it, None)).unwrap_or_default(),
+            ..Summary::empty()
+        })?;
+        return Ok(exit);
+    }
+    TextReport::new(out).run(&run)?;
+    for line in metadata_lines(&host) {
+        output::detail(out, format!("Metadata: {line}"))?;
+    }
+    write_volumes(out, &findings, &pressures, is_stopped)?;
+    if let Some(next) = next {
+        write_next_step(out, &next)?;
+        return Ok(exit);
+    }
+    write_next(out, &report, is_stopped, &planning_options(context))?;
+    Ok(exit)
+}

@@ -1,0 +1,213 @@
+//! The text around an offline plan: the answer before it, and the next step or the result after it.
+
+use std::io::{self, Write};
+
+use crate::check::step::NextStep;
+use crate::cli::apply::Applied;
+use crate::cli::command::cleanup::ends_deleted_topic;
+use crate::cli::output::{self, danger, good, heading, name_some, next, next_command, paragraph, warning};
+use crate::cli::report::findings::write_next_step;
+use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
+use crate::host::Host;
+use crate::log::FindingCode;
+use crate::ops::offline::request::Request;
+use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
+use crate::ops::{Context, Exit, OpError, service};
+use crate::plan::loss::LossAccount;
+use crate::plan::{HandOver, RecoveryPlan};
+use crate::present::account;
+use crate::present::command_line::short_hash;
+use crate::present::loss::partitions;
+use crate::present::offline::decision::start_warning;
+use crate::present::offline::effect::reread_bytes;
+use crate::present::offline::{has_work, is_changed, summary};
+use crate::present::review::PlanReview;
+use crate::present::service::ServiceAction;
+use crate::present::text::with_period;
+use crate::terms::CommandLine;
+
+/// A plan, and what is needed to suggest commands for it.
+pub(super) struct PlanText<'a> {
+    pub(super) context: &'a Context,
+    pub(super) host: &'a Host,
+    pub(super) plan: &'a RecoveryPlan,
+    pub(super) hash: &'a str,
+    pub(super) loss: &'a LossAccount,
+    pub(super) request: &'a Request,
+    pub(super) out: &'a mut dyn Write,
+}
+
+impl PlanText<'_> {
+    /// Prints what the plan does and what it leaves unresolved.
+    pub(super) fn headline(&mut self, is_preview: bool) -> io::Result<()> {
+        if let Some(text) = start_warning(self.plan, &self.host.holders()) {
+            paragraph(self.out, 0, danger(text))?;
+        }
+        let answer = heading(summary::headline(self.plan, self.hash));
+        if is_preview && has_work(self.plan) {
+            paragraph(self.out, 0, format!("{answer} Nothing has been changed yet."))?;
+        } else {
+            paragraph(self.out, 0, answer)?;
+        }
+        if let Some(text) = account::plan_warning(self.loss) {
+            paragraph(self.out, 0, danger(text))?;
+        }
+        self.unresolved()?;
+        if is_preview && self.plan.needs_kafka_version() && !self.host.settles_version_of(self.plan) {
+            let version = self.plan.kafka_version;
+            let text = format!("The Kafka version is unknown, so this assumes {version}. Set it with --kafka-version.");
+            paragraph(self.out, 0, warning(text))?;
+        }
+        Ok(())
+    }
+
+    /// Prints the broker, the loss, the effect, the risk and the backup.
+    pub(super) fn review(&mut self) -> io::Result<()> {
+        if !has_work(self.plan) {
+            return Ok(());
+        }
+        let broker = self.host.node_id().map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
+        let version = if self.plan.needs_kafka_version() {
+            format!(" (Kafka {})", self.plan.kafka_version)
+        } else {
+            String::new()
+        };
+        let (hash, host_name) = (short_hash(self.hash), &self.context.host);
+        let mut review = PlanReview::of_offline(self.plan, self.hash, self.loss);
+        if ends_deleted_topic(self.context, self.host, self.request) {
+            review.note_deleted_topic();
+        }
+        writeln!(self.out)?;
+        paragraph(self.out, 0, heading(format!("Plan {hash} for {broker} on {host_name}{version}")))?;
+        write_lines(self.out, &review.rows(output::verbose()))
+    }
+
+    /// Names the same recovery with the clean hand-over, if the operator chose no mode and that one is faster.
+    pub(super) fn faster_command(&mut self) -> io::Result<()> {
+        let Request::Recover(recovery) = self.request else {
+            return Ok(());
+        };
+        let faster = recovery.clone().preferring(HandOver::Clean);
+        if recovery.hand_over.is_some() || faster == *recovery || !has_work(self.plan) || reread_bytes(self.plan) == 0 {
+            return Ok(());
+        }
+        let command = Request::Recover(faster).command_line(self.context);
+        writeln!(self.out)?;
+        paragraph(self.out, 0, "Faster, because Kafka does not reread these segments:")?;
+        writeln!(self.out, "      {command}")
+    }
+
+    /// Prints the command that applies the plan.
+    pub(super) fn how_to_apply(&mut self, better: Option<&NextStep>) -> io::Result<()> {
+        writeln!(self.out)?;
+        let command = apply_command(self.context, self.request, self.plan, self.hash);
+        let Some(better) = better else {
+            return next_command(self.out, "Apply this plan:", command);
+        };
+        paragraph(self.out, 0, "To apply this plan although it loses more:")?;
+        writeln!(self.out, "      {command}")?;
+        write_next_step(self.out, better)
+    }
+
+    pub(super) fn only_preview(&mut self) -> io::Result<()> {
+        writeln!(self.out)?;
+        let text = "This plan is only a preview. It was not stored and cannot be applied.";
+        paragraph(self.out, 0, text)
+    }
+
+    /// Prints why the gate refuses the plan, and the step that leads on.
+    pub(super) fn refusal(&mut self, error: &OpError, step: &NextStep) -> io::Result<()> {
+        writeln!(self.out)?;
+        let text = with_period(&format!("This plan cannot be applied, because {error}"));
+        paragraph(self.out, 0, warning(text))?;
+        if step.arguments().is_some() || step.code.as_deref() != Some(error.code.name()) {
+            return write_next_step(self.out, step);
+        }
+        (error.hints.first()).map_or(Ok(()), |hint| next(self.out, hint))
+    }
+
+    /// Prints what the job did, how to undo it and what to do next.
+    pub(super) fn result(&mut self, applied: &Applied) -> io::Result<()> {
+        if applied.exit == Exit::Refused && !applied.began {
+            return Ok(());
+        }
+        writeln!(self.out)?;
+        let unfinished = self.unfinished(applied);
+        let is_done = matches!(applied.exit, Exit::Ok | Exit::Findings) && unfinished.is_empty();
+        if is_done {
+            paragraph(self.out, 0, good(summary::result(self.plan, applied.freed)))?;
+            // What an evacuation could not read is in the account of the salvage that follows.
+            if self.plan.undoes.is_none() && self.plan.evacuation().is_none() {
+                paragraph(self.out, 0, account::result_text(self.loss))?;
+            }
+            if let Some(text) = summary::new_log_end(self.plan) {
+                paragraph(self.out, 0, text)?;
+            }
+        } else {
+            paragraph(self.out, 0, danger(format!("Plan {} was not applied completely.", short_hash(self.hash))))?;
+        }
+        if !unfinished.is_empty() {
+            let (count, names) = (partitions(unfinished.len()), name_some(&unfinished, MAX_NAMES));
+            paragraph(self.out, 0, format!("The job did not finish {count}: {names}."))?;
+        }
+        output::detail(self.out, format!("Job: {}", applied.job))?;
+        self.unresolved()?;
+        if let Some(command) = self.way_back(applied) {
+            let when = if self.plan.is_outside_only() { ", once the broker is stopped" } else { "" };
+            writeln!(self.out, "To undo{when}: {}", output::command(command))?;
+        }
+        if is_done && start_warning(self.plan, &self.host.holders()).is_none() && self.plan.config_change().is_none() {
+            self.how_to_start()
+        } else {
+            Ok(())
+        }
+    }
+
+    fn unresolved(&mut self) -> io::Result<()> {
+        let lines = summary::unresolved(self.plan);
+        lines.iter().try_for_each(|line| paragraph(self.out, 0, warning(line)))
+    }
+
+    /// Returns the partitions that the plan changes and the job did not finish.
+    fn unfinished(&self, applied: &Applied) -> Vec<String> {
+        let of_dirs = self.plan.log_dirs.iter().flat_map(|dir| {
+            let logs = dir.partitions.iter();
+            logs.filter(move |log| is_changed(log) && applied.reached(dir, log) == PartitionState::Unfinished)
+        });
+        of_dirs.map(|log| log.dir_name.clone()).collect()
+    }
+
+    fn way_back(&self, applied: &Applied) -> Option<String> {
+        let plan = self.plan;
+        if plan.keeps_backup() && applied.began {
+            return Some(undo_command(self.context, self.hash));
+        }
+        move_back_command(self.context, plan).filter(|_| applied.exit == Exit::Ok)
+    }
+
+    fn how_to_start(&mut self) -> io::Result<()> {
+        writeln!(self.out)?;
+        if self.plan.is_outside_only() {
+            let status = CommandLine::status().with(&repeated_options(self.context)).to_string();
+            return next_command(self.out, "Check the broker:", status);
+        }
+        if self.plan.beside_broker {
+            return next(self.out, "Restart the broker. Kafka brings an offline log dir back only at startup.");
+        }
+        let findings = self.plan.partitions().flat_map(|log| &log.findings);
+        for step in findings.filter(|it| it.code == FindingCode::ManualStep) {
+            paragraph(self.out, 0, warning(format!("{} {}", step.text, step.next).trim_end()))?;
+            writeln!(self.out)?;
+        }
+        if service::is_unattended() {
+            return Ok(());
+        }
+        let preflight = CommandLine::preflight().with(&repeated_options(self.context)).to_string();
+        next_command(self.out, "Check that it is safe to start the broker:", preflight)?;
+        if let Some(start) = service::command_line(self.host, ServiceAction::Start) {
+            writeln!(self.out, "Then start it:")?;
+            writeln!(self.out, "      {}", output::command(start))?;
+        }
+        Ok(())
+    }
+}
