@@ -18,7 +18,7 @@ use crate::host::partition_paths::check_partition_paths;
 use crate::host::topic_file::topic_config_problems;
 use crate::log::Finding;
 use crate::ops::mirror::input_files::halted_connectors;
-use crate::ops::{Context, Exit, OpError};
+use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::Flags;
 use crate::terms::CommandLine;
 use crate::terms::printable::{is_unprintable, printable};
@@ -111,7 +111,7 @@ fn execute(invocation: &mut Invocation, out: &mut dyn Write) -> Result<Exit, OpE
     let is_terminal = io::stdout().is_terminal();
     let exit = narrow(invocation).and_then(|()| match &invocation.command {
         Some(command) => dispatch(command, invocation, out),
-        None => without_command(&invocation.global, out),
+        None => without_command(&invocation.global, out).map_err(suggest_demo),
     });
     let exit = exit.inspect_err(|_| unreported.iter().for_each(warn))?;
     // A terminal refuses the rest only after it has hung up, which is no failure of the command.
@@ -236,6 +236,14 @@ fn without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpE
         return command::dashboard(context, global.record.clone(), None);
     }
     command::status(&context, &StatusArgs::default(), out)
+}
+
+fn suggest_demo(error: OpError) -> OpError {
+    if cfg!(feature = "tui") && error.code == ErrorCode::BrokerNotFound {
+        error.hint(format!("To try krescue on sample data, run: {}", CommandLine::demo()))
+    } else {
+        error
+    }
 }
 
 fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {

@@ -1,19 +1,21 @@
 //! Finds a stopped broker that no service starts: a configuration in a usual place whose log dirs were used.
 
 use std::cmp::Reverse;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::SystemTime;
 
-use super::{SearchResult, sentence};
+use super::{SearchResult, offer, sentence};
 
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::quorum_state::QuorumState;
 use crate::host::Candidate;
 use crate::host::identity::read_meta;
 use crate::host::launch::{Launches, ReadConfig, usual_configs};
-use crate::observe::read_text;
+use crate::observe::{is_protected, open_under, read_text};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::BrokerConfig;
+use crate::terms::shell;
 
 /// A broker's configuration has at least one of these keys.
 const BROKER_KEYS: [&str; 5] = ["log.dirs", "log.dir", "process.roles", "broker.id", "node.id"];
@@ -48,7 +50,7 @@ pub(super) fn add_configured(found: &mut SearchResult, launches: &Launches, read
             }
         };
         let broker = &candidate.broker;
-        if place.is_none() && !BROKER_KEYS.iter().any(|key| broker.properties.contains_key(*key)) {
+        if place.is_none() && !has_broker_key(broker) {
             continue;
         }
         let rank = Rank {
@@ -77,6 +79,35 @@ pub(super) fn add_configured(found: &mut SearchResult, launches: &Launches, read
         }
     }
     unused
+}
+
+/// Adds the broker of `./server.properties`, the weakest evidence. It is only offered if the search has noted a broker that
+/// it cannot inspect, because the file may be an old copy.
+pub(super) fn add_working_dir(found: &mut SearchResult, launches: &Launches, read: ReadConfig) {
+    let Ok(dir) = std::env::current_dir().map(|dir| open_under(&launches.root, &dir)) else { return };
+    let path = dir.join("server.properties");
+    if !path.is_file() {
+        return;
+    }
+    // Entering a folder must not let its owner choose the files that krescue reads and the servers that it asks.
+    let user = nix::unistd::geteuid();
+    let is_own = !user.is_root() && path.symlink_metadata().is_ok_and(|it| it.uid() == user.as_raw());
+    if !is_own && !is_protected(&path) {
+        return found.note(format!(
+            "Another user can change ./server.properties, so it is not used. To use it, pass --config {}",
+            shell::quote(&path)
+        ));
+    }
+    match launches.of_config(&path, Some(dir)).candidate(read) {
+        Ok(candidate) if !has_broker_key(&candidate.broker) => {}
+        Ok(candidate) if candidate.was_used() && found.notes.is_empty() => found.add(candidate),
+        Ok(candidate) => offer(&candidate).into_iter().for_each(|text| found.note(text)),
+        Err(error) => found.note(sentence(&error)),
+    }
+}
+
+fn has_broker_key(broker: &BrokerConfig) -> bool {
+    BROKER_KEYS.iter().any(|key| broker.properties.contains_key(*key))
 }
 
 /// Checks whether the log dirs belong to another node id, another metadata mode or another kind of quorum.

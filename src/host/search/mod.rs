@@ -187,7 +187,10 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
         }
     }
     if found.candidates.is_empty() {
-        found.notes.extend(unused.iter().filter_map(offer).take(MAX_OFFERS));
+        configs::add_working_dir(&mut found, launches, read);
+    }
+    if found.candidates.is_empty() {
+        unused.iter().filter_map(offer).take(MAX_OFFERS).for_each(|text| found.note(text));
     } else if !is_empty {
         for candidate in unused.into_iter().filter(|it| !is_sample(it)) {
             found.add(candidate);

@@ -1,6 +1,7 @@
 //! What krescue does when the evidence is gone, is unclear, or is more than the configuration.
 
 use std::fs;
+use std::os::unix::fs::chown;
 
 use super::host::{BROKER_LOG, Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
 
@@ -224,4 +225,45 @@ fn a_missing_first_segment_is_a_loss_if_its_index_is_left() {
     assert_eq!(lost(), []);
     fs::remove_file(format!("{segment}.deleted")).unwrap();
     assert_eq!(lost(), [("plain-0".into(), 0.into())]);
+}
+
+#[test]
+fn only_the_plain_command_suggests_the_demo() {
+    let Some(host) = Host::enter() else { return };
+    host.write("/root/server.properties", "motd=Another program's file\n");
+    let err = host.krescue(ROOT, &[]).exits(2).err;
+    assert_eq!(err.contains("krescue demo"), cfg!(feature = "tui"), "{err}");
+    assert!(!err.contains("server.properties"), "{err}");
+    assert!(!host.krescue(ROOT, &["recover"]).exits(2).err.contains("demo"));
+}
+
+#[test]
+fn the_configuration_in_the_working_dir_counts_only_without_another_broker() {
+    let Some(host) = Host::enter() else { return };
+    let (config, data) = ("/root/server.properties", "/app/a/b/c/d");
+    let assert_found = |user, data| {
+        let status = host.krescue(user, &["status", "--json"]).exits(0).lines().remove(0);
+        assert_eq!(status["log_dirs"], serde_json::json!(log_dirs_in(data)));
+    };
+    let assert_offered = || {
+        let err = host.krescue(ROOT, &["status"]).exits(2).err;
+        assert!(err.contains("--config /root/server.properties"), "{err}");
+    };
+    host.config(config, data);
+    assert_offered();
+    host.log_dirs(data);
+    assert_found(ROOT, data);
+
+    host.config("/home/kafka/server.properties", data).mode("/home/kafka", 0o775);
+    for file in [config, "/home/kafka/server.properties"] {
+        chown(file, Some(KAFKA), None).unwrap();
+    }
+    assert_offered();
+    assert_found(KAFKA, data);
+    chown(config, Some(ROOT), None).unwrap();
+
+    host.tarball("/app/k").unit(UNIT, "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
+    assert_offered();
+    host.log_dirs("/d").config("/c/k.properties", "/d");
+    assert_found(ROOT, "/d");
 }
