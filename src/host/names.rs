@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use super::candidate::real_path;
 use super::hung_dirs::check_answering;
 use super::{find_candidates, only_candidate};
-use crate::disk::{RealStorage, Storage as _};
+use crate::disk::{RealStorage, Storage as _, Volume};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
 use crate::ops::offline::lists;
@@ -83,4 +84,15 @@ pub(crate) fn log_dirs_named(context: &Context, name: &Path) -> Vec<PathBuf> {
     let candidate = find_candidates(context).and_then(only_candidate);
     let dirs = candidate.into_iter().flat_map(|it| it.broker.log_dirs.value);
     dirs.filter(|dir| dir.ends_with(name)).collect()
+}
+
+/// Returns the broker's first log dir on the volume that is mounted at `path`, unless `path` is a log dir itself.
+pub(crate) fn log_dir_mounted_at(context: &Context, path: &Path) -> Option<PathBuf> {
+    let real = real_path(path);
+    let volume = Volume::of(&real).ok().filter(|it| it.mount_point == real)?.identity();
+    let dirs = find_candidates(context).and_then(only_candidate).ok()?.broker.log_dirs.value;
+    if dirs.iter().any(|dir| real_path(dir) == real) {
+        return None;
+    }
+    dirs.into_iter().find(|dir| Volume::of(dir).is_ok_and(|it| it.identity() == volume))
 }

@@ -484,3 +484,28 @@ fn a_change_of_the_rate_inside_the_active_segment_is_read_from_its_indexes() {
     set_modified(&log, SystemTime::UNIX_EPOCH + Duration::from_secs(NOW));
     host.assert_prints("status", "Topic bulk grows by 8.00 KiB/s");
 }
+
+#[test]
+fn a_mount_point_gives_the_same_plan_as_its_log_dir() {
+    if !inside() {
+        return;
+    }
+    let mut host = Host::plain();
+    host.locks.clear();
+    mount_tmpfs(&host.path("c"), "size=1m");
+    fs::create_dir(host.path("a/other")).unwrap();
+    let free = |first: &str, second: &str| {
+        let (on, more) = (host.path(first), format!("1MiB:{}", host.path(second).display()));
+        let on = on.to_str().unwrap();
+        host.run(&["cleanup", "--free", "10%", "--on", on, "--and-free", &more, "--quarantine", "none", "--json"])
+    };
+    for dir in ["a", "b"] {
+        host.log(&format!("{dir}/d/{dir}-0.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete"), 3, 64, 9_000);
+    }
+    let expected = free("a/d", "b/d");
+    assert!(!expected.kind("step").is_empty(), "{}", expected.out);
+    assert_eq!(free("a", "b/").kind("step"), expected.kind("step"));
+    for other in ["c", "a/other"] {
+        assert!(free(other, "b").exits(2).err.contains("is not a log dir"));
+    }
+}

@@ -7,20 +7,14 @@ use clap::error::ErrorKind;
 
 use super::GlobalArgs;
 use super::words::{Word, items};
-use crate::host::names::log_dirs_named;
+use crate::host::names::{log_dir_mounted_at, log_dirs_named};
 use crate::ops::Context;
 use crate::settings::{Flags, parse_rate};
 use crate::terms::shell;
 
 /// The arguments that name a log dir, as the command and the argument's id.
-const LOG_DIR_ARGUMENTS: [(&str, &str); 6] = [
-    ("cleanup", "on"),
-    ("cordon", "dir"),
-    ("evacuate", "source"),
-    ("evacuate", "to"),
-    ("move", "to"),
-    ("preflight", "failed"),
-];
+const LOG_DIR_ARGUMENTS: [(&str, &str); 5] =
+    [("cordon", "dir"), ("evacuate", "source"), ("evacuate", "to"), ("move", "to"), ("preflight", "failed")];
 
 fn has_value_name(word: &Word<'_>, names: &[&str]) -> bool {
     let name = word.value_of.and_then(|it| it.get_value_names()?.first());
@@ -47,7 +41,7 @@ pub(super) fn is_unit_of(number: &Word<'_>, next: &OsStr) -> bool {
         && parse_rate(&format!("{} {unit}", number.text.display())).is_ok()
 }
 
-/// Replaces the short names of log dirs with their paths.
+/// Replaces the short names of log dirs, and the mount points that name a volume, with the paths of the log dirs.
 pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
     // Another broker has other log dirs.
     if words.iter().any(|it| it.is_value_of("broker")) {
@@ -62,6 +56,14 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
         ..GlobalArgs::default()
     };
     for word in words {
+        if word.is_value_of("on") {
+            word.text = log_dir_of_volume(&global, word.command, Path::new(&word.text))?.into();
+        } else if word.is_value_of("and-free")
+            && let Some((amount, name)) = word.text.to_str().and_then(|text| text.split_once(':'))
+        {
+            let dir = log_dir_of_volume(&global, word.command, Path::new(name))?;
+            word.text = [OsStr::new(amount), dir.as_os_str()].join(OsStr::new(":"));
+        }
         if !word.value_of.is_some_and(|it| LOG_DIR_ARGUMENTS.contains(&(word.command, it.get_id().as_str()))) {
             continue;
         }
@@ -74,6 +76,12 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
         word.text = paths.join(OsStr::new(","));
     }
     Ok(())
+}
+
+/// Returns a log dir on the volume that `name` stands for, or else `name`.
+fn log_dir_of_volume(global: &GlobalArgs, command: &str, name: &Path) -> Result<PathBuf, clap::Error> {
+    let mounted = || log_dir_mounted_at(&Context::read(global, Flags::default()).ok()?, name);
+    Ok(log_dir_named(global, command, name)?.or_else(mounted).unwrap_or_else(|| name.to_owned()))
 }
 
 fn log_dir_named(global: &GlobalArgs, command: &str, name: &Path) -> Result<Option<PathBuf>, clap::Error> {
