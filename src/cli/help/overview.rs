@@ -16,11 +16,11 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("History:", &["audit", "jobs", "stop", "quarantine", "replay"]),
     ("Other:", &["demo", "rescue-pod", "explain", "completions", "man"]),
 ];
-const MAIN_GROUPS: [(&str, &[&str]); 4] = [
-    ("After a crash:", &["preflight", "recover", "watch", "replicas"]),
-    ("When a disk is full:", &["volumes", "cleanup", "move"]),
-    ("To change retention:", &["segments", "retention"]),
-    ("At any time:", &["status", "undo", "demo"]),
+/// The three uses that the README names.
+const MAIN_GROUPS: [(&str, &[&str]); 3] = [
+    ("Launch on a broker's host:", &["status", "replicas", "demo"]),
+    ("Watch and recover a crashed broker:", &["preflight", "recover", "watch", "undo"]),
+    ("Free a full disk:", &["volumes", "segments", "cleanup", "retention", "move"]),
 ];
 /// The widths of the column of names. With the descriptions, they fill 80 columns.
 const COMMAND_WIDTH: usize = 14;

@@ -46,6 +46,13 @@ fn the_internal_job_command_is_hidden() {
 }
 
 #[test]
+fn the_short_help_names_the_three_uses() {
+    let help = run(&Tree::t4().path("."), &["-h"]).exits(0).out;
+    let uses: Vec<&str> = help.lines().filter_map(|line| line.strip_suffix(':')).collect();
+    assert_eq!(uses, ["Launch on a broker's host", "Watch and recover a crashed broker", "Free a full disk"]);
+}
+
+#[test]
 fn help_matches_its_snapshots() {
     let tree = Tree::t4();
     let home = tree.path(".");
