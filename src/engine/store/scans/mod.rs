@@ -364,7 +364,7 @@ impl ScanWriter<'_> {
         }
         let nanos = record.checkpoints.iter().map(|it| it.nanos);
         self.store.count(position, nanos.fold(0, u64::saturating_add));
-        tracing::trace!(target: "engine", path = ?self.segment, position, "Resumed a stored scan");
+        tracing::trace!(target: "engine", path = ?self.segment, position, "Resumed a saved scan");
         (self.file, self.end, self.mark) = (Some(file), record.end, scanner.mark());
         Some(scanner)
     }
@@ -380,7 +380,7 @@ impl ScanWriter<'_> {
     pub(in crate::engine) fn save(&mut self, scanner: &mut SegmentScanner) {
         let is_new = scanner.resumable_position() > Some(self.mark.position);
         if is_new && !self.has_failed && self.append(scanner).is_none() {
-            tracing::trace!(target: "engine", path = ?self.segment, "Cannot store a scan");
+            tracing::trace!(target: "engine", path = ?self.segment, "Cannot save a scan");
             self.has_failed = true;
         }
     }
