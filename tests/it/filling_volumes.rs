@@ -509,3 +509,42 @@ fn a_mount_point_gives_the_same_plan_as_its_log_dir() {
         assert!(free(other, "b").exits(2).err.contains("is not a log dir"));
     }
 }
+
+#[cfg(feature = "tui")]
+#[test]
+#[ignore = "slow"]
+fn new_writes_count_before_the_broker_opens_its_port() {
+    use crate::cli::watch::{BEGUN, STARTED, say};
+    use crate::support::fake_broker::{FakeBroker, unreachable_cluster};
+    use crate::support::ports::stop_listening;
+    use crate::support::program::open_terminal;
+
+    if !inside() {
+        return;
+    }
+    let address = stop_listening(std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let host = Host::new(&format!("listeners=PLAINTEXT://{address}"), "retention.ms=-1");
+    host.log("b/d/bulk-0", 2, 64, 0);
+    let segment = |number: u64| host.path(&format!("b/d/bulk-0/{number:020}.log"));
+    for number in [1, 2] {
+        set_modified(&segment(number), SystemTime::now() - Duration::from_hours(10 - number));
+    }
+    let (config, log) = (host.path("server.properties"), File::create(host.path("server.log")).unwrap());
+    let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());
+    say(&log, BEGUN[0]);
+    say(&log, STARTED);
+    let client = unreachable_cluster(host.home.path());
+    let words = ["--config", config.to_str().unwrap(), "--topic-config", "topics", "--command-config", &client];
+    let mut terminal = open_terminal(&words, host.home.path(), (160, 45));
+    terminal.see("4 Volumes");
+    terminal.type_keys("4");
+    // At 1 MiB/s, the volume lasts 98 s. By the times of the files alone, it would last for hours.
+    let (active, begun) = (File::options().append(true).open(segment(2)).unwrap(), std::time::Instant::now());
+    let soon = regex::Regex::new(r"full in (\d+ s|[12] min)").unwrap();
+    terminal.wait_for("forecast", |screen| {
+        while active.metadata().unwrap().len() >> 20 <= begun.elapsed().as_secs() {
+            (&active).write_all(&vec![1; MIB]).unwrap();
+        }
+        soon.is_match(screen)
+    });
+}

@@ -47,11 +47,11 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
                     add_replication(volume, image, broker);
                 }
             }
-            // A startup may have to be stopped at once, so its verdict waits for no sample and no leader.
+            // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
             let may_wait = starting_process(host).is_err();
             let may_fill = |it: &ListedVolume| it.load.is_served && Projection::of(&it.load).may_fill();
-            if may_wait && is_live(context) && (is_wanted || volumes.iter().any(may_fill)) {
-                watch(&mut volumes, examine);
+            if is_live(context) && (is_wanted || volumes.iter().any(may_fill)) {
+                watch(&mut volumes, if may_wait || examine == Examine::UntilDecided { examine } else { Examine::Once });
             }
             let cleaned_up = std::cell::LazyCell::new(|| cleaned_up_topics(context, host));
             for volume in &mut volumes {

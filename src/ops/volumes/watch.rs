@@ -29,8 +29,7 @@ pub(crate) enum Examine {
     /// If one may fill by the times of its files, or an emergency quota is in effect. Without a recent sample, that
     /// takes 3 seconds.
     IfTight,
-    /// Once, by a caller that comes back for more.
-    #[cfg(feature = "tui")]
+    /// Once, by a caller that comes back for more or must not wait.
     Once,
     /// For 3 seconds, and then while writes that have just begun may be a flood.
     UntilDecided,
@@ -68,7 +67,6 @@ pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
             let is_current = sample(volume);
             is_done &= match examine {
                 Examine::IfTight => is_current,
-                #[cfg(feature = "tui")]
                 Examine::Once => true,
                 Examine::UntilDecided => is_current && !is_undecided(&Pressure::of(&volume.load)),
             };
