@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use super::args::Answers;
 use super::confirm;
-use super::output;
+use super::output::{self, Style, verdict};
 use super::report::{AdminPlanLine, Advice, JsonReport, Line, LiveSummaryLine, MovingLine, Summary, write_lines};
 use crate::check::step::NextStep;
 use crate::engine::Confirmed;
@@ -264,7 +264,7 @@ impl<'a> AdminRun<'a> {
             return Ok(JsonReport::new(self.out).line(&Line::AdminPlan(Box::new(line)))?);
         }
         let name = output::heading(format!("Plan {}:", short_hash(&plan.hash)));
-        output::paragraph(self.out, 0, format!("{name} {}", headline(plan)))?;
+        verdict::write_styled(self.out, Style::Heading, format!("{name} {}", headline(plan)))?;
         writeln!(self.out)?;
         write_lines(self.out, &PlanReview::of_admin(plan).rows(output::verbose()))?;
         writeln!(self.out)?;
@@ -309,7 +309,7 @@ impl<'a> AdminRun<'a> {
             }
             Err(refusal) => {
                 let label = output::warning("This plan cannot be applied:");
-                output::paragraph(out, 0, format!("{label} {}.", refusal.in_one_line()))?;
+                verdict::write_styled(out, Style::Warning, format!("{label} {}.", refusal.in_one_line()))?;
                 let mut hints = refusal.hints.iter();
                 hints.try_for_each(|hint| output::next(out, hint))?;
                 Ok(Proposal::outside(&refusal).shown)
@@ -324,10 +324,11 @@ impl<'a> AdminRun<'a> {
 
     fn write_result(&mut self, applied: &AppliedPlan) -> io::Result<()> {
         let (done, loss) = (&applied.result, &applied.loss);
+        verdict::withdraw();
         if done.left.is_empty() {
-            writeln!(self.out, "{}", output::good("Applied."))?;
+            verdict::write(self.out, Style::Good, "Applied.")?;
         } else {
-            writeln!(self.out, "{}", output::warning("Not finished."))?;
+            verdict::write(self.out, Style::Warning, "Not finished.")?;
         }
         for line in done.left.iter().chain(&done.lines) {
             output::paragraph(self.out, 2, sentence(line))?;

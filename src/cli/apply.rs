@@ -57,6 +57,7 @@ pub(super) fn apply(
     confirmed: Confirmed,
     mut on_line: impl FnMut(ProgressLine) -> Result<(), OpError>,
 ) -> Result<Applied, OpError> {
+    output::verdict::withdraw();
     let signal = StopSignal::on_signals();
     let mut handle = start_job(context, token, confirmed)?;
     let job = handle.id().to_string();

@@ -114,8 +114,9 @@ fn execute(invocation: &mut Invocation, out: &mut dyn Write) -> Result<Exit, OpE
         None => without_command(&invocation.global, out).map_err(suggest_demo),
     });
     let exit = exit.inspect_err(|_| unreported.iter().for_each(warn))?;
+    let ended = if invocation.prints_data() { out.flush() } else { output::verdict::finish(out) };
     // A terminal refuses the rest only after it has hung up, which is no failure of the command.
-    out.flush().or_else(|error| if is_terminal { Ok(()) } else { Err(error) })?;
+    ended.or_else(|error| if is_terminal { Ok(()) } else { Err(error) })?;
     Ok(exit)
 }
 

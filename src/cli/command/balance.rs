@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::cli::admin_run::AdminRun;
 use crate::cli::args::Answers;
-use crate::cli::output::{self, Align, Fold, Table};
+use crate::cli::output::{self, Align, Fold, Style, Table};
 use crate::cli::plan_run::PlanRun;
 use crate::cli::report::{JsonReport, Report as _, Summary};
 use crate::cli::value::parse_whole_percent;
@@ -206,7 +206,7 @@ pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: b
             json.finding(None, None, &finding)
         });
     }
-    output::paragraph(out, 0, output::heading(report.headline()))?;
+    output::verdict::write(out, Style::Heading, report.headline())?;
     let mut table = Table::new(&[
         ("LOG DIR", Align::Left),
         ("NOW", Align::Right),

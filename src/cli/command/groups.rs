@@ -10,7 +10,7 @@ use crate::check::step::NextStep;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::Answers;
 use crate::cli::output::{self, Align, Style, Table};
-use crate::cli::report::findings::{write_answer, write_next_step};
+use crate::cli::report::findings::{write_next_step, write_verdict};
 use crate::cli::report::{Advice, JsonReport, Report as _, Summary};
 use crate::host::{Host, HostAccess};
 use crate::log::{Finding, FindingCode, Severity};
@@ -149,7 +149,7 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
 
 fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
     let style = if report.has_findings() { Style::Warning } else { Style::Good };
-    write_answer(out, style, &report.headline())?;
+    write_verdict(out, style, &report.headline())?;
     let mut rows: Vec<_> = report.rows.iter().collect();
     rows.order_by_key(|it| it.state());
     let shown = if output::verbose() { rows.len() } else { MAX_ROWS };

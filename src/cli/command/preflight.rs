@@ -14,8 +14,8 @@ use crate::cli::output::{Style, flush_keeping, next_command};
 use crate::cli::plan_run::PlanRun;
 use crate::cli::planning::{follow, only_candidate_with_notes};
 use crate::cli::report::findings::{
-    layout, verdict_style, worst_style, write_account, write_answer, write_diagnoses, write_filled_volume,
-    write_findings, write_last_stop, write_next_step, write_provenance,
+    layout, verdict_style, worst_style, write_account, write_diagnoses, write_filled_volume, write_findings,
+    write_last_stop, write_next_step, write_provenance, write_verdict,
 };
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
 use crate::cli::value::parse_seconds;
@@ -218,7 +218,7 @@ impl CheckObserver for Printer<'_, '_> {
         match (report.stage, &report.next) {
             (Stage::Rules, None) => write_json(self.run, None, &report.problems)?,
             (Stage::Rules, Some(_)) => self.early_step = early_step(report),
-            _ => write_verdict(self.run, partial)?,
+            _ => write_report(self.run, partial)?,
         }
         let has_table = !self.wants_step || !report.loss.entries.is_empty();
         Ok(flush_keeping(self.run.out, CLOSING_LINES + if has_table { TABLE_LINES } else { 0 })?)
@@ -260,7 +260,7 @@ fn early_step(report: &HostReport) -> Option<String> {
 }
 
 /// Prints the verdict, and the problems that have not been printed yet.
-fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError> {
+fn write_report(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError> {
     let report = &checked.report;
     let verdict = report.assessment.verdict;
     let mut listed = report.problems.clone();
@@ -280,12 +280,12 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
     listed.extend_from_slice(&report.skipped);
     match report.notable_health() {
         Some(health) if health_step(health).is_stop() => {
-            write_answer(run.out, Style::Danger, &health_headline(health))?;
+            write_verdict(run.out, Style::Danger, &health_headline(health))?;
         }
         health => {
-            write_answer(run.out, style, &headline)?;
+            write_verdict(run.out, style, &headline)?;
             if let Some(health) = health {
-                write_answer(run.out, Style::Warning, &health_headline(health))?;
+                write_verdict(run.out, Style::Warning, &health_headline(health))?;
             }
         }
     }
@@ -310,7 +310,7 @@ fn write_checked(
         run.note(&printable(headline))?;
         JsonReport::new(run.out).end_with_headline(exit, headline)?;
     } else {
-        write_answer(run.out, worst_style(problems), headline)?;
+        write_verdict(run.out, worst_style(problems), headline)?;
         write_findings(run.out, problems, occasion, Layout::Verbose)?;
         if matches!(occasion, Occasion::Shutdown)
             && !host.presence.is_down()

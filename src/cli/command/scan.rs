@@ -8,7 +8,7 @@ use clap::Args as ClapArgs;
 use crate::cli::output::{self, Style};
 use crate::cli::planning::{ScanProgress, follow};
 use crate::cli::report::findings::{
-    layout, worst_style, write_answer, write_findings, write_log_dirs, write_next, write_next_step, write_provenance,
+    layout, worst_style, write_findings, write_log_dirs, write_next, write_next_step, write_provenance, write_verdict,
 };
 use crate::cli::report::repair_options::write_options;
 use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
@@ -124,10 +124,10 @@ impl Scanned<'_> {
         let found = problems(host, plan);
         let danger = start_warning(plan, &host.holders());
         if let Some(danger) = &danger {
-            write_answer(out, Style::Danger, danger)?;
+            write_verdict(out, Style::Danger, danger)?;
         }
         let summary = scan_summary(plan, &args.partition, has_problem, &found, self.reading == Reading::Structure);
-        write_answer(out, worst_style(&found), &summary)?;
+        write_verdict(out, worst_style(&found), &summary)?;
         let presence = host.presence.summary();
         if let Some(text) = unread_text(&presence, self.reading == Reading::Structure) {
             output::paragraph(out, 0, text)?;

@@ -154,7 +154,7 @@ pub(crate) fn write_json(
 /// Writes the answer, a table of the transactions, and the commands that plan their aborts.
 pub(crate) fn write_text(out: &mut dyn Write, context: &Context, report: &TransactionReport) -> io::Result<()> {
     let style = if report.has_findings() { Style::Warning } else { Style::Good };
-    output::paragraph(out, 0, style.paint(report.headline()))?;
+    output::verdict::write(out, style, report.headline())?;
     let limit = if output::verbose() { usize::MAX } else { MAX_ROWS };
     let shown = report.rows.get(..limit).unwrap_or(&report.rows);
     let mut table = Table::new(&[

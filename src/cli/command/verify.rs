@@ -14,7 +14,7 @@ use crate::cli::output::{self, Style};
 use crate::cli::plan_run::PlanRun;
 use crate::cli::planning::{CheckProgress, follow};
 use crate::cli::report::findings::{
-    headline, layout, worst_style, write_answer, write_findings, write_next_step, write_provenance,
+    headline, layout, worst_style, write_findings, write_next_step, write_provenance, write_verdict,
 };
 use crate::cli::report::{Advice, JsonReport, ProgressReport, Report, Summary};
 use crate::cli::signals::StopSignal;
@@ -113,7 +113,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         // HEALTHY is about the replicas, and must not be read as the result of the verification.
         let notable = report.as_ref().filter(|it| it.health.is_none() || it.notable_health().is_some());
         if let Some((style, text)) = notable.map(headline) {
-            write_answer(run.out, style, &text)?;
+            write_verdict(run.out, style, &text)?;
         }
         write_text(run.out, &result)?;
         write_provenance(run.out, &line)?;
@@ -182,7 +182,7 @@ fn read(run: &mut PlanRun<'_>, host: &Host, args: &VerifyArgs) -> Result<VerifyR
 fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {
     let problems = result.problems();
     let style = if result.is_stopped { Style::Warning } else { worst_style(&problems) };
-    write_answer(out, style, &result.headline())?;
+    write_verdict(out, style, &result.headline())?;
     for note in result.notes() {
         output::paragraph(out, 0, note)?;
     }

@@ -15,6 +15,7 @@ pub(super) mod status_line;
 mod stderr;
 mod style;
 mod table;
+pub(super) mod verdict;
 
 use std::io;
 use std::os::fd::AsFd;

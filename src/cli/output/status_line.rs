@@ -180,6 +180,7 @@ impl<W: Write> Write for Shared<W> {
         let mut screen = screen();
         screen.erase();
         self.0.write_all(bytes)?;
+        super::verdict::scroll(bytes);
         if let Some(last) = bytes.last() {
             screen.line = if *last == b'\n' { Line::Empty } else { Line::Text };
         }

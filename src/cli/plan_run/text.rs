@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use crate::check::step::NextStep;
 use crate::cli::apply::Applied;
 use crate::cli::command::cleanup::ends_deleted_topic;
-use crate::cli::output::{self, danger, good, heading, name_some, next, next_command, paragraph, warning};
+use crate::cli::output::{self, Style, heading, name_some, next, next_command, paragraph, verdict, warning};
 use crate::cli::report::findings::write_next_step;
 use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
 use crate::host::Host;
@@ -41,16 +41,16 @@ impl PlanText<'_> {
     /// Prints what the plan does and what it leaves unresolved.
     pub(super) fn headline(&mut self, is_preview: bool) -> io::Result<()> {
         if let Some(text) = start_warning(self.plan, &self.host.holders()) {
-            paragraph(self.out, 0, danger(text))?;
+            verdict::write(self.out, Style::Danger, text)?;
         }
         let answer = heading(summary::headline(self.plan, self.hash));
         if is_preview && has_work(self.plan) {
-            paragraph(self.out, 0, format!("{answer} Nothing has been changed yet."))?;
+            verdict::write_styled(self.out, Style::Heading, format!("{answer} Nothing has been changed yet."))?;
         } else {
-            paragraph(self.out, 0, answer)?;
+            verdict::write_styled(self.out, Style::Heading, answer)?;
         }
         if let Some(text) = account::plan_warning(self.loss) {
-            paragraph(self.out, 0, danger(text))?;
+            verdict::write(self.out, Style::Danger, text)?;
         }
         self.unresolved()?;
         if is_preview && self.plan.needs_kafka_version() && !self.host.settles_version_of(self.plan) {
@@ -119,7 +119,7 @@ impl PlanText<'_> {
     pub(super) fn refusal(&mut self, error: &OpError, step: &NextStep) -> io::Result<()> {
         writeln!(self.out)?;
         let text = with_period(&format!("This plan cannot be applied, because {error}"));
-        paragraph(self.out, 0, warning(text))?;
+        verdict::write(self.out, Style::Warning, text)?;
         if step.arguments().is_some() || step.code.as_deref() != Some(error.code.name()) {
             return write_next_step(self.out, step);
         }
@@ -135,7 +135,7 @@ impl PlanText<'_> {
         let unfinished = self.unfinished(applied);
         let is_done = matches!(applied.exit, Exit::Ok | Exit::Findings) && unfinished.is_empty();
         if is_done {
-            paragraph(self.out, 0, good(summary::result(self.plan, applied.freed)))?;
+            verdict::write(self.out, Style::Good, summary::result(self.plan, applied.freed))?;
             // What an evacuation could not read is in the account of the salvage that follows.
             if self.plan.undoes.is_none() && self.plan.evacuation().is_none() {
                 paragraph(self.out, 0, account::result_text(self.loss))?;
@@ -144,7 +144,11 @@ impl PlanText<'_> {
                 paragraph(self.out, 0, text)?;
             }
         } else {
-            paragraph(self.out, 0, danger(format!("Plan {} was not applied completely.", short_hash(self.hash))))?;
+            verdict::write(
+                self.out,
+                Style::Danger,
+                format!("Plan {} was not applied completely.", short_hash(self.hash)),
+            )?;
         }
         if !unfinished.is_empty() {
             let (count, names) = (partitions(unfinished.len()), name_some(&unfinished, MAX_NAMES));

@@ -92,7 +92,12 @@ pub(in crate::cli) fn write_diagnoses(out: &mut dyn Write, report: &HostReport) 
     Ok(())
 }
 
-/// Prints a command's answer.
+/// Prints a command's verdict.
+pub(in crate::cli) fn write_verdict(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
+    output::verdict::write(out, style, printable(text))
+}
+
+/// Prints a sentence that adds to the verdict.
 pub(in crate::cli) fn write_answer(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
     output::paragraph(out, 0, style.paint(printable(text)))
 }

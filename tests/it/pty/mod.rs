@@ -10,6 +10,7 @@ mod front_ends;
 mod hang_up;
 mod leaders;
 mod live_panes;
+mod long_results;
 mod mirror;
 mod mouse;
 mod next_step;

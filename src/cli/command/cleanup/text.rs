@@ -43,11 +43,11 @@ impl CleanupText<'_> {
             let is_about_segments = !matches!(self.ask, CleanupAsk::Leftovers | CleanupAsk::Strays);
             let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
             let answer = self.why_empty.unwrap_or_else(|| empty_headline(self.ask, has_exceptions));
-            output::paragraph(out, 0, output::heading(answer))?;
+            output::verdict::write(out, Style::Heading, answer)?;
         } else {
             let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
             let answer = headline(made.chosen.freed, Some(class));
-            output::paragraph(out, 0, risk_style(class).paint(answer))?;
+            output::verdict::write(out, risk_style(class), answer)?;
         }
         if let CleanupAsk::Free(_) | CleanupAsk::Marked(_) = self.ask {
             write_list(out, &self.list)?;

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::write_json;
 use crate::cli::output::{self, Align, Style, Table};
-use crate::cli::report::findings::{layout, worst_style, write_answer, write_findings, write_next, write_provenance};
+use crate::cli::report::findings::{layout, worst_style, write_findings, write_next, write_provenance, write_verdict};
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::Reading;
 use crate::host::HostAccess;
@@ -46,7 +46,7 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
         Style::Good if exit != Exit::Ok => Style::Warning,
         style => style,
     };
-    write_answer(out, style, headline)?;
+    write_verdict(out, style, headline)?;
     writeln!(out)?;
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
     for (label, value) in rows(&node) {

@@ -78,7 +78,7 @@ fn headline(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Resul
         Loss::Unknown => Style::Warning,
         Loss::Exactly(_) | Loss::AtLeast(_) => Style::Danger,
     };
-    output::paragraph(report.out, 0, style.paint(summary::failover_headline(flow, status)))?;
+    output::verdict::write(report.out, style, summary::failover_headline(flow, status))?;
     let source = &flow.name.source;
     if !report.known.facts.clusters.contains_key(source) {
         let text = format!(

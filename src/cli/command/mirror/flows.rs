@@ -88,7 +88,7 @@ fn headline(report: &mut MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> 
         FlowState::Active if Loss::of_flow(status) == Loss::Exactly(0) => Style::Good,
         FlowState::Active => Style::Warning,
     };
-    output::paragraph(report.out, 0, style.paint(summary::flow_headline(flow, status)))?;
+    output::verdict::write(report.out, style, summary::flow_headline(flow, status))?;
     if let Some(text) = summary::purged_text(flow, status) {
         output::paragraph(report.out, 2, output::danger(text))?;
     }

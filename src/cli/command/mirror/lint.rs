@@ -65,7 +65,7 @@ fn headline(report: &mut MirrorReport<'_>, findings: &[MirrorFinding], skipped: 
             (Style::Danger, format!("Found {errors} and {warnings_text}."))
         }
     };
-    writeln!(report.out, "{}", style.paint(text))?;
+    output::verdict::write(report.out, style, text)?;
     if skipped > 0 {
         let checks = plural(skipped, "check was", "checks were");
         writeln!(report.out, "{checks} skipped because data is missing.")?;

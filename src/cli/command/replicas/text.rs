@@ -70,20 +70,20 @@ fn write_verdict(report: &ReplicaReport, out: &mut dyn Write) -> io::Result<()> 
         if totals.replicas == 0 {
             return writeln!(out, "No replicas found.");
         }
-        return writeln!(
-            out,
+        let text = format!(
             "{} {} of {}, all in sync.",
             output::good("HEALTHY:"),
             plural(totals.replicas, "replica", "replicas"),
             plural(totals.partitions, "partition", "partitions")
         );
+        return output::verdict::write_styled(out, Style::Good, text);
     };
     let style = match worst.urgency {
         Urgency::Danger => Style::Danger,
         _ => Style::Warning,
     };
     let label = style.paint(format!("{}:", worst.label));
-    output::paragraph(out, 0, format!("{label} {}", worst.text))?;
+    output::verdict::write_styled(out, style, format!("{label} {}", worst.text))?;
     for problem in others {
         output::paragraph(out, 0, &problem.text)?;
     }

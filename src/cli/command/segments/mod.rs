@@ -13,7 +13,7 @@ use self::advice::{Explanation, write_host_explanations};
 use self::args::SegmentsArgs;
 use self::json::{log_line, segment_lines, setting_lines};
 use self::text::{write_partition, write_topics};
-use crate::cli::output;
+use crate::cli::output::{self, Style};
 use crate::cli::report::{JsonReport, Report, Summary, TextReport};
 use crate::engine::Reading;
 use crate::host::names::topic_arguments;
@@ -73,7 +73,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
     } else {
         TextReport::new(out).run(&run)?;
         let summary = RetentionSummary::of(&read.host, &judged);
-        output::paragraph(out, 0, output::heading(output::lines(summary.headline(what_if).lines())))?;
+        output::verdict::write(out, Style::Heading, output::lines(summary.headline(what_if).lines()))?;
         write_tables(out, context, args, &read, &judged)?;
         for (index, (dir, mut finding)) in findings(args, &host, &read).into_iter().enumerate() {
             if index == 0 {

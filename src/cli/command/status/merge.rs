@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::write_json_line;
 use crate::cli::output::{self, Align, Style, Table};
-use crate::cli::report::findings::write_answer;
+use crate::cli::report::findings::write_verdict;
 use crate::ops::status::merge::{ColdStart, Fleet};
 use crate::ops::{Exit, OpError};
 use crate::plan::refill::{StartMethod, StartSteps};
@@ -65,9 +65,9 @@ fn write_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
         Exit::Ok => Style::Good,
         _ => Style::Warning,
     };
-    write_answer(out, style, &fleet::headline(&merged.hosts))?;
+    write_verdict(out, style, &fleet::headline(&merged.hosts))?;
     for text in merged.gaps.iter().chain(&merged.skipped) {
-        write_answer(out, style, text)?;
+        write_verdict(out, style, text)?;
     }
     for compared in &merged.cold_starts {
         let text = match compared {
@@ -76,7 +76,7 @@ fn write_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
                 cold_start::duplicate_id_text(cluster_id.as_deref(), *broker)
             }
         };
-        write_answer(out, style, &text)?;
+        write_verdict(out, style, &text)?;
     }
     let mut table = Table::new(&[
         ("HOST", Align::Left),

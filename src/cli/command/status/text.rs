@@ -6,7 +6,7 @@ use crate::cli::output::{self, Fold, Style};
 use crate::cli::report::RunLine;
 use crate::cli::report::findings::{
     headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume, write_findings,
-    write_last_stop, write_log_dirs, write_provenance,
+    write_last_stop, write_log_dirs, write_provenance, write_verdict,
 };
 use crate::engine::Reading;
 use crate::host::Host;
@@ -19,7 +19,7 @@ use crate::present::status::Status;
 pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusReport, run: &RunLine) -> io::Result<()> {
     let status = &report.status;
     let (style, verdict) = headline(&report.host);
-    write_answer(out, style, &verdict)?;
+    write_verdict(out, style, &verdict)?;
     write_answer(out, Style::Plain, &report.state_text)?;
     if let Some(text) = report.host.health.as_ref().and_then(unreachable_text) {
         write_answer(out, Style::Plain, &text)?;

@@ -47,7 +47,7 @@ fn write_text(out: &mut dyn Write, cluster: &ClusterVolumes, full_at: u8, exit: 
     let is_fine = exit == Exit::Ok && !cluster.dirs.iter().any(is_nearly_full);
     let style = if is_fine { Style::Good } else { Style::Warning };
     let answer = cluster_headline(&cluster.dirs, cluster.unanswered.len(), full_at);
-    output::paragraph(out, 0, style.paint(answer))?;
+    output::verdict::write(out, style, answer)?;
     writeln!(out)?;
     let mut table = Table::new(&[
         ("BROKER", Align::Right),

@@ -39,7 +39,7 @@ pub(crate) fn write_volumes(
         Some(filling) => format!("{} {filling}", volumes::headline(&rows, &troubled)),
         None => volumes::headline(&rows, &troubled),
     };
-    output::paragraph(out, 0, style.paint(headline))?;
+    output::verdict::write(out, style, headline)?;
     writeln!(out)?;
     write_overview(out, &rows)?;
     let mut hidden = 0;

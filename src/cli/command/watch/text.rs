@@ -17,7 +17,7 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
         _ => Style::Danger,
     };
     writeln!(out)?;
-    output::paragraph(out, 0, style.paint(sentence(&outcome.headline())))?;
+    output::verdict::write(out, style, sentence(&outcome.headline()))?;
     if let Some(at) = outcome.logged_at {
         output::paragraph(out, 0, format!("Kafka logged this at {at}."))?;
     }
