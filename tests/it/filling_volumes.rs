@@ -540,7 +540,7 @@ fn new_writes_count_before_the_broker_opens_its_port() {
     terminal.type_keys("4");
     // At 1 MiB/s, the volume lasts 98 s. By the times of the files alone, it would last for hours.
     let (active, begun) = (File::options().append(true).open(segment(2)).unwrap(), std::time::Instant::now());
-    let soon = regex::Regex::new(r"full in (\d+ s|[12] min)").unwrap();
+    let soon = regex::Regex::new("full in (under a minute|[12] min)").unwrap();
     terminal.wait_for("forecast", |screen| {
         while active.metadata().unwrap().len() >> 20 <= begun.elapsed().as_secs() {
             (&active).write_all(&vec![1; MIB]).unwrap();

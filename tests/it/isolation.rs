@@ -24,11 +24,13 @@ fn only_the_tests_own_broker_is_found() {
     let (own, other) = (broker_on(0), broker_on(0));
     let config = other.path("server.properties");
     let _of_another_test = std::thread::spawn(move || FakeBroker::start(&config)).join().unwrap();
-    let ran = run(&own.path("."), &["status"]).exits(2);
+    // A configuration in the working dir would be found without a process.
+    let home = tempfile::tempdir().unwrap();
+    let ran = run(home.path(), &["status"]).exits(2);
     assert!(ran.err.contains("broker_not_found"), "{ran:?}");
 
     let _own = FakeBroker::start(&own.path("server.properties"));
-    let status = run(&own.path("."), &["status", "--json"]).lines().remove(0);
+    let status = run(home.path(), &["status", "--json"]).lines().remove(0);
     assert_eq!(Path::new(status["config"].as_str().unwrap()), own.path("server.properties"));
 }
 
