@@ -484,3 +484,67 @@ fn a_change_of_the_rate_inside_the_active_segment_is_read_from_its_indexes() {
     set_modified(&log, SystemTime::UNIX_EPOCH + Duration::from_secs(NOW));
     host.assert_prints("status", "Topic bulk grows by 8.00 KiB/s");
 }
+
+#[test]
+fn a_mount_point_gives_the_same_plan_as_its_log_dir() {
+    if !inside() {
+        return;
+    }
+    let mut host = Host::plain();
+    host.locks.clear();
+    mount_tmpfs(&host.path("c"), "size=1m");
+    fs::create_dir(host.path("a/other")).unwrap();
+    let free = |first: &str, second: &str| {
+        let (on, more) = (host.path(first), format!("1MiB:{}", host.path(second).display()));
+        let on = on.to_str().unwrap();
+        host.run(&["cleanup", "--free", "10%", "--on", on, "--and-free", &more, "--quarantine", "none", "--json"])
+    };
+    for dir in ["a", "b"] {
+        host.log(&format!("{dir}/d/{dir}-0.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete"), 3, 64, 9_000);
+    }
+    let expected = free("a/d", "b/d");
+    assert!(!expected.kind("step").is_empty(), "{}", expected.out);
+    assert_eq!(free("a", "b/").kind("step"), expected.kind("step"));
+    for other in ["c", "a/other"] {
+        assert!(free(other, "b").exits(2).err.contains("is not a log dir"));
+    }
+}
+
+#[cfg(feature = "tui")]
+#[test]
+#[ignore = "slow"]
+fn new_writes_count_before_the_broker_opens_its_port() {
+    use crate::cli::watch::{BEGUN, STARTED, say};
+    use crate::support::fake_broker::{FakeBroker, unreachable_cluster};
+    use crate::support::ports::stop_listening;
+    use crate::support::program::open_terminal;
+
+    if !inside() {
+        return;
+    }
+    let address = stop_listening(std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let host = Host::new(&format!("listeners=PLAINTEXT://{address}"), "retention.ms=-1");
+    host.log("b/d/bulk-0", 2, 64, 0);
+    let segment = |number: u64| host.path(&format!("b/d/bulk-0/{number:020}.log"));
+    for number in [1, 2] {
+        set_modified(&segment(number), SystemTime::now() - Duration::from_hours(10 - number));
+    }
+    let (config, log) = (host.path("server.properties"), File::create(host.path("server.log")).unwrap());
+    let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());
+    say(&log, BEGUN[0]);
+    say(&log, STARTED);
+    let client = unreachable_cluster(host.home.path());
+    let words = ["--config", config.to_str().unwrap(), "--topic-config", "topics", "--command-config", &client];
+    let mut terminal = open_terminal(&words, host.home.path(), (160, 45));
+    terminal.see("4 Volumes");
+    terminal.type_keys("4");
+    // At 1 MiB/s, the volume lasts 98 s. By the times of the files alone, it would last for hours.
+    let (active, begun) = (File::options().append(true).open(segment(2)).unwrap(), std::time::Instant::now());
+    let soon = regex::Regex::new("full in (under a minute|[12] min)").unwrap();
+    terminal.wait_for("forecast", |screen| {
+        while active.metadata().unwrap().len() >> 20 <= begun.elapsed().as_secs() {
+            (&active).write_all(&vec![1; MIB]).unwrap();
+        }
+        soon.is_match(screen)
+    });
+}

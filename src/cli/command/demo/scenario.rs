@@ -1,6 +1,6 @@
 //! Where each scenario starts, and what it suggests.
 
-use crate::cli::args::demo::Scenario;
+use super::args::Scenario;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::run::Start;
 use crate::demo::{boot_recording, cluster_recording};

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
+use super::args::FailoverArgs;
+use super::json::{FlowLine, MirrorLine, MirroredPartitionLine, PositionLine};
 use super::report::MirrorReport;
 use super::set::set_offsets;
-use crate::cli::args::FailoverArgs;
 use crate::cli::output::{self, Align, Style, Table};
-use crate::cli::report::{FlowLine, MirrorLine, MirroredPartitionLine, PositionLine};
 use crate::mirror::FailoverPosition;
 use crate::ops::mirror::csv::write_csv;
 use crate::ops::mirror::failover::Failover;
@@ -78,7 +78,7 @@ fn headline(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Resul
         Loss::Unknown => Style::Warning,
         Loss::Exactly(_) | Loss::AtLeast(_) => Style::Danger,
     };
-    output::paragraph(report.out, 0, style.paint(summary::failover_headline(flow, status)))?;
+    output::verdict::write(report.out, style, summary::failover_headline(flow, status))?;
     let source = &flow.name.source;
     if !report.known.facts.clusters.contains_key(source) {
         let text = format!(

@@ -2,9 +2,9 @@
 
 use std::io;
 
+use super::json::{FlowLine, MirrorLine, MirroredPartitionLine, MirroredTopicLine};
 use super::report::MirrorReport;
 use crate::cli::output::{self, Align, Style, Table, name_some};
-use crate::cli::report::{FlowLine, MirrorLine, MirroredPartitionLine, MirroredTopicLine};
 use crate::mirror::rate::FlowRate;
 use crate::mirror::{ConfigOrigin, Flow, FlowState, FlowStatus, PartitionLag, flow_status};
 use crate::ops::mirror::left_out::unknown_topics_finding;
@@ -88,7 +88,7 @@ fn headline(report: &mut MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> 
         FlowState::Active if Loss::of_flow(status) == Loss::Exactly(0) => Style::Good,
         FlowState::Active => Style::Warning,
     };
-    output::paragraph(report.out, 0, style.paint(summary::flow_headline(flow, status)))?;
+    output::verdict::write(report.out, style, summary::flow_headline(flow, status))?;
     if let Some(text) = summary::purged_text(flow, status) {
         output::paragraph(report.out, 2, output::danger(text))?;
     }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use super::json::{MirrorLine, SkippedCheckLine};
 use super::report::MirrorReport;
 use crate::cli::output::{self, Style};
-use crate::cli::report::{MirrorLine, SkippedCheckLine};
 use crate::mirror::lint_with_version;
 use crate::ops::{Exit, OpError};
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding, read_problems};
@@ -65,7 +65,7 @@ fn headline(report: &mut MirrorReport<'_>, findings: &[MirrorFinding], skipped: 
             (Style::Danger, format!("Found {errors} and {warnings_text}."))
         }
     };
-    writeln!(report.out, "{}", style.paint(text))?;
+    output::verdict::write(report.out, style, text)?;
     if skipped > 0 {
         let checks = plural(skipped, "check was", "checks were");
         writeln!(report.out, "{checks} skipped because data is missing.")?;
