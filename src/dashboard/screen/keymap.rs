@@ -6,7 +6,6 @@ use tui_input::InputRequest;
 
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
-use crate::dashboard::panes::segments::state::facts::MapScale;
 use crate::dashboard::verdict::details::VERDICT_KEY;
 use crate::present::deleted::SAVE_KEY;
 

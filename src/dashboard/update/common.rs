@@ -51,7 +51,7 @@ pub(crate) fn open_command(state: &mut State) {
 }
 
 /// Hides rows that do not fit.
-pub(super) fn set_filter(state: &mut State, text: &str) {
+pub(crate) fn set_filter(state: &mut State, text: &str) {
     apply_filter(state, Filter::new(text));
 }
 

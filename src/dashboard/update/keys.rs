@@ -1,6 +1,6 @@
 //! Dispatches an action to the open dialog, to the pane in front, or to the keys that all panes share.
 
-use super::common::{filter, freeze, notify, open_command, open_help, quit, save_screen, set_filter};
+use super::common::{filter, freeze, open_command, open_help, quit, save_screen, set_filter};
 use super::{common, operations, sorting, tasks};
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::effect::{AppEffect, Effects};
@@ -10,9 +10,6 @@ use crate::dashboard::forms::{
     command, free_space, menu, next_step, plan, retention, service, shell_commands, truncate,
 };
 use crate::dashboard::kit::cursor;
-use crate::dashboard::panes::records::keys;
-use crate::dashboard::panes::recovery::state::detail::Detail;
-use crate::dashboard::panes::recovery::update::read_bytes;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::{mirror, overview, records, recovery, replicas, segments, volumes};
 use crate::dashboard::recording::known;

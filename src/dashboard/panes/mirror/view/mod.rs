@@ -25,7 +25,7 @@ use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme, cells};
 use crate::dashboard::panes::replicas::text::{Note, Tone};
 use crate::dashboard::panes::replicas::view::notes;
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
+use crate::dashboard::screen::keymap::{Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::present::text::plural;

@@ -1,10 +1,9 @@
 //! The keys of the Recovery pane.
 
-use crossterm::event::KeyCode;
 use crossterm::event::KeyCode::{Char, Enter, Esc};
 
 use crate::dashboard::action::Action;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
+use crate::dashboard::screen::keymap::{Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 
 /// Keys of the table of partitions.
 pub static TABLE: [Binding; 7] = [

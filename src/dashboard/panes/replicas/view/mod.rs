@@ -27,7 +27,7 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme, cells};
 use crate::dashboard::screen::keymap;
 use crate::dashboard::screen::keymap::{
-    Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, QUERY_BROKERS, REVERSE_ORDER, act, binding,
+    Binding, NEXT_COLUMN, PREVIOUS_COLUMN, QUERY_BROKERS, REVERSE_ORDER, act, binding,
 };
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;

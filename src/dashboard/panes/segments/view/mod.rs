@@ -17,7 +17,7 @@ use super::state::facts::MapScale;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect, act, binding};
+use crate::dashboard::screen::keymap::{Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 

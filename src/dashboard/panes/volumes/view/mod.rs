@@ -29,7 +29,7 @@ use self::parts::frame;
 use crate::dashboard::action::{Action, FormKind, Operation};
 use crate::dashboard::kit::view::{DataTable, KeyHint, Theme};
 use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, KeyEffect, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
+use crate::dashboard::screen::keymap::{Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::plan::balance::is_uneven;
