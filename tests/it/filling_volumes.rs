@@ -523,7 +523,9 @@ fn new_writes_count_before_the_broker_opens_its_port() {
         return;
     }
     let address = stop_listening(std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-    let host = Host::new(&format!("listeners=PLAINTEXT://{address}"), "retention.ms=-1");
+    let mut host = Host::new(&format!("listeners=PLAINTEXT://{address}"), "retention.ms=-1");
+    // These locks name no process, so its ports would be unknown.
+    host.locks.clear();
     host.log("b/d/bulk-0", 2, 64, 0);
     let segment = |number: u64| host.path(&format!("b/d/bulk-0/{number:020}.log"));
     for number in [1, 2] {
