@@ -166,3 +166,10 @@ fn debug_events_reach_standard_error_only_with_two_verbose_flags() {
     assert!(!run(home.path(), &["jobs", "-v"]).exits(0).err.contains("DEBUG"));
     assert!(run(home.path(), &["jobs", "-vv"]).exits(0).err.contains("DEBUG"));
 }
+
+#[test]
+fn the_version_is_the_newest_release_in_the_changelog() {
+    let newest = include_str!("../../../CHANGELOG.md").lines().find_map(|line| line.strip_prefix("## ")).unwrap();
+    let version = run(&Tree::t4().path("."), &["--version"]).exits(0).out;
+    assert_eq!(version.trim(), format!("krescue {newest}"));
+}
