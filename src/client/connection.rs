@@ -19,7 +19,7 @@ use super::config::ClientConfig;
 use super::error::{ClientError, KafkaError};
 use super::frame::FrameReader;
 use super::message::{decode_response, encode_request};
-use super::recorded::{self, RecordedBroker};
+use super::recorded;
 use super::repeat::Effect;
 use super::security::Security;
 use super::tls;
@@ -38,16 +38,14 @@ const MAX_IDLE_BEFORE_CHANGE: Duration = Duration::from_secs(1);
 /// The other end of a connection.
 enum Peer {
     Socket(Stream),
-    /// A broker of the demo, which answers inside this process.
-    Recorded(RecordedBroker<'static>),
+    /// The id of a demo's broker, which answers inside this process.
+    Demo(i32),
 }
 
 impl Peer {
     async fn open(address: &Address, tls: Option<&Arc<rustls::ClientConfig>>) -> Result<Self, ClientError> {
-        if let Some(cluster) = recorded::installed()
-            && let Some(broker) = cluster.connect(address)?
-        {
-            return Ok(Self::Recorded(broker));
+        if let Some(id) = recorded::broker_at(address) {
+            return Ok(Self::Demo(id));
         }
         Stream::open(address, tls).await.map(Self::Socket)
     }
@@ -173,8 +171,8 @@ impl Connection {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("krescue"))
             .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
-        if let Peer::Recorded(broker) = self.peer {
-            return Ok(Versions::of(&broker.answer(&request)?));
+        if let Peer::Demo(id) = self.peer {
+            return Ok(Versions::of(&recorded::answer(id, &self.address, &request)?));
         }
         let frame = self.exchange(&request, API_VERSIONS).await?;
         // A broker that lacks the requested version responds in version 0 with `UNSUPPORTED_VERSION` (35).
@@ -218,9 +216,9 @@ impl Connection {
 
     /// Sends a request of `version` and waits for its response.
     pub(super) async fn send<A: Api>(&mut self, request: &A, version: i16) -> Result<A::Response, ClientError> {
-        if let Peer::Recorded(broker) = self.peer {
+        if let Peer::Demo(id) = self.peer {
             self.sent += 1;
-            return broker.answer(request);
+            return recorded::answer(id, &self.address, request);
         }
         let frame = self.exchange(request, version).await?;
         self.decode::<A>(&frame, version)

@@ -133,11 +133,8 @@ pub enum ClientError {
         /// The message of that failure.
         cause: String,
     },
-    /// The recorded cluster of a demo has no answer: the request would change it, or was not recorded.
-    #[error(
-        "this is a demo: its cluster is a recording, which cannot be changed and has no answer to \
-         this {what} request"
-    )]
+    /// The cluster of a demo has no answer: the request was not recorded, or is not simulated.
+    #[error("this is a demo: its brokers have no answer to this {what} request")]
     NotRecorded {
         /// The name of the API.
         what: &'static str,

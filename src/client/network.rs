@@ -102,8 +102,7 @@ pub(crate) fn disabled() -> Option<&'static str> {
 
 /// Returns why the brokers at `addresses` cannot be asked, or `None` if the network or a recorded cluster reaches them.
 pub(crate) fn refusal(addresses: &[Address]) -> Option<&'static str> {
-    let is_recorded =
-        recorded::installed().is_some_and(|cluster| addresses.iter().all(|address| cluster.contains(address)));
+    let is_recorded = recorded::has_cluster() && addresses.iter().all(|it| recorded::broker_at(it).is_some());
     disabled().filter(|_| !is_recorded)
 }
 

@@ -193,7 +193,7 @@ impl MetadataImage {
     }
 
     /// Applies one record; returns false if it names a topic, partition or broker that is not there.
-    pub(super) fn apply(&mut self, record: MetadataRecord) -> bool {
+    pub(crate) fn apply(&mut self, record: MetadataRecord) -> bool {
         match record {
             MetadataRecord::Topic { name, topic_id } => {
                 if let Some(at) = self.deleted_names.0.get_mut(&name) {

@@ -17,6 +17,7 @@ use crate::observe::server_log::{BootEnd, is_hang};
 use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
 use crate::ops::check::{Bans, StartupChecker};
+use crate::ops::simulation;
 use crate::ops::startup::background::{BackgroundWatch, broker_process, launched_at};
 use crate::ops::startup::lifecycle::ShutdownWatch;
 
@@ -38,6 +39,10 @@ impl BootObserver {
         bans: Option<Bans>,
         messages: &UnboundedSender<Message>,
     ) -> Option<Self> {
+        if simulation::is_active() && host.presence.is_running() {
+            let messages = messages.clone();
+            simulation::watch_startup(move |it| drop(messages.send(Message::Event(AppEvent::Boot(Box::new(it))))));
+        }
         let process = broker_process(host.presence.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
         let observer = Self { process, stop: Arc::clone(&stop) };

@@ -11,7 +11,6 @@ mod check;
 mod cleanup;
 mod clock;
 mod cluster;
-mod demo_startup;
 mod effects;
 mod failover;
 mod host_watch;

@@ -9,23 +9,15 @@ use crate::app::AppEvent;
 use crate::app::state::forms::service::{ServiceEvent, StopCheck};
 use crate::host::HostAccess;
 use crate::host::{Candidate, Host};
-use crate::ops::context::story;
 use crate::ops::preflight::stop::check_shutdown;
-use crate::ops::service::{command, control};
+use crate::ops::service::control;
 use crate::ops::{Context, OpError};
 use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
 
 impl Dashboard {
     pub(super) fn offer_service(&mut self, id: u64, action: ServiceAction) {
-        if let (Some(folder), ServiceAction::Start) = (story::folder(), action) {
-            if let Err(error) = self.replay_startup(folder) {
-                let offer = ServiceOffer { command: None, refusal: Some(error_text(&error)) };
-                self.update(AppEvent::Service(ServiceEvent::Offered(id, offer)));
-            }
-            return;
-        }
         self.with_broker(self.host.clone(), move |context, host| {
-            let command = host.as_ref().ok().and_then(|it| command(it, action));
+            let command = host.as_ref().ok().and_then(|it| control::command(it, action));
             let checked = host.and_then(|it| control::check(context, &it, action));
             let refusal = checked.err().map(|it| error_text(&it));
             ServiceEvent::Offered(id, ServiceOffer { command, refusal })

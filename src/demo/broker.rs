@@ -33,12 +33,13 @@ pub(crate) fn write_only_copy(folder: &Path) -> Result<DemoTree, DemoError> {
     Ok(tree)
 }
 
-/// Takes the staged damage out of that broker: corrects the flipped bit, and trims the three tails where Kafka does.
+/// Unpacks the broker of [`write_broker`] without its damage: corrects the flipped bit, and trims the three tails where Kafka does.
 #[cfg(feature = "tui")]
-pub(super) fn remove_damage(folder: &Path) -> Result<(), DemoError> {
+pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
     use std::fs::File;
     use std::os::unix::fs::FileExt as _;
 
+    let tree = write_broker(folder)?;
     let edit = |partition: &str, base: u32, change: fn(&File) -> std::io::Result<()>| {
         let path = folder.join(format!("{partition}/{base:020}.log"));
         let file = files::edit(&path);
@@ -56,7 +57,8 @@ pub(super) fn remove_damage(folder: &Path) -> Result<(), DemoError> {
         let (mut byte, position) = ([0], 16_407);
         file.read_exact_at(&mut byte, position)?;
         file.write_all_at(&byte.map(|it| it ^ 0x10), position)
-    })
+    })?;
+    Ok(tree)
 }
 
 /// Unpacks the last leader of a partition that has none, with a cluster that can elect a better one.

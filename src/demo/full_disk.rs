@@ -129,7 +129,7 @@ fn find(tree: &DemoTree, name: &str) -> Result<PathBuf, DemoError> {
     dirs.find(|dir| dir.is_dir()).ok_or(DemoError::Missing("topic to copy as a stale partition"))
 }
 
-pub(super) fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
+fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir).map_err(DemoError::at(dir))? {
         found.push(entry.map_err(DemoError::at(dir))?.path());

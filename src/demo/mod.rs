@@ -17,15 +17,13 @@ mod metadata_batch;
 mod mirror;
 mod recordings;
 mod retention;
-#[cfg(feature = "tui")]
-pub(crate) mod startup;
 mod template;
 mod tree;
 pub(crate) mod volumes;
 
 pub(crate) use broker::ANSWERS;
 #[cfg(feature = "tui")]
-pub(crate) use broker::{write_no_leader, write_only_copy};
+pub(crate) use broker::{write_no_leader, write_only_copy, write_undamaged};
 #[cfg(feature = "tui")]
 pub(crate) use dying_disk::{is_evacuated, retire_disk, write_dying_disk};
 #[cfg(feature = "tui")]
@@ -36,7 +34,7 @@ pub(crate) use marker::{MARKER, Marker, VERSION_KEY};
 #[cfg(feature = "tui")]
 pub(crate) use metadata::write_lost_metadata;
 #[cfg(feature = "tui")]
-pub(crate) use retention::write_size_limited;
+pub(crate) use retention::{hurry_retention, write_size_limited};
 
 pub use tree::{DemoError, DemoTree, write_crashed};
 

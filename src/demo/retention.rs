@@ -43,10 +43,15 @@ pub fn write_retention(folder: &Path) -> Result<DemoTree, DemoError> {
 /// exceed.
 #[cfg(feature = "tui")]
 pub(crate) fn write_size_limited(folder: &Path) -> Result<DemoTree, DemoError> {
-    let tree = super::write_broker(folder)?;
-    super::broker::remove_damage(folder)?;
+    let tree = super::write_undamaged(folder)?;
     set_properties(&tree.config, &[("log.retention.bytes", RETENTION_BYTES)])?;
     Ok(tree)
+}
+
+/// Configures the simulated broker to delete expired segments while the viewer is watching.
+#[cfg(feature = "tui")]
+pub(crate) fn hurry_retention(tree: &DemoTree) -> Result<(), DemoError> {
+    set_properties(&tree.config, &[("log.retention.check.interval.ms", "5000"), ("log.segment.delete.delay.ms", "0")])
 }
 
 /// Collects the largest timestamps of a log's closed segments.

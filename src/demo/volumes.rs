@@ -6,8 +6,8 @@ use std::path::Path;
 use super::marker::Marker;
 use crate::disk::{simulate_volumes, tree_usage};
 
-/// The log dirs, with the capacities that they had in the recorded startup.
-pub(super) const LOG_DIRS: [(&str, u64); 2] = [("data1", 12 << 20), ("data2", 16 << 20)];
+/// The log dirs, with their usual capacities.
+const LOG_DIRS: [(&str, u64); 2] = [("data1", 12 << 20), ("data2", 16 << 20)];
 /// The capacity of the rest of the folder, which holds the backups.
 const SYSTEM_CAPACITY: u64 = 4 << 30;
 

@@ -16,8 +16,3 @@ pub(crate) fn now() -> Timestamp {
 pub(crate) fn shift(offset_ms: i64) {
     OFFSET_MS.store(offset_ms, Ordering::Relaxed);
 }
-
-/// Moves the clock of this process forward to `time`, unless that has passed.
-pub(crate) fn skip_to(time: Timestamp) {
-    OFFSET_MS.fetch_add(time.0.saturating_sub(now().0).max(0), Ordering::Relaxed);
-}

@@ -31,6 +31,7 @@ pub(crate) mod rescue_pod;
 pub mod retention;
 pub(crate) mod scan;
 pub(crate) mod service;
+pub(crate) mod simulation;
 pub(crate) mod startup;
 pub(crate) mod state_dir;
 pub(crate) mod status;

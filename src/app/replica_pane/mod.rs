@@ -56,13 +56,14 @@ pub(crate) fn freshness(state: &State) -> Option<Note> {
         return cluster.lost.as_ref().map(|_| Tone::Warn.note("no answer"));
     };
     let (at, now) = (sample.facts.at, state.now);
-    let is_recorded = state.setup.subject == Subject::Recording || sample.facts.is_from_demo();
+    let is_recorded = state.setup.subject == Subject::Recording;
     let when = recent_age(at, now);
     Some(match &cluster.lost {
         _ if sample.is_from_disk() => Tone::Warn.note(format!("from disk, {}", sample.age())),
         Some(_) => Tone::Warn.note(format!("last answer {when}")),
         None if sample.lacks_quorum() => Tone::Danger.note("no quorum, old ISR"),
         None if is_recorded => Tone::Plain.note("recorded answers"),
+        None if sample.facts.is_from_demo() => Tone::Plain.note("simulated brokers"),
         None if now.0.saturating_sub(at.0) > LIVE_MS => Tone::Warn.note(format!("sampled {when}")),
         None => Tone::Good.note(format!("live, {when}")),
     })

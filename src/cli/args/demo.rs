@@ -7,11 +7,11 @@ use crate::settings::parse_size;
 /// The situation that the demo shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(in crate::cli) enum Scenario {
-    /// A crashed broker of three, from its scan to a recorded startup
+    /// A crashed broker of three: repair it, start it, try any action
     Crashed,
-    /// The same broker, undamaged: preview a limit, and delete by it
+    /// The same broker, undamaged: preview a retention, and set it
     Retention,
-    /// The same broker with a full volume (needs root to mount it)
+    /// The same broker with a full volume, which then fills again
     FullDisk,
     /// A disk with the only copy of its partitions is read-only
     DyingDisk,
@@ -23,7 +23,7 @@ pub(in crate::cli) enum Scenario {
     Mirror,
     /// A scan of gigabytes in many partitions, some of them damaged
     Large,
-    /// A recording of a broker that recovers 3.3 GiB at startup
+    /// A broker that recovers its logs at startup, and catches up
     Boot,
     /// A recording of a broker that fails, restarts and catches up
     Cluster,

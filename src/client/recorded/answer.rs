@@ -27,7 +27,7 @@ const UNFILTERED: [i16; 6] = [
 
 impl RecordedBroker<'_> {
     /// Returns what the real broker answered to `request`.
-    pub(in crate::client) fn answer<A: Api>(self, request: &A) -> Result<A::Response, ClientError> {
+    pub(super) fn answer<A: Api>(self, request: &A) -> Result<A::Response, ClientError> {
         let response = if UNFILTERED.contains(&A::KEY) {
             self.response::<A>("")
         } else {

@@ -6,9 +6,12 @@
 //!
 //! A recording can include changes, such as an election. Their query is the request in hex, and every frame
 //! counts the changes before it. The cluster accepts exactly those requests, in their order.
+//!
+//! A simulation can take over from the recording, and then answers all requests.
 
 mod answer;
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -27,6 +30,17 @@ use crate::terms::Timestamp;
 const CORRELATION: i32 = 1;
 
 static INSTALLED: OnceLock<RecordedCluster> = OnceLock::new();
+static SIMULATED: OnceLock<(BTreeMap<String, i32>, Responder)> = OnceLock::new();
+
+/// Takes a broker id and a request.
+type Responder = fn(i32, &dyn Any) -> Reply;
+
+/// How a broker of a demo reacts to a request.
+pub(crate) enum Reply {
+    Down,
+    /// The broker is running, and has this response or none.
+    Up(Option<Box<dyn Any>>),
+}
 
 /// The recorded answers of a cluster, and the clock that selects among them.
 #[derive(Debug)]
@@ -58,7 +72,7 @@ struct Frame {
 
 /// One running broker of a recording.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct RecordedBroker<'a> {
+struct RecordedBroker<'a> {
     cluster: &'a RecordedCluster,
     id: i32,
 }
@@ -66,6 +80,37 @@ pub(super) struct RecordedBroker<'a> {
 /// Returns the cluster that answers all requests of this process, if there is one.
 pub(crate) fn installed() -> Option<&'static RecordedCluster> {
     INSTALLED.get()
+}
+
+/// Makes `responder` answer all requests of this process to the addresses of `brokers`.
+pub(crate) fn simulate(brokers: BTreeMap<String, i32>, responder: Responder) {
+    SIMULATED.get_or_init(|| (brokers, responder));
+}
+
+pub(super) fn has_cluster() -> bool {
+    SIMULATED.get().is_some() || installed().is_some()
+}
+
+/// Returns the id of the demo's broker at `address`, running or not.
+pub(super) fn broker_at(address: &Address) -> Option<i32> {
+    let brokers = SIMULATED.get().map(|it| &it.0).or_else(|| Some(&installed()?.brokers))?;
+    brokers.get(&address.to_string()).copied()
+}
+
+/// Returns the response of the demo's broker `id` at `address`.
+pub(super) fn answer<A: Api>(id: i32, address: &Address, request: &A) -> Result<A::Response, ClientError> {
+    match (SIMULATED.get().map(|(_, responder)| responder(id, request)), installed()) {
+        (Some(Reply::Up(response)), _) => {
+            let response = response.and_then(|it| it.downcast().ok());
+            response.map(|it| *it).ok_or(ClientError::NotRecorded { what: A::NAME })
+        }
+        (None, Some(cluster)) if cluster.frames.iter().any(|frame| frame.broker == id) => {
+            RecordedBroker { cluster, id }.answer(request)
+        }
+        _ => {
+            Err(ClientError::Connect { address: address.to_string(), source: io::ErrorKind::ConnectionRefused.into() })
+        }
+    }
 }
 
 impl RecordedCluster {
@@ -88,22 +133,6 @@ impl RecordedCluster {
     /// Makes this cluster answer all requests of this process to its addresses.
     pub(crate) fn install(self) {
         INSTALLED.get_or_init(|| self);
-    }
-
-    /// Returns whether `address` belongs to one of the recorded brokers, running or not.
-    pub(crate) fn contains(&self, address: &Address) -> bool {
-        self.brokers.contains_key(&address.to_string())
-    }
-
-    /// Returns the broker at `address`, or `None` if the address is not part of the recording.
-    pub(super) fn connect(&self, address: &Address) -> Result<Option<RecordedBroker<'_>>, ClientError> {
-        let Some(&id) = self.brokers.get(&address.to_string()) else {
-            return Ok(None);
-        };
-        if self.frames.iter().any(|frame| frame.broker == id) {
-            return Ok(Some(RecordedBroker { cluster: self, id }));
-        }
-        Err(ClientError::Connect { address: address.to_string(), source: io::ErrorKind::ConnectionRefused.into() })
     }
 }
 

@@ -51,6 +51,13 @@ impl Fields {
         self.length(text.len()).bytes(text.as_bytes())
     }
 
+    fn nullable_text(self, text: Option<&str>) -> Self {
+        match text {
+            Some(text) => self.text(text),
+            None => self.number(0),
+        }
+    }
+
     fn array<T>(self, items: &[T], item: impl Fn(Self, &T) -> Self) -> Self {
         items.iter().fold(self.length(items.len()), item)
     }
@@ -111,16 +118,39 @@ pub(crate) fn partition(record: &PartitionRecord, transition: &Transition) -> Ve
 
 /// Returns a `ConfigRecord` that sets one key of a topic.
 pub(crate) fn topic_config(topic: &str, key: &str, value: &str) -> Vec<u8> {
-    config(TOPIC_RESOURCE, topic, key, value)
+    config(TOPIC_RESOURCE, topic, key, Some(value))
 }
 
 /// Returns a `ConfigRecord` that sets a dynamic default of all brokers.
 pub(crate) fn broker_default(key: &str, value: &str) -> Vec<u8> {
-    config(BROKER_RESOURCE, "", key, value)
+    config(BROKER_RESOURCE, "", key, Some(value))
 }
 
-fn config(resource: u8, name: &str, key: &str, value: &str) -> Vec<u8> {
-    Fields::record(4, 0).bytes(&[resource]).text(name).text(key).text(value).end()
+/// Encodes a `ConfigRecord`. Without a value, it removes the setting.
+pub(crate) fn config(resource: u8, name: &str, key: &str, value: Option<&str>) -> Vec<u8> {
+    Fields::record(4, 0).bytes(&[resource]).text(name).text(key).nullable_text(value).end()
+}
+
+/// Encodes a `ClientQuotaRecord`.
+pub(crate) fn quota(record: &super::ClientQuotaRecord) -> Vec<u8> {
+    Fields::record(14, 0)
+        .array(&record.entity, |fields, (kind, name)| fields.text(kind).nullable_text(name.as_deref()).no_tags())
+        .text(&record.key)
+        .bytes(&record.value.unwrap_or(0.0).to_be_bytes())
+        .bytes(&[record.value.is_none().into()])
+        .end()
+}
+
+/// Encodes the `RegisterBrokerRecord` of a fenced broker with one plaintext listener, and without features or a rack.
+pub(crate) fn registration(broker: i32, epoch: i64, host: &str, port: u16) -> Vec<u8> {
+    let broker = Fields::record(0, 0).bytes(&broker.to_be_bytes()).bytes(&Uuid::ZERO.0).bytes(&epoch.to_be_bytes());
+    let listener = broker.length(1).text("PLAINTEXT").text(host).bytes(&port.to_be_bytes()).bytes(&[0, 0]).no_tags();
+    listener.length(0).nullable_text(None).bytes(&[1]).end()
+}
+
+/// Encodes a `FenceBrokerRecord` or an `UnfenceBrokerRecord`.
+pub(crate) fn fencing(broker: i32, epoch: i64, is_fenced: bool) -> Vec<u8> {
+    Fields::record(if is_fenced { 7 } else { 8 }, 0).bytes(&broker.to_be_bytes()).bytes(&epoch.to_be_bytes()).end()
 }
 
 /// Returns a `ProducerIdsRecord` that belongs to no broker, as Kafka writes it into a snapshot.

@@ -5,15 +5,15 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use super::{command, command_line, removal};
+use super::removal;
 use crate::disk::{LockState, lock_state};
 use crate::engine::{AuditAction, JobState, audit_confirmed};
 use crate::host::launch::BrokerService;
 use crate::host::{Host, Presence, presence_of};
 use crate::observe::protected_program;
 use crate::ops::offline::gate::check_may_change;
-use crate::ops::{Context, DataOrigin, OpError, clock};
-use crate::present::service::{ServiceAction, ServiceOrder};
+use crate::ops::{Context, DataOrigin, OpError, clock, simulation};
+use crate::present::service::{ServiceAction, ServiceCommand, ServiceOrder};
 use crate::settings::start_stop_ban;
 use crate::terms::printable::printable;
 use crate::terms::shell;
@@ -27,6 +27,11 @@ pub(crate) fn is_available(context: &Context, host: &Host) -> bool {
     check_service(context, host).is_ok() && ban(context).is_none()
 }
 
+/// Returns the command that this session would run for `action`.
+pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceCommand> {
+    simulation::command(action).or_else(|| super::command(host, action))
+}
+
 fn ban(context: &Context) -> Option<String> {
     context.forbidden().or_else(start_stop_ban)
 }
@@ -34,9 +39,9 @@ fn ban(context: &Context) -> Option<String> {
 /// Refuses `action` unless it can run now. A refusal by the host's policy is recorded in the audit log.
 pub(crate) fn check(context: &Context, host: &Host, action: ServiceAction) -> Result<(), OpError> {
     if let Some(cause) = ban(context)
-        && let Some(line) = command_line(host, action)
+        && let Some(line) = command(host, action)
     {
-        check_may_change(context, &line, Some(cause))?;
+        check_may_change(context, &line.to_string(), Some(cause))?;
     }
     if let Some(problem) = removal::obstacle(host, action) {
         return Err(OpError::refused(problem.finding.text).hint(problem.finding.next));
@@ -60,7 +65,8 @@ pub(crate) fn check(context: &Context, host: &Host, action: ServiceAction) -> Re
 
 fn check_service(context: &Context, host: &Host) -> Result<(), OpError> {
     let manager = match &host.launch.service {
-        _ if context.whose == DataOrigin::Demo => Err("a demo has no broker to start or stop"),
+        _ if simulation::is_active() => return Ok(()),
+        _ if context.whose == DataOrigin::Demo => Err("only the demo itself can start and stop its broker"),
         None => Err("krescue has found no systemd unit, supervisord program or Docker container for this broker. \
                      It ignores a file of supervisord that another user can change"),
         _ if !host.candidate.has_configured_log_dirs() => {
@@ -120,6 +126,9 @@ pub(crate) fn run(context: &Context, host: &Host, order: &ServiceOrder) -> Resul
 
 fn run_calls(host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
     let mut output = String::new();
+    if simulation::is_active() {
+        return simulation::run(order.action).map(|()| output);
+    }
     for words in &order.command.0 {
         output = match (order.action, &host.launch.service) {
             (ServiceAction::Stop, Some(BrokerService::Docker(_))) => stop_container(host, words)?,

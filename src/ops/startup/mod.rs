@@ -12,7 +12,7 @@ mod first_pass;
 pub(crate) mod follow;
 pub(crate) mod last_stop;
 pub(crate) mod lifecycle;
-mod logs;
+pub(super) mod logs;
 pub(crate) mod probe;
 mod setup;
 pub(crate) mod still_full;

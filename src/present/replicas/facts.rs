@@ -38,8 +38,8 @@ pub struct ClusterFacts {
 }
 
 impl ClusterFacts {
-    /// The value of `found_by` in a sample that a demo answered from its recording.
-    pub(crate) const FROM_DEMO: &'static str = "the recorded answers of a demo";
+    /// The value of `found_by` in a sample that a demo answered.
+    pub(crate) const FROM_DEMO: &'static str = "the simulated brokers of a demo";
     /// The end of `found_by` in a partial sample. Recordings store it, so it must not change.
     const PARTIAL: &'static str = ", without the other brokers' partitions";
 

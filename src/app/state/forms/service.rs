@@ -35,8 +35,6 @@ pub(crate) enum ServiceEvent {
     Available(bool),
     Offered(u64, ServiceOffer),
     StopChecked(u64, StopCheck),
-    /// The demo answers the start with a recording.
-    Replayed,
     /// The command has ended with this output or error.
     Ended(ServiceOrder, Result<String, String>),
 }

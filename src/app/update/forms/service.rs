@@ -94,20 +94,10 @@ pub(in crate::app::update) fn on_service(state: &mut State, event: ServiceEvent,
         (ServiceEvent::StopChecked(id, check), Some(OpenForm::Service(form))) if form.id == id => {
             form.stop_check = Some(check);
         }
-        (ServiceEvent::Replayed, _) => on_replayed(state),
         (ServiceEvent::Available(it), _) => state.view.dialogs.has_service = it,
         (ServiceEvent::Ended(order, result), _) => on_ended(state, &order, result, effects),
         _ => {}
     }
-}
-
-fn on_replayed(state: &mut State) {
-    close(state);
-    state.setup.subject = Subject::Recording;
-    state.session.forbid("this is a recording");
-    let hint = "Demo: a recording of real Kafka on these files. The demo ends at HEALTHY.";
-    (state.view.notice, state.view.hint) = (None, Some(hint.to_owned()));
-    state.view.dialogs.hint_after_job = Some(hint.to_owned());
 }
 
 fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, String>, effects: &mut Effects) {

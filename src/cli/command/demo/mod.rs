@@ -13,12 +13,14 @@ use crate::cli::args::GlobalArgs;
 use crate::cli::args::demo::{DemoArgs, Scenario};
 use crate::dashboard::Show;
 use crate::demo::{
-    DemoError, DemoTree, FullVolume, Marker, fill_disk, write_lost_metadata, write_mirror, write_no_leader,
-    write_only_copy, write_size_limited,
+    DemoError, DemoTree, FullVolume, Marker, fill_disk, hurry_retention, write_lost_metadata, write_mirror,
+    write_no_leader, write_only_copy, write_size_limited, write_undamaged,
 };
+use crate::disk::{enter_user_namespace, tree_usage};
 use crate::ops::context::{demo_folder, story};
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
-use crate::ops::{Context, ErrorCode, Exit, OpError};
+use crate::ops::{Context, ErrorCode, Exit, OpError, simulation};
+use crate::present::service::ServiceAction;
 use crate::settings::Flags;
 use crate::terms::CommandLine;
 
@@ -44,37 +46,40 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if !has_terminal() {
         return Err(OpError::usage("the demo needs a terminal").code(ErrorCode::NoTerminal));
     }
-    let mut start = scenario::start(scenario);
+    let start = scenario::start(scenario);
     let (folder, _lock) = folder::create(scenario)?;
-    if let Some(recording) = scenario::recording(scenario)? {
-        Marker::default().write(folder.path()).map_err(failed)?;
-        let global = GlobalArgs { state_dir: Some(folder::state_dir(folder.path())), ..global.clone() };
-        return open_recording(recording, 1, start, &global);
+    if scenario == Scenario::Cluster {
+        return replay(scenario, global, folder.path());
     }
     let Written { tree, volume, mirror } = write(scenario, args.size, folder.path())?;
     if scenario == Scenario::Crashed {
-        story::begin(folder.path());
+        story::begin();
     }
     let [first, second] = crate::demo::volumes::capacities(folder.path());
     // A volume that the demo has mounted is its own, and needs no simulation.
     let capacities = match (scenario, &volume) {
         (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 4],
-        (Scenario::Crashed | Scenario::Retention | Scenario::FullDisk | Scenario::Large, _) => [first, second],
+        (Scenario::FullDisk, _) => [tree_usage(&folder.path().join("data1")).allocated, second * 4],
+        (Scenario::Crashed | Scenario::Retention | Scenario::Boot | Scenario::Large, _) => [first, second],
         (Scenario::DyingDisk, _) => [LARGE_VOLUME, 0],
         _ => [LARGE_VOLUME; 2],
     };
     let mut context = context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
-    let limit = volume.as_ref().and_then(FullVolume::limit);
-    if let Some(limit) = &limit {
-        report(limit);
-        start.hint = Some(scenario::NOT_FULL_HINT.to_owned());
+    // A read-only session cannot start the simulated broker, which changes the log dirs.
+    if scenario == Scenario::Boot && context.forbidden().is_some() {
+        return replay(scenario, global, folder.path());
     }
-    let show = || open(context, Show::Host, limit, start);
+    let guard = simulation::begin(&context, scenario::script(scenario))?;
+    if scenario == Scenario::Boot {
+        simulation::run(ServiceAction::Start)?;
+    }
+    let show = || open(context, Show::Host, None, start);
     let exit = match scenario {
         Scenario::DyingDisk => dying_disk::with_operator(folder.path(), show)?,
         _ => show()?,
     };
+    drop(guard);
     if folder::has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
         let kept = folder.keep();
@@ -83,11 +88,19 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     Ok(exit)
 }
 
+fn replay(scenario: Scenario, global: &GlobalArgs, folder: &Path) -> Result<Exit, OpError> {
+    Marker::default().write(folder).map_err(failed)?;
+    let global = GlobalArgs { state_dir: Some(folder::state_dir(folder)), ..global.clone() };
+    let (recording, start) = scenario::recording(scenario)?;
+    open_recording(recording, 1, start, &global)
+}
+
 fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written, OpError> {
     Marker::default().write(folder).map_err(failed)?;
     let (mut volume, mut mirror) = (None, MirrorSources::default());
     let tree = match scenario {
-        Scenario::Crashed | Scenario::Boot | Scenario::Cluster => write_only_copy(folder).map_err(failed)?,
+        Scenario::Boot => write_undamaged(folder).map_err(failed)?,
+        Scenario::Crashed | Scenario::Cluster => write_only_copy(folder).map_err(failed)?,
         Scenario::NoLeader => write_no_leader(folder).map_err(failed)?,
         Scenario::DyingDisk => {
             let (tree, mounted) = dying_disk::write(folder)?;
@@ -97,6 +110,10 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
         Scenario::Retention => write_size_limited(folder).map_err(failed)?,
         Scenario::Metadata => write_lost_metadata(folder).map_err(failed)?,
         Scenario::FullDisk => {
+            if !nix::unistd::geteuid().is_root() {
+                // Without the namespace, the mount fails and the full volume is simulated.
+                let _ = enter_user_namespace();
+            }
             let full = fill_disk(folder, write_only_copy).map_err(failed)?;
             volume = Some(full.volume);
             full.tree
@@ -110,6 +127,7 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
         }
         Scenario::Large => large::write(folder, size)?,
     };
+    hurry_retention(&tree).map_err(failed)?;
     Ok(Written { tree, volume, mirror })
 }
 
@@ -134,6 +152,7 @@ fn context(global: &GlobalArgs, tree: DemoTree, folder: &Path, capacities: [u64;
     context.settings.log_dirs = None;
     context.settings.topic_config = None;
     context.settings.quarantine = None;
+    (context.bootstrap, context.command_config) = (None, None);
     context.enter_demo()?;
     Ok(context)
 }

@@ -1,21 +1,25 @@
 //! Where each scenario starts, and what it suggests.
 
+use std::time::Duration;
+
 use crate::app::PaneId;
 use crate::cli::args::demo::Scenario;
 use crate::dashboard::Start;
 use crate::demo::{boot_recording, cluster_recording};
 use crate::ops::OpError;
 use crate::ops::recording::Recording;
+use crate::ops::simulation::Script;
 use crate::present::recording::Fact;
 
-/// The hint of `full-disk` for a user who may not mount a volume.
-pub(super) const NOT_FULL_HINT: &str = "Demo: data1 is full only if root runs this. To free space anyway, press F.";
+const SIMULATED: &str = "Demo: the files are real. The brokers and the volumes are simulated.";
 
 /// Returns the pane that a scenario opens on, and its hint.
 pub(super) fn start(scenario: Scenario) -> Start {
     let (pane, hint) = match scenario {
-        Scenario::Crashed => (PaneId::Overview, "Demo: real files on simulated volumes. Brokers 1 and 2 are recorded."),
-        Scenario::Retention => (PaneId::Segments, "Demo: press W and type 1d to delete older records once."),
+        Scenario::Crashed => (PaneId::Overview, SIMULATED),
+        Scenario::Retention => {
+            (PaneId::Segments, "Demo: press B to start the simulated broker. Then W changes a retention.")
+        }
         Scenario::FullDisk => {
             (PaneId::Volumes, "Demo: data1 is full. Press R for the safest way, or press F to choose.")
         }
@@ -34,27 +38,37 @@ pub(super) fn start(scenario: Scenario) -> Start {
         Scenario::Large => {
             (PaneId::Recovery, "Demo: watch the scan find the damaged partitions, then press R to recover.")
         }
-        Scenario::Boot => (PaneId::Recovery, "Demo: a real broker recovers 3.3 GiB. Watch it until it has started."),
+        Scenario::Boot => (PaneId::Overview, "Demo: a simulated broker recovers real files, slowly enough to watch."),
         Scenario::Cluster => {
             (PaneId::Replicas, "Demo: watch broker 3 fail, come back and catch up. This takes 2 minutes.")
         }
     };
     let hint_after_job = match scenario {
-        Scenario::DyingDisk => Some("Demo: log.dirs is edited for you, a few seconds after the copy."),
-        Scenario::Retention => Some("Demo: done. It has no broker to start."),
-        _ => None,
+        Scenario::DyingDisk => "Demo: log.dirs is edited for you after the copy. The broker is simulated.",
+        Scenario::FullDisk => "Demo: once the simulated broker runs, Volumes projects the growth of data1.",
+        _ => SIMULATED,
     };
-    Start { pane: Some(pane), hint: Some(hint.to_owned()), hint_after_job: hint_after_job.map(str::to_owned) }
+    Start { pane: Some(pane), hint: Some(hint.to_owned()), hint_after_job: Some(hint_after_job.to_owned()) }
 }
 
-/// Returns the recording that a scenario replays, or `None` if it works on files.
-pub(super) fn recording(scenario: Scenario) -> Result<Option<Recording>, OpError> {
+/// Returns how the simulated brokers of a scenario behave.
+pub(super) fn script(scenario: Scenario) -> Script {
+    Script {
+        has_peers: matches!(scenario, Scenario::Crashed | Scenario::Retention | Scenario::FullDisk | Scenario::Boot),
+        busy_topic: (scenario == Scenario::FullDisk).then_some("clicks"),
+        recovery_time: Duration::from_secs(if scenario == Scenario::Boot { 30 } else { 8 }),
+    }
+}
+
+/// Returns the recording of `boot` or `cluster`, and where it starts.
+pub(super) fn recording(scenario: Scenario) -> Result<(Recording, Start), OpError> {
     let name = "the demo";
-    Ok(match scenario {
-        Scenario::Boot => Some(skip_to_recovery(Recording::read(boot_recording(), name)?)),
-        Scenario::Cluster => Some(Recording::read(cluster_recording(), name)?),
-        _ => None,
-    })
+    if scenario != Scenario::Boot {
+        return Ok((Recording::read(cluster_recording(), name)?, start(scenario)));
+    }
+    let hint = Some("Demo: a recording of a real broker that recovers 3.3 GiB.".to_owned());
+    let start = Start { pane: Some(PaneId::Recovery), hint, hint_after_job: None };
+    Ok((skip_to_recovery(Recording::read(boot_recording(), name)?), start))
 }
 
 /// Starts a recording at the last sample before the broker reads its first byte. The JVM takes half a minute to get there.

@@ -1,0 +1,228 @@
+//! Answers the requests about replicas and their records.
+
+use std::any::Any;
+use std::path::Path;
+
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::alter_replica_log_dirs_response::{
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
+};
+use kafka_protocol::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
+use kafka_protocol::messages::describe_log_dirs_response::{
+    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+};
+use kafka_protocol::messages::describe_producers_response::{PartitionResponse, TopicResponse};
+use kafka_protocol::messages::fetch_request::FetchPartition;
+use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
+use kafka_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
+use kafka_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
+use kafka_protocol::messages::{
+    AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DeleteRecordsRequest, DeleteRecordsResponse,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeProducersRequest, DescribeProducersResponse, FetchRequest,
+    FetchResponse, ListOffsetsRequest, ListOffsetsResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
+    TopicName,
+};
+
+use super::{UNKNOWN, on, text};
+use crate::disk::VolumeSpace;
+use crate::ops::clock;
+use crate::ops::simulation::cluster::Cluster;
+use crate::ops::simulation::replica::{Replica, for_each_record};
+use crate::terms::{Offset, TopicPartition};
+
+/// The only log dir of each other broker, and the size of its volume.
+const PEER_DIR: &str = "/var/lib/kafka/data";
+const PEER_CAPACITY: u64 = 1 << 30;
+/// The timestamps with a special meaning in `ListOffsets`. The other negative ones ask for the log start.
+const LATEST: i64 = -1;
+const NEWEST: i64 = -3;
+
+pub(super) fn answer(cluster: &mut Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
+    on(request, |it| offsets(cluster, broker, it))
+        .or_else(|| on(request, |it| epoch_ends(cluster, broker, it)))
+        .or_else(|| on(request, |it| fetch(cluster, broker, it)))
+        .or_else(|| on(request, |_: &DescribeLogDirsRequest| log_dirs(cluster, broker)))
+        .or_else(|| on(request, no_producers))
+        .or_else(|| on(request, |it| delete_records(cluster, it)))
+        .or_else(|| on(request, |it| move_replicas(cluster, it)))
+}
+
+fn key(topic: &str, partition: i32) -> TopicPartition {
+    TopicPartition::new(topic, partition)
+}
+
+fn offsets(cluster: &Cluster, broker: i32, request: &ListOffsetsRequest) -> ListOffsetsResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|it| {
+            let answer = ListOffsetsPartitionResponse::default().with_partition_index(it.partition_index);
+            let Some(replica) = cluster.replica(broker, &key(&topic.name, it.partition_index)) else {
+                return answer.with_error_code(UNKNOWN);
+            };
+            let (timestamp, offset) = offset_at(replica, it.timestamp).unwrap_or((-1, Offset(-1)));
+            answer.with_timestamp(timestamp).with_offset(offset.0)
+        });
+        ListOffsetsTopicResponse::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
+    });
+    ListOffsetsResponse::default().with_topics(topics.collect())
+}
+
+fn offset_at(replica: &Replica, timestamp: i64) -> Option<(i64, Offset)> {
+    match timestamp {
+        LATEST => Some((-1, replica.end)),
+        NEWEST => {
+            replica.find(replica.end.plus(-1), |it| Some((it.header().max_timestamp.0, it.header().last_offset())))
+        }
+        0.. => replica.find(replica.start, |batch| {
+            let mut first = None;
+            if batch.header().max_timestamp.0 >= timestamp {
+                for_each_record(batch, |it| {
+                    if it.timestamp.0 >= timestamp && it.offset >= replica.start {
+                        first.get_or_insert((it.timestamp.0, it.offset));
+                    }
+                });
+            }
+            first
+        }),
+        _ => Some((-1, replica.start)),
+    }
+}
+
+/// Returns the newest epoch up to `wanted`, and where it ends.
+fn epoch_end(replica: &Replica, wanted: i32) -> (i32, i64) {
+    let epochs = replica.epochs();
+    let epoch = epochs.iter().map(|it| it.epoch.0).rfind(|it| *it <= wanted).unwrap_or(wanted);
+    (epoch, epochs.iter().find(|it| it.epoch.0 > wanted).map_or(replica.end, |it| it.start_offset).0)
+}
+
+fn epoch_ends(cluster: &Cluster, broker: i32, request: &OffsetForLeaderEpochRequest) -> OffsetForLeaderEpochResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|it| {
+            let mut answer = EpochEndOffset::default().with_partition(it.partition);
+            match cluster.replica(broker, &key(&topic.topic, it.partition)) {
+                Some(replica) => (answer.leader_epoch, answer.end_offset) = epoch_end(replica, it.leader_epoch),
+                None => answer.error_code = UNKNOWN,
+            }
+            answer
+        });
+        OffsetForLeaderTopicResult::default().with_topic(topic.topic.clone()).with_partitions(partitions.collect())
+    });
+    OffsetForLeaderEpochResponse::default().with_topics(topics.collect())
+}
+
+fn fetch(cluster: &Cluster, broker: i32, request: &FetchRequest) -> FetchResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|it| {
+            let found = cluster.replica(broker, &key(&topic.topic, it.partition)).map(|replica| records(replica, it));
+            found
+                .unwrap_or_else(|| PartitionData::default().with_error_code(UNKNOWN))
+                .with_partition_index(it.partition)
+        });
+        FetchableTopicResponse::default().with_topic(topic.topic.clone()).with_partitions(partitions.collect())
+    });
+    FetchResponse::default().with_responses(topics.collect())
+}
+
+fn records(replica: &Replica, wanted: &FetchPartition) -> PartitionData {
+    let mut answer = PartitionData::default().with_log_start_offset(replica.start.0);
+    (answer.high_watermark, answer.last_stable_offset) = (replica.end.0, replica.end.0);
+    let from = Offset(wanted.fetch_offset);
+    if wanted.last_fetched_epoch >= 0 {
+        (answer.diverging_epoch.epoch, answer.diverging_epoch.end_offset) =
+            epoch_end(replica, wanted.last_fetched_epoch);
+    } else if (replica.start..=replica.end).contains(&from) {
+        let (mut bytes, limit) = (Vec::new(), usize::try_from(wanted.partition_max_bytes).unwrap_or(0));
+        replica.find(from, |batch| {
+            bytes.extend_from_slice(batch.bytes());
+            (bytes.len() >= limit).then_some(())
+        });
+        answer.records = Some(bytes.into());
+    } else {
+        answer.error_code = ResponseError::OffsetOutOfRange.code();
+    }
+    answer
+}
+
+fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
+    let describe = |dir: &Path| {
+        let led = cluster.local.keys().filter(|it| !cluster.copies.contains_key(it));
+        let topics = cluster.copies.keys().chain(led).filter_map(|partition| {
+            let replica =
+                cluster.replica(broker, partition).filter(|it| broker != cluster.id || it.dir.starts_with(dir))?;
+            let size = DescribeLogDirsPartition::default()
+                .with_partition_index(partition.partition)
+                .with_partition_size(replica.bytes().cast_signed());
+            Some(
+                DescribeLogDirsTopic::default()
+                    .with_name(TopicName(text(&partition.topic)))
+                    .with_partitions(vec![size]),
+            )
+        });
+        let (total, free) = if broker == cluster.id {
+            VolumeSpace::of(dir).map_or((0, 0), |it| (it.total, it.free))
+        } else {
+            (PEER_CAPACITY, PEER_CAPACITY.saturating_sub(cluster.copies.values().map(Replica::bytes).sum()))
+        };
+        DescribeLogDirsResult::default()
+            .with_log_dir(text(&dir.to_string_lossy()))
+            .with_topics(topics.collect())
+            .with_total_bytes(total.cast_signed())
+            .with_usable_bytes(free.cast_signed())
+    };
+    DescribeLogDirsResponse::default().with_results(if broker == cluster.id {
+        cluster.host.log_dirs.iter().map(|dir| describe(dir)).collect()
+    } else {
+        vec![describe(Path::new(PEER_DIR))]
+    })
+}
+
+fn no_producers(request: &DescribeProducersRequest) -> DescribeProducersResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let partitions =
+            topic.partition_indexes.iter().map(|it| PartitionResponse::default().with_partition_index(*it));
+        TopicResponse::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
+    });
+    DescribeProducersResponse::default().with_topics(topics.collect())
+}
+
+fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsRequest) -> DeleteRecordsResponse {
+    let mut results = Vec::new();
+    for topic in &request.topics {
+        for wanted in &topic.partitions {
+            let (partition, result) =
+                (key(&topic.name, wanted.partition_index), DeleteRecordsPartitionResult::default());
+            results.push(match cluster.copies.get_mut(&partition).or_else(|| cluster.local.get_mut(&partition)) {
+                Some(leader) if wanted.offset > leader.end.0 => {
+                    result.with_error_code(ResponseError::OffsetOutOfRange.code())
+                }
+                Some(leader) => match leader.delete_before(Offset(wanted.offset), clock::now()) {
+                    Ok(()) => result.with_low_watermark(leader.start.0),
+                    Err(_) => result.with_error_code(ResponseError::KafkaStorageError.code()),
+                },
+                None => result.with_error_code(UNKNOWN),
+            });
+        }
+    }
+    DeleteRecordsResponse::default().with_topics(vec![DeleteRecordsTopicResult::default().with_partitions(results)])
+}
+
+fn move_replicas(cluster: &mut Cluster, request: &AlterReplicaLogDirsRequest) -> AlterReplicaLogDirsResponse {
+    let mut results = Vec::new();
+    for dir in &request.dirs {
+        for partition in dir.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| key(&topic.name, *it))) {
+            let error = move_replica(cluster, &partition, Path::new(dir.path.as_str())).err();
+            results.push(AlterReplicaLogDirPartitionResult::default().with_error_code(error.map_or(0, |it| it.code())));
+        }
+    }
+    let topic = AlterReplicaLogDirTopicResult::default().with_partitions(results);
+    AlterReplicaLogDirsResponse::default().with_results(vec![topic])
+}
+
+fn move_replica(cluster: &mut Cluster, partition: &TopicPartition, to: &Path) -> Result<(), ResponseError> {
+    let to = cluster.host.log_dirs.iter().find(|it| *it == to).ok_or(ResponseError::LogDirNotFound)?;
+    let replica = cluster.local.get_mut(partition).ok_or(ResponseError::ReplicaNotAvailable)?;
+    replica.move_to(to.join(partition.to_string())).map_err(|_| ResponseError::KafkaStorageError)?;
+    if cluster.image.partition(partition).is_some_and(|it| it.isr.contains(&cluster.id)) {
+        cluster.join(partition);
+    }
+    Ok(())
+}

@@ -1,0 +1,198 @@
+//! The simulated Kafka of the demos. It runs inside the demo's process, on the real files in the demo's folder.
+//!
+//! The rest of krescue sees what it would see of a real broker: locks, files, and answers to its requests. The simulation
+//! begins only in a process whose changes are confined to a demo's folder. `demo-data/README.md` lists what it leaves out.
+
+mod answer;
+mod broker;
+mod cluster;
+mod peers;
+mod replica;
+mod startup;
+
+use std::any::Any;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use self::broker::Broker;
+use self::cluster::Cluster;
+use crate::client::recorded::{self, Reply};
+use crate::disk::confined_to;
+use crate::host::{Host, HostAccess};
+use crate::log::Severity;
+use crate::observe::BootReport;
+use crate::observe::server_log::BootEnd;
+use crate::ops::check::check_rules;
+use crate::ops::{Context, OpError, clock};
+use crate::present::service::{ServiceAction, ServiceCommand};
+
+const TICK: Duration = Duration::from_millis(500);
+
+type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
+type Watcher = Box<dyn Fn(BootReport) + Send>;
+
+static SIMULATION: Mutex<Option<Simulation>> = Mutex::new(None);
+/// These two are apart from the simulation, which stays locked for a whole recovery.
+static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
+static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
+
+/// What differs between the scenarios.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Script {
+    /// Whether the other brokers are simulated at once. Otherwise, their recording answers until the first start.
+    pub(crate) has_peers: bool,
+    /// The topic to which a producer writes while the broker is running.
+    pub(crate) busy_topic: Option<&'static str>,
+    /// How long a startup takes if it has logs to recover.
+    pub(crate) recovery_time: Duration,
+}
+
+struct Simulation {
+    context: Context,
+    script: Script,
+    folder: &'static Path,
+    cluster: Option<Cluster>,
+    /// This host's broker, while it is running.
+    broker: Option<Broker>,
+}
+
+/// Ends the simulation when it is dropped, so that nothing writes to the folder while it is being deleted.
+pub(crate) struct SimulationGuard;
+
+impl Drop for SimulationGuard {
+    fn drop(&mut self) {
+        IS_ACTIVE.store(false, Ordering::Relaxed);
+        *lock(&SIMULATION) = None;
+    }
+}
+
+/// Begins to simulate the broker of a demo's `context`, which is stopped at first.
+pub(crate) fn begin(context: &Context, script: Script) -> Result<SimulationGuard, OpError> {
+    let folder = confined_to().ok_or_else(|| OpError::refused("a simulation needs the state dir of a demo"))?;
+    let mut simulation = Simulation { context: context.clone(), script, folder, cluster: None, broker: None };
+    if script.has_peers {
+        let formed = simulation.host().and_then(|host| simulation.form_cluster(&host));
+        formed.map_err(|error| OpError::failed(format!("cannot simulate the demo's cluster: {error}")))?;
+    }
+    *lock(&SIMULATION) = Some(simulation);
+    IS_ACTIVE.store(true, Ordering::Relaxed);
+    std::thread::spawn(|| {
+        while lock(&SIMULATION).as_mut().map(Simulation::tick).is_some() {
+            std::thread::sleep(TICK);
+        }
+    });
+    Ok(SimulationGuard)
+}
+
+pub(crate) fn is_active() -> bool {
+    IS_ACTIVE.load(Ordering::Relaxed)
+}
+
+/// Returns what the dialog and the audit log show in place of a service manager's command.
+pub(crate) fn command(action: ServiceAction) -> Option<ServiceCommand> {
+    is_active().then(|| ServiceCommand(vec![vec!["simulated-kafka".to_owned(), verb(action).to_owned()]]))
+}
+
+fn verb(action: ServiceAction) -> &'static str {
+    match action {
+        ServiceAction::Start => "start",
+        ServiceAction::Stop => "stop",
+    }
+}
+
+/// Starts or stops the simulated broker.
+pub(crate) fn run(action: ServiceAction) -> Result<(), OpError> {
+    let done = match (lock(&SIMULATION).as_mut(), action) {
+        (Some(simulation), ServiceAction::Start) => simulation.start(),
+        (Some(simulation), ServiceAction::Stop) => simulation.stop(),
+        (None, _) => Err("the demo has ended".into()),
+    };
+    done.map_err(|error| OpError::failed(format!("the simulated broker failed to {}: {error}", verb(action))))
+}
+
+/// Sends the rest of the current startup to `watcher`. The simulated broker has no process and no server log to watch.
+pub(crate) fn watch_startup(watcher: impl Fn(BootReport) + Send + 'static) {
+    *lock(&WATCHER) = Some(Box::new(watcher));
+}
+
+fn report(report: Option<BootReport>) {
+    if let Some((watcher, report)) = lock(&WATCHER).as_ref().zip(report) {
+        watcher(report);
+    }
+}
+
+fn reply(broker: i32, request: &dyn Any) -> Reply {
+    let mut simulation = lock(&SIMULATION);
+    match simulation.as_mut().and_then(|it| it.cluster.as_mut()) {
+        Some(cluster) if cluster.is_up(broker) => Reply::Up(answer::answer(cluster, broker, request)),
+        _ => Reply::Down,
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Simulation {
+    fn host(&mut self) -> Outcome<Host> {
+        self.context.now = clock::now();
+        let host = Host::find(&self.context, HostAccess::ALL_FILES)?;
+        let is_inside = |dir: &Path| dir.canonicalize().is_ok_and(|it| it.starts_with(self.folder));
+        match host.log_dirs.iter().find(|dir| !is_inside(dir)) {
+            Some(dir) => Err(format!("{} is outside the demo's folder", dir.display()).into()),
+            None => Ok(host),
+        }
+    }
+
+    /// A broker without peers has only its disk, so its cluster is formed again for each start.
+    fn form_cluster(&mut self, host: &Host) -> Outcome {
+        if self.cluster.as_ref().is_none_or(|it| it.copies.is_empty()) {
+            let mut cluster = Cluster::of(host, self.folder.join("other-brokers"))?;
+            if self.cluster.is_none() && recorded::installed().is_some() {
+                peers::take_over(&mut cluster)?;
+            }
+            recorded::simulate(cluster.addresses(), reply);
+            self.cluster = Some(cluster);
+        }
+        Ok(())
+    }
+
+    fn start(&mut self) -> Outcome {
+        let host = self.host()?;
+        if let Some(problem) = check_rules(&host).problems.iter().find(|it| it.finding.severity == Severity::Fatal) {
+            return Err(problem.finding.text.clone().into());
+        }
+        self.form_cluster(&host)?;
+        *lock(&WATCHER) = None;
+        if let Some(cluster) = &mut self.cluster {
+            cluster.host = host;
+            self.broker = Some(Broker::start(cluster, self.script)?);
+        }
+        Ok(())
+    }
+
+    fn stop(&mut self) -> Outcome {
+        let host = self.host()?;
+        if let Some((broker, cluster)) = self.broker.take().zip(self.cluster.as_mut()) {
+            cluster.host = host;
+            let last = broker.interrupted(BootEnd::Stopped { signal: "SIGTERM".to_owned() });
+            let stopped = broker.stop(cluster);
+            report(last);
+            stopped?;
+        }
+        Ok(())
+    }
+
+    fn tick(&mut self) {
+        let Some(cluster) = &mut self.cluster else { return };
+        let worked = self.broker.as_mut().map_or(Ok(None), |it| it.work(cluster)).map(report);
+        // Like Kafka, the broker does not survive a failed write.
+        if let Err(error) = worked.and_then(|()| cluster.check_retention()) {
+            tracing::error!(target: "krescue", "The simulated broker has crashed: {error}");
+            report(self.broker.take().and_then(|it| it.interrupted(BootEnd::Died { cause: error.to_string() })));
+            cluster.fence();
+        }
+    }
+}
