@@ -3,7 +3,6 @@
 mod active_changes;
 mod changes;
 mod check;
-mod demo_startup;
 mod diagnosis;
 mod effects;
 mod messages;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
+use crate::ops::simulation;
 use super::inspect::Message;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
@@ -39,6 +40,10 @@ impl BootObserver {
         bans: Option<Bans>,
         messages: &UnboundedSender<Message>,
     ) -> Option<Self> {
+        if simulation::is_active() && host.presence.is_running() {
+            let messages = messages.clone();
+            simulation::watch_startup(move |it| drop(messages.send(Message::Event(AppEvent::Boot(Box::new(it))))));
+        }
         let process = broker_process(host.presence.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
         let observer = Self { process, stop: Arc::clone(&stop) };

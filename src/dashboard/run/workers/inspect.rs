@@ -12,7 +12,7 @@ use super::host_watch::{Modified, RuleDigest, reread};
 use super::log_view;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::service::state::ServiceEvent;
-use crate::dashboard::run::demo_startup;
+
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::world::KilledJob;
@@ -166,7 +166,7 @@ impl InspectionThread {
         }
         self.send(Message::Inspected(Arc::clone(&host)));
         self.emit(AppEvent::Opened(Box::new(facts)));
-        let is_available = control::is_available(context, &host) || demo_startup::is_available();
+        let is_available = control::is_available(context, &host) ;
         self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
         let checks = host.presence.is_down() && !is_job_running;
         if checks {
