@@ -8,7 +8,7 @@ pub(crate) fn rough_duration(seconds: u64) -> String {
     let nearest = |unit: u64| seconds.saturating_add(unit / 2) / unit;
     match seconds {
         0..10 => "under 10 s".to_owned(),
-10..60 => format!("{} s", seconds / 10 * 10),
+        10..60 => format!("{} s", seconds / 10 * 10),
         60..1_200 => format!("{} min", seconds / 60),
         1_200..6_000 => format!("{} min", nearest(300) * 5),
         6_000..151_200 => format!("{} h", nearest(3_600)),

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::ops::simulation;
 use super::inspect::Message;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
@@ -19,6 +18,7 @@ use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
 use crate::ops::check::{Bans, StartupChecker};
 use crate::ops::clock::now;
+use crate::ops::simulation;
 use crate::ops::startup::background::{BackgroundWatch, broker_process, launched_at};
 use crate::ops::startup::lifecycle::ShutdownWatch;
 

@@ -166,7 +166,7 @@ impl InspectionThread {
         }
         self.send(Message::Inspected(Arc::clone(&host)));
         self.emit(AppEvent::Opened(Box::new(facts)));
-        let is_available = control::is_available(context, &host) ;
+        let is_available = control::is_available(context, &host);
         self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
         let checks = host.presence.is_down() && !is_job_running;
         if checks {

@@ -8,7 +8,6 @@ use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::service::state::{ServiceEvent, StopCheck};
 use crate::dashboard::run::Dashboard;
 use crate::host::{Candidate, Host, HostAccess};
-use crate::ops::context::story;
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::control;
 use crate::ops::{Context, OpError};
