@@ -30,7 +30,7 @@ fn strip(host: &mut Host) -> Vec<String> {
 fn the_damage_and_all_that_a_start_deletes_are_drawn_without_color() {
     let mut host = open("payments-1");
     assert_eq!(strip(&mut host), ["-", "-", "-!x", "x", "x"]);
-    assert!(host.line("1 damaged  ").contains("- 2 keep  ! 1 damaged  x 2 start deletes"));
+    assert!(host.line("1 damaged  ").contains("- 2 keep  ! 1 damaged  x 2 delete at start"));
     assert!(host.session.screen(160, 45).contains("Kafka keeps"));
     for _ in 2..5 {
         host.press("jj");

@@ -67,14 +67,22 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     }
     let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
     let mut optional = of_pane.to_vec();
+    optional.extend(GLOBAL.into_iter().filter(is_new));
     if state.can_start_and_stop() {
         let last_stop = state.shown().logs.report().and_then(|it| it.last_stop.as_ref());
-        optional.push(match state.world.presence() {
-            Some(Presence::Down) if last_stop.is_none_or(|it| !it.series.is_restarting) => KeyHint::new("B", "Start"),
-            _ => KeyHint::new("H", "Stop"),
-        });
+        // While the next step is a repair, this key must not take the place of the main actions.
+        let after_repairs = optional.iter().rposition(|hint| matches!(hint.key, "T" | "W" | "F")).map(|at| at + 1);
+        let place = after_repairs.filter(|_| HostVerdict::of(state).key == Some('R')).unwrap_or(0).max(of_pane.len());
+        optional.insert(
+            place,
+            match state.world.presence() {
+                Some(Presence::Down) if last_stop.is_none_or(|it| !it.series.is_restarting) => {
+                    KeyHint::new("B", "Start")
+                }
+                _ => KeyHint::new("H", "Stop"),
+            },
+        );
     }
-    optional.extend(GLOBAL.into_iter().filter(is_new));
     optional.retain(|hint| can_apply(state, hint.key));
     let advice = state.shown().logs.advice();
     if advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery) {

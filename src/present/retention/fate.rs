@@ -144,7 +144,7 @@ pub(crate) fn fate_label(fate: Fate) -> &'static str {
         Fate::Keep => "keep",
         Fate::Active => "active",
         Fate::Damaged => "damaged",
-        Fate::StartCut => "start deletes",
-        Fate::PlanCut => "plan deletes",
+        Fate::StartCut => "delete at start",
+        Fate::PlanCut => "delete by plan",
     }
 }

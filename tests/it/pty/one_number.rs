@@ -168,7 +168,7 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
     terminal.see("(best)");
     terminal.type_keys("\r");
     let plan = terminal.see("w Enable changes");
-    let first = plan.lines().find(|it| it.starts_with('│')).unwrap();
+    let first = plan.lines().skip_while(|it| !it.starts_with("┌ Recover the broker")).nth(1).unwrap();
     assert!(first.contains("Salvages payments-1"), "{plan}");
     assert!(plan.contains("5 records of orders-2"), "{plan}");
     assert!(plan.contains("an unrelated loss in telemetry-0"), "{plan}");

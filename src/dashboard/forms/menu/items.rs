@@ -36,7 +36,7 @@ fn shown_key(state: &State, act: &Operation) -> Option<char> {
         Operation::Recover(Target::All) if !has_other_step => 'R',
         Operation::Scan => 'S',
         Operation::AskTruncate(_) => 'T',
-        Operation::AskLive(line) if line.starts_with("retention ") && is_on_this_host => 'W',
+        Operation::AskLive(line) if line.split_whitespace().next() == Some("retention") && is_on_this_host => 'W',
         Operation::AskFree => 'F',
         Operation::ListKept => 'U',
         // On a pane, `v` switches the view.

@@ -116,7 +116,7 @@ impl Dialog {
         let shown_height = cells(lines.len());
         lines.extend(foot);
 
-        let area = self.place(cells(lines.len()).saturating_add(2), screen, buf);
+        let area = self.place(cells(lines.len()).saturating_add(2), theme, screen, buf);
         let frame =
             PaneFrame::titled(&self.title).headline(self.badge.clone()).border(self.border.unwrap_or(theme.key));
         let inner = match self.anchor {
@@ -200,11 +200,12 @@ impl Dialog {
     }
 
     /// Clears the area of the dialog with a margin, and dims the panes around one in the middle.
-    fn place(&self, height: u16, screen: Rect, buf: &mut Buffer) -> Rect {
+    fn place(&self, height: u16, theme: &Theme, screen: Rect, buf: &mut Buffer) -> Rect {
         let height = height.min(screen.height);
         let y = match self.anchor {
             Anchor::Center => {
-                let dimmed = Style::reset().add_modifier(Modifier::DIM);
+                // Not every terminal can dim text, so it is also gray.
+                let dimmed = Style::reset().patch(theme.dim).add_modifier(Modifier::DIM);
                 buf.set_style(screen, dimmed);
                 screen.y + (screen.height - height).div_ceil(2)
             }

@@ -3,8 +3,16 @@
 use std::cmp::Ordering;
 
 use crate::dashboard::kit::{column_named, natural};
-use crate::mirror::{FailoverPosition, FlowName, PartitionLag};
+use crate::mirror::{FailoverPosition, FlowName, Lint, PartitionLag};
+use crate::present::explain;
 use crate::present::mirror::{Loss, MirrorFlow};
+
+/// Returns a finding in a few words.
+pub(crate) fn title(lint: &Lint) -> String {
+    let mut entries = explain::entries().map(|(_, entry)| entry);
+    let entry = entries.find(|entry| entry.code == lint.code);
+    entry.map_or_else(|| lint.text.clone(), |entry| entry.title.clone())
+}
 
 /// A column of one of the tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]

@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
-use super::columns::{MirrorColumn, MirrorPage};
-use super::text::title;
+use super::columns::{MirrorColumn, MirrorPage, title};
+
 use crate::dashboard::kit::{Direction, Filter, cursor, sort_beside};
 use crate::mirror::{FlowName, FlowState};
 use crate::present::mirror::{FlowFigures, MirrorFlow, MirrorRead, MirrorState};

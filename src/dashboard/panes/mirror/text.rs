@@ -36,13 +36,6 @@ pub(crate) fn severity_label(lint: &Lint) -> Note {
     }
 }
 
-/// Returns a finding in a few words.
-pub(crate) fn title(lint: &Lint) -> String {
-    let mut entries = explain::entries().map(|(_, entry)| entry);
-    let entry = entries.find(|entry| entry.code == lint.code);
-    entry.map_or_else(|| lint.text.clone(), |entry| entry.title.clone())
-}
-
 /// Returns what a failover of `flow` loses, without a final period.
 fn loss_phrase(flow: &MirrorFlow, loss: Loss) -> Note {
     let records = |number| plural(number, "record", "records");

@@ -50,7 +50,7 @@ pub(crate) fn marks_headline(drawn: &Tally) -> Option<String> {
     let part = |fate| match (fate, drawn.get(fate).segments) {
         (_, 0) => None,
         (Fate::Damaged, count) => Some(format!("{} damaged", text::count(count))),
-        (_, count) => Some(format!("{} from {}", fate_label(fate), text::plural(count, "segment", "segments"))),
+        (_, count) => Some(format!("{} to {}", text::count(count), fate_label(fate))),
     };
     let parts: Vec<_> =
         [part(Fate::Damaged), part(Fate::PlanCut).or(part(Fate::StartCut))].into_iter().flatten().collect();

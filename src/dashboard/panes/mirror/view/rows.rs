@@ -6,8 +6,9 @@ use ratatui::text::Span;
 
 use crate::dashboard::kit::view::{Cell, Column, DataTable, Row, Rows, Theme, gauge};
 use crate::dashboard::panes::mirror::columns::MirrorColumn;
+use crate::dashboard::panes::mirror::columns::title;
 use crate::dashboard::panes::mirror::state::{Item, MirrorView, Section};
-use crate::dashboard::panes::mirror::text::{UNKNOWN, loss_label, offset_label, place, severity_label, title};
+use crate::dashboard::panes::mirror::text::{UNKNOWN, loss_label, offset_label, place, severity_label};
 use crate::dashboard::panes::replicas::text::{Note, Tone};
 use crate::dashboard::panes::replicas::view::notes;
 use crate::dashboard::panes::replicas::view::notes::sort_order;

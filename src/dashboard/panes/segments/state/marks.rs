@@ -34,7 +34,7 @@ pub(crate) struct SegmentMark {
     pub(crate) first: Offset,
     /// The offset after the range; `None` if it reaches the end of the log.
     pub(crate) end: Option<Offset>,
-    /// Whether the cluster may lose records.
+    /// Whether the cluster may lose records that its leader has or had.
     is_loss: bool,
 }
 
@@ -55,7 +55,8 @@ impl SegmentMark {
             RecordState::Replica => (Offset::ZERO, None),
             _ => (entry.first_offset?, entry.last_offset.map(|last| last.plus(1))),
         };
-        Some(Self { kind, first, end, is_loss: entry.is_data_loss() })
+        let is_loss = entry.is_data_loss() && kind != MarkKind::Diverged;
+        Some(Self { kind, first, end, is_loss })
     }
 
     fn of_finding(finding: &Finding, log_dir: PathBuf) -> Option<Self> {
