@@ -148,9 +148,12 @@ pub(crate) fn registration(broker: i32, epoch: i64, host: &str, port: u16) -> Ve
     listener.length(0).nullable_text(None).bytes(&[1]).end()
 }
 
-/// Encodes a `FenceBrokerRecord` or an `UnfenceBrokerRecord`.
+/// Encodes the `BrokerRegistrationChangeRecord` that fences or unfences a broker.
 pub(crate) fn fencing(broker: i32, epoch: i64, is_fenced: bool) -> Vec<u8> {
-    Fields::record(if is_fenced { 7 } else { 8 }, 0).bytes(&broker.to_be_bytes()).bytes(&epoch.to_be_bytes()).end()
+    const ONE_BYTE_WITH_TAG_0: [u8; 3] = [1, 0, 1];
+    let change: i8 = if is_fenced { 1 } else { -1 };
+    let fields = Fields::record(17, 0).bytes(&broker.to_be_bytes()).bytes(&epoch.to_be_bytes());
+    fields.bytes(&ONE_BYTE_WITH_TAG_0).bytes(&change.to_be_bytes()).0
 }
 
 /// Returns a `ProducerIdsRecord` that belongs to no broker, as Kafka writes it into a snapshot.

@@ -43,7 +43,9 @@ pub(crate) fn confine_by_state_dir(state_dir: &Path) {
 /// Switches this process to the clock and the recorded cluster of a demo, if all `broker_paths` are inside its folder.
 ///
 /// One path outside is enough to keep the wall clock: a real broker is never judged by the time or the cluster of a demo.
-pub(super) fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<Option<Marker>, OpError> {
+pub(super) fn enter<'a>(
+    broker_paths: impl IntoIterator<Item = &'a PathBuf>,
+) -> Result<Option<(PathBuf, Marker)>, OpError> {
     let mut folders = broker_paths.into_iter().map(|path| folder_of(path));
     let Some(Some(folder)) = folders.next() else {
         return Ok(None);
@@ -62,7 +64,7 @@ pub(super) fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> 
         let cluster = RecordedCluster::parse(&text, clock::now, folder.join(CHANGES));
         cluster.map_err(|error| failed().because(&error))?.install();
     }
-    Ok(Some(marker))
+    Ok(Some((folder, marker)))
 }
 
 /// Returns the folder of the demo that contains `path`.

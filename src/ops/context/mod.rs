@@ -47,7 +47,7 @@ impl Context {
     pub(crate) fn enter_demo(&mut self) -> Result<(), OpError> {
         let log_dirs = self.settings.log_dirs.iter().flat_map(|dirs| &dirs.value);
         let config = self.settings.config.iter().map(|config| &config.value);
-        let Some(marker) = demo_folder::enter(log_dirs.chain(config))? else {
+        let Some((folder, marker)) = demo_folder::enter(log_dirs.chain(config))? else {
             return Ok(());
         };
         self.whose = DataOrigin::Demo;
@@ -61,6 +61,7 @@ impl Context {
         if !self.now_given {
             self.now = clock::now();
         }
+        super::simulation::shared::attach(self, &folder);
         Ok(())
     }
 

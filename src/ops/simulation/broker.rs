@@ -24,14 +24,14 @@ use crate::format::record::NewRecord;
 use crate::observe::BootReport;
 use crate::observe::server_log::{BootEnd, BootPhase};
 use crate::ops::clock;
-use crate::ops::startup::logs::loaded_dirs;
 use crate::plan::{HandOver, OnLoss};
 use crate::terms::{Offset, TopicPartition};
 
 /// How many replicas outside the ISR fetch a segment in one tick. More would catch up too fast to be watched.
 const FETCHES_PER_TICK: usize = 2;
 /// The records that the producer writes to each partition in one tick.
-const RECORDS_PER_TICK: u32 = 2;
+const RECORDS_PER_TICK: u32 = 5;
+const NO_OP_RECORD: [u8; 4] = [1, 20, 0, 0];
 
 pub(super) struct Broker {
     locks: Vec<LogDirLock>,
@@ -53,7 +53,7 @@ impl Broker {
         let busy = cluster.copies.iter().filter(|it| Some(it.0.topic.as_str()) == script.busy_topic);
         Ok(Self {
             locks,
-            startup: Some(Startup::new(loaded_dirs(&recovery.plan, &host.launch), script.recovery_time)),
+            startup: Some(Startup::new(&recovery.plan, &host.launch, script.recovery_time)),
             metadata: Replica { dir, start: Offset::ZERO, end: image.next_offset },
             producers: busy.map(|(partition, copy)| (partition.clone(), Producer::after(copy))).collect(),
             allowance: 0.0,
@@ -122,6 +122,9 @@ impl Broker {
             if self.metadata.segments().is_empty() {
                 self.metadata.roll(clock::now())?;
             }
+            // A record is dated by the batch before it, which a real controller has written a moment ago.
+            let no_op = NewRecord { value: Some(&NO_OP_RECORD), ..NewRecord::default() };
+            self.metadata.append(std::iter::once(no_op), cluster.image.epoch, clock::now())?;
             let records = cluster.unwritten.iter().map(|it| NewRecord { value: Some(it), ..NewRecord::default() });
             self.metadata.append(records, cluster.image.epoch, clock::now())?;
             cluster.unwritten.clear();
@@ -238,7 +241,7 @@ fn write_checkpoints(cluster: &Cluster) -> Outcome {
 }
 
 /// Replaces a small file through a temporary one with Kafka's name for it.
-fn replace(path: &Path, bytes: &[u8]) -> Outcome {
+pub(super) fn replace(path: &Path, bytes: &[u8]) -> Outcome {
     if !fs::read(path).is_ok_and(|it| it == bytes) {
         let new = path.with_extension("tmp");
         files::write(&new, bytes)?;

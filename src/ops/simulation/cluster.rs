@@ -1,7 +1,7 @@
 //! The state of the simulated cluster: its metadata and its replicas.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::Outcome;
@@ -52,21 +52,19 @@ fn read_facts(log_dirs: Vec<PathBuf>) -> Outcome<Vec<LogFacts>> {
 }
 
 impl Cluster {
-    /// Returns the cluster that the metadata on `host` describes, with that broker fenced.
-    pub(super) fn of(host: &Host, copies_dir: PathBuf) -> Outcome<Self> {
-        let mut cluster = Self {
+    /// Returns the cluster that the metadata on `host` describes.
+    pub(super) fn of(host: &Host, folder: &Path) -> Outcome<Self> {
+        Ok(Self {
             host: host.clone(),
             id: host.node_id().ok_or("the node id is unknown")?,
             image: host.topics().image.as_deref().ok_or("the metadata log is missing")?.clone(),
             unwritten: Vec::new(),
             local: Replicas::new(),
             copies: Replicas::new(),
-            copies_dir,
+            copies_dir: folder.join("other-brokers"),
             commits: BTreeMap::new(),
             next_check: None,
-        };
-        cluster.set_fenced(cluster.id, true);
-        Ok(cluster)
+        })
     }
 
     /// Reads the replicas in this host's log dirs.
@@ -159,13 +157,15 @@ impl Cluster {
 
     /// Takes this host's broker out of the cluster.
     pub(super) fn fence(&mut self) {
-        let id = self.id;
+        let (id, has_elr) = (self.id, self.image.feature("eligible.leader.replicas.version").is_some());
         for partition in std::mem::take(&mut self.local).keys() {
             self.change(partition, |record| {
                 let leads = record.leader == id;
-                record.isr.retain(|it| (*it == id) == leads);
+                record.isr.retain(|it| *it != id && !leads);
                 if leads {
                     record.leader = -1;
+                    let candidates = if has_elr { &mut record.elr } else { &mut record.isr };
+                    candidates.push(id);
                 }
             });
         }

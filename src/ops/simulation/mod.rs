@@ -8,6 +8,7 @@ mod broker;
 mod cluster;
 mod peers;
 mod replica;
+pub(crate) mod shared;
 mod startup;
 
 use std::any::Any;
@@ -34,8 +35,9 @@ type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
 type Watcher = Box<dyn Fn(BootReport) + Send>;
 
 static SIMULATION: Mutex<Option<Simulation>> = Mutex::new(None);
-/// These two are apart from the simulation, which stays locked for a whole recovery.
+/// These are apart from the simulation, which stays locked for a whole recovery.
 static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
+static PROGRESS: Mutex<Option<BootReport>> = Mutex::new(None);
 static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
 
 /// What differs between the scenarios.
@@ -71,7 +73,9 @@ impl Drop for SimulationGuard {
 /// Begins to simulate the broker of a demo's `context`, which is stopped at first.
 pub(crate) fn begin(context: &Context, script: Script) -> Result<SimulationGuard, OpError> {
     let folder = confined_to().ok_or_else(|| OpError::refused("a simulation needs the state dir of a demo"))?;
-    let mut simulation = Simulation { context: context.clone(), script, folder, cluster: None, broker: None };
+    // The flags of the demo may name a real cluster.
+    let context = Context { bootstrap: None, command_config: None, ..context.clone() };
+    let mut simulation = Simulation { context, script, folder, cluster: None, broker: None };
     if script.has_peers {
         let formed = simulation.host().and_then(|host| simulation.form_cluster(&host));
         formed.map_err(|error| OpError::failed(format!("cannot simulate the demo's cluster: {error}")))?;
@@ -114,11 +118,15 @@ pub(crate) fn run(action: ServiceAction) -> Result<(), OpError> {
 
 /// Sends the rest of the current startup to `watcher`. The simulated broker has no process and no server log to watch.
 pub(crate) fn watch_startup(watcher: impl Fn(BootReport) + Send + 'static) {
-    *lock(&WATCHER) = Some(Box::new(watcher));
+    let mut current = lock(&WATCHER);
+    lock(&PROGRESS).clone().into_iter().for_each(&watcher);
+    *current = Some(Box::new(watcher));
 }
 
 fn report(report: Option<BootReport>) {
-    if let Some((watcher, report)) = lock(&WATCHER).as_ref().zip(report) {
+    let watcher = lock(&WATCHER);
+    *lock(&PROGRESS) = report.clone().filter(|it| it.end.is_none());
+    if let Some((watcher, report)) = watcher.as_ref().zip(report) {
         watcher(report);
     }
 }
@@ -126,7 +134,9 @@ fn report(report: Option<BootReport>) {
 fn reply(broker: i32, request: &dyn Any) -> Reply {
     let mut simulation = lock(&SIMULATION);
     match simulation.as_mut().and_then(|it| it.cluster.as_mut()) {
-        Some(cluster) if cluster.is_up(broker) => Reply::Up(answer::answer(cluster, broker, request)),
+        Some(cluster) if cluster.is_up(broker) => {
+            Reply::Up(answer::read(cluster, broker, request).or_else(|| answer::change(cluster, request)))
+        }
         _ => Reply::Down,
     }
 }
@@ -149,7 +159,8 @@ impl Simulation {
     /// A broker without peers has only its disk, so its cluster is formed again for each start.
     fn form_cluster(&mut self, host: &Host) -> Outcome {
         if self.cluster.as_ref().is_none_or(|it| it.copies.is_empty()) {
-            let mut cluster = Cluster::of(host, self.folder.join("other-brokers"))?;
+            let mut cluster = Cluster::of(host, self.folder)?;
+            cluster.fence();
             if self.cluster.is_none() && recorded::installed().is_some() {
                 peers::take_over(&mut cluster)?;
             }
@@ -170,6 +181,7 @@ impl Simulation {
             cluster.host = host;
             self.broker = Some(Broker::start(cluster, self.script)?);
         }
+        self.tick();
         Ok(())
     }
 
@@ -180,6 +192,7 @@ impl Simulation {
             let last = broker.interrupted(BootEnd::Stopped { signal: "SIGTERM".to_owned() });
             let stopped = broker.stop(cluster);
             report(last);
+            self.tick();
             stopped?;
         }
         Ok(())
@@ -193,6 +206,9 @@ impl Simulation {
             tracing::error!(target: "krescue", "The simulated broker has crashed: {error}");
             report(self.broker.take().and_then(|it| it.interrupted(BootEnd::Died { cause: error.to_string() })));
             cluster.fence();
+        }
+        if let Err(error) = shared::publish(self.folder, cluster, self.broker.is_some()) {
+            tracing::debug!(target: "krescue", "Cannot share the simulated cluster: {error}");
         }
     }
 }

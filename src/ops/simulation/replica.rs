@@ -18,7 +18,7 @@ use crate::format::time_index::{self, TimeEntry};
 use crate::format::txn_index;
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, limits};
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub(super) struct Replica {
     pub(super) dir: PathBuf,
     pub(super) start: Offset,

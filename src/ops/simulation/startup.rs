@@ -2,9 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use crate::observe::server_log::{BootEnd, BootPhase};
+use crate::host::launch::Launch;
+use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime, RemovedSegment};
 use crate::observe::{BootProgress, BootReport, DirReport, LoadedDir, LogBytes, TimeEstimate, WorkReport};
 use crate::ops::clock;
+use crate::ops::startup::logs::loaded_dirs;
+use crate::plan::RecoveryPlan;
 use crate::terms::{Offset, Timestamp};
 
 /// How long a startup takes after a clean shutdown.
@@ -12,15 +15,23 @@ const CLEAN_TIME: Duration = Duration::from_secs(5);
 
 pub(super) struct Startup {
     dirs: Vec<LoadedDir>,
+    losses: Vec<BootProblem>,
     began: Instant,
     began_at: Timestamp,
     total_ms: u64,
 }
 
 impl Startup {
-    pub(super) fn new(dirs: Vec<LoadedDir>, recovery_time: Duration) -> Self {
+    pub(super) fn new(recovery: &RecoveryPlan, launch: &Launch, recovery_time: Duration) -> Self {
+        let dirs = loaded_dirs(recovery, launch);
         let time = if dirs.iter().all(|it| it.is_clean) { CLEAN_TIME } else { recovery_time };
-        Self { dirs, began: Instant::now(), began_at: clock::now(), total_ms: millis(time).max(1) }
+        Self {
+            dirs,
+            losses: losses(recovery),
+            began: Instant::now(),
+            began_at: clock::now(),
+            total_ms: millis(time).max(1),
+        }
     }
 
     /// Returns the state now. Each log dir loads one partition after the other, at a constant rate.
@@ -64,7 +75,7 @@ impl Startup {
             bytes_by: None,
             began: Some(self.began_at),
             history: None,
-            troubles: Vec::new(),
+            troubles: if is_up { self.losses.clone() } else { Vec::new() },
             refused: 0,
             catch_up: None,
             first_pass: None,
@@ -84,6 +95,22 @@ impl Startup {
             on_processor: false,
         })
     }
+}
+
+/// Returns what Kafka logs about the segments that its recovery deletes.
+fn losses(recovery: &RecoveryPlan) -> Vec<BootProblem> {
+    let logs = recovery.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
+    let losses = logs.filter_map(|(dir, log)| {
+        let (last, _) = log.final_segment()?;
+        let deleted = log.segments.iter().filter(|it| it.base_offset > last);
+        let segments: Vec<_> =
+            deleted.map(|it| RemovedSegment { base_offset: it.base_offset, bytes: it.bytes }).collect();
+        segments.first()?;
+        let event =
+            BootEvent::SegmentsDeleted { log: log.dir_name.clone(), dir: dir.path.display().to_string(), segments };
+        Some(BootProblem { time: LineTime(clock::now().0), event, cause: None, cut_bytes: None })
+    });
+    losses.collect()
 }
 
 fn work(dir: usize, log: &LogBytes, bytes_done: u64) -> WorkReport {

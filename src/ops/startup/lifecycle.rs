@@ -96,6 +96,9 @@ pub(crate) fn locking_krescue(presence: &Presence) -> Option<u32> {
     let Presence::Running { pid: None, locked, .. } = presence else {
         return None;
     };
+    if crate::ops::simulation::shared::is_running_elsewhere() {
+        return None;
+    }
     let locks: Vec<PathBuf> = locked.iter().filter_map(|dir| dir.join(".lock").canonicalize().ok()).collect();
     let program = |dir: &Path| Some(fs::read_link(dir.join("exe")).ok()?.file_name()?.to_owned());
     let own = program(&Path::new(PROC).join("self"));

@@ -1,4 +1,4 @@
-//! The default demo, from its scan to a healthy broker, as a user without privileges.
+//! The demos with their simulated brokers, on and off the guided path, as a user without privileges.
 
 use std::os::unix::fs::PermissionsExt as _;
 
@@ -42,10 +42,40 @@ fn verdict(screen: &str) -> Option<&str> {
     screen.lines().nth(1)?.trim().split("  ").next()
 }
 
-/// Returns the text in the top border of a pane.
-fn title<'a>(screen: &'a str, pane: &str) -> Option<&'a str> {
-    let border = screen.split_once(&format!("┌ {pane}"))?.1.split('┐').next()?;
-    Some(border.trim_matches([' ', '─']))
+/// Opens a plan or the dialog of the service with `keys`, and confirms it.
+fn apply(terminal: &mut Terminal, keys: &str) {
+    terminal.type_keys(keys);
+    terminal.see("w Enable changes");
+    confirm(terminal);
+}
+
+fn see_verdict(terminal: &mut Terminal, wanted: &str) {
+    terminal.wait_for(wanted, |it| verdict(it) == Some(wanted));
+}
+
+fn start(terminal: &mut Terminal) {
+    terminal.see("press B");
+    apply(terminal, "B");
+    see_verdict(terminal, "HEALTHY");
+}
+
+fn stop(terminal: &mut Terminal) {
+    apply(terminal, "H");
+    terminal.see("STOPPED (clean)");
+}
+
+/// Returns the segments of a partition dir, joined.
+fn log(dir: &Path) -> Vec<u8> {
+    let mut paths: Vec<_> = std::fs::read_dir(dir).unwrap().map(|it| it.unwrap().path()).collect();
+    paths.retain(|it| it.extension().is_some_and(|suffix| suffix == "log"));
+    paths.sort();
+    paths.iter().flat_map(|it| std::fs::read(it).unwrap()).collect()
+}
+
+/// Runs a command on the demo's folder, as from another terminal.
+fn command(temp: &TempDir, line: &str) -> crate::support::program::RunOutput {
+    let (config, home) = (folder(temp).unwrap().join("server.properties"), tempfile::tempdir().unwrap());
+    run(home.path(), &["--config", config.to_str().unwrap()].into_iter().chain(line.split(' ')).collect::<Vec<_>>())
 }
 
 /// Recovers the broker with the option that `keys` select.
@@ -65,25 +95,17 @@ fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
     let scan = screens_until(&mut terminal, "DO NOT START");
     let percents = values(&scan, |it| Some(it.lines().nth(1)?.split_once('%')?.0));
     assert!(percents.len() >= 3, "{percents:?}");
-    terminal.see("simulated volumes. Brokers 1 and 2 are recorded.");
+    terminal.see("The brokers and the volumes are simulated.");
     recover(&mut terminal, "");
     let safe = terminal.see("Next: press B to start");
     assert_eq!(verdict(&safe), Some("SAFE TO START"), "{safe}");
 
-    terminal.type_keys("B");
-    terminal.see("Demo: a recording of real Kafka");
+    apply(&mut terminal, "B");
     terminal.see("STARTING");
     let startup = screens_until(&mut terminal, "HEALTHY");
     let mut verdicts = values(&startup, verdict);
     verdicts.retain(|it| *it != "CHECKING");
     assert_eq!(verdicts, ["STARTING", "CATCHING UP", "HEALTHY"]);
-    for pane in ["2 Recovery", "3 Segments"] {
-        let titles = values(&startup, |it| title(it, pane));
-        assert!(titles.len() >= 2, "{pane}: {titles:?}");
-    }
-    let free = values(&startup, |it| it.split_once(" MiB free")?.0.rsplit(' ').next());
-    assert!(free.len() >= 2, "{free:?}");
-    assert!(!startup.iter().any(|it| it.contains("(0%, about 0 s left)")));
     let in_sync = values(&startup, |it| {
         let row = it.split_once("3 this")?.1;
         row.split_whitespace().find(|word| word.ends_with("/19"))
@@ -92,7 +114,11 @@ fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
     terminal.wait_for("the end of Kafka's retention check", |it| !it.contains("delete now"));
     // Without the salvage, Kafka deletes the three segments after segment 1531.
     assert!(folder(&temp).unwrap().join("data1/payments-1/00000000000000002425.log").exists());
-    terminal.see("The recording ends here.");
+    assert!(!folder(&temp).unwrap().join("data1/metrics-0/00000000000000000000.log").exists());
+    assert_eq!(command(&temp, "replicas --json").exits(0).summary()["out_of_sync"], 0);
+    for report in ["status", "groups", "transactions"] {
+        command(&temp, report).exits(0);
+    }
     terminal.type_keys("q");
     assert!(terminal.end());
     assert_eq!(folder(&temp), None);
@@ -100,24 +126,116 @@ fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
 
 #[test]
 #[ignore = "slow"]
-fn a_late_start_is_replayed_on_the_clock_of_the_viewer() {
+fn a_late_start_runs_on_the_clock_of_the_viewer() {
     let (_temp, mut terminal) = demo((120, 32), &["--now", "2026-12-26T10:30:00Z"]);
     recover(&mut terminal, "");
     terminal.see("press B to start");
-    terminal.type_keys("B");
+    apply(&mut terminal, "B");
     let screen = screens_until(&mut terminal, "HEALTHY").pop().unwrap();
     assert!(screen.lines().next().unwrap().contains(" 10:3"), "{screen}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_startup_is_not_replayed_after_another_repair() {
-    let (_temp, mut terminal) = demo((120, 32), &[]);
-    recover(&mut terminal, "j");
-    let screen = terminal.see("start the broker");
-    assert!(!screen.contains("press B"), "{screen}");
-    terminal.type_keys("B");
-    terminal.see_wrapped("only a recording of the startup after the recommended recovery");
+fn a_start_against_the_verdict_loses_what_real_kafka_deletes() {
+    let (temp, mut terminal) = demo((160, 45), &[]);
+    terminal.see("Next: press R");
+    apply(&mut terminal, "B");
+    terminal.see("19/19");
+    assert_ne!(verdict(&terminal.text()), Some("HEALTHY"));
+    stop(&mut terminal);
+    // `demo-data/README.md` has the result of Kafka 4.4.0.
+    let checkpoint = std::fs::read_to_string(folder(&temp).unwrap().join("data1/replication-offset-checkpoint"));
+    assert!(checkpoint.unwrap().contains("payments 1 1660\n"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
+    let (temp, mut terminal) = demo((160, 45), &[]);
+    terminal.see("Next: press R");
+    let orders = folder(&temp).unwrap().join("data1/orders-1");
+    let whole = log(&orders);
+    apply(&mut terminal, ":truncate orders-1 to-offset 100\r");
+    terminal.see_wrapped("The log end offset of orders-1 is now");
+    assert!(log(&orders).len() < whole.len() / 10);
+    recover(&mut terminal, "");
+    start(&mut terminal);
+    assert!(log(&orders).starts_with(&whole));
+
+    terminal.type_keys("1");
+    let free = |screen: &str| screen.split_once(" MiB free")?.0.rsplit(' ').next()?.parse::<f64>().ok();
+    let before = free(&terminal.wait_for("no expired segment", |it| free(it).is_some() && !it.contains("delete now")));
+    terminal.type_keys("W");
+    terminal.see("Retention time");
+    apply(&mut terminal, "1d\r");
+    terminal.see("broker 3: 660 KiB");
+    assert!(log(&orders).len() < whole.len() / 4);
+    terminal.press_escape();
+    terminal
+        .wait_for("the rest of orders", |it| it.lines().any(|row| row.contains(" 169 KiB") && row.contains("1 day")));
+    terminal.type_keys("1");
+    terminal.wait_for("more free space", |it| free(it) > before.map(|mib| mib + 0.4));
+
+    stop(&mut terminal);
+    command(&temp, "verify").exits(0);
+    start(&mut terminal);
+    assert!(command(&temp, "retention orders").exits(0).out.contains("86400000"));
+    let kept = log(&orders);
+    let refused = command(&temp, "delete-records orders-1 --delete-before 2000 --apply --yes-to-all");
+    assert!(refused.exit != 0 && refused.err.contains("this is a demo") && log(&orders) == kept, "{refused:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_full_disk_is_full_and_then_projected_to_fill_again() {
+    let (_temp, mut terminal) = demo((160, 45), &["full-disk"]);
+    terminal.see("Next: press R to free");
+    terminal.wait_for("a full volume", |it| it.lines().any(|row| row.contains(" 0 B") && row.contains("100%")));
+    apply(&mut terminal, "R");
+    terminal.see("press R to salvage");
+    recover(&mut terminal, "");
+    terminal.see("press B");
+    apply(&mut terminal, "B");
+    screens_until(&mut terminal, "DISK FILLING");
+    terminal.see("data1 will be full in");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_boot_demo_fills_all_four_panes_until_the_broker_is_healthy() {
+    let (_temp, mut terminal) = demo((160, 45), &["boot"]);
+    let facts = ["STARTING", "KiB/s", "281 KiB", "MiB free", "0/19"];
+    terminal.wait_for("a fact of each pane", |screen| facts.iter().all(|it| screen.contains(it)));
+    let screens = screens_until(&mut terminal, "HEALTHY");
+    assert!(!values(&screens, verdict).contains(&"DEGRADED"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_broker_starts_after_an_election_and_after_a_rebuild_of_its_metadata() {
+    for scenario in ["no-leader", "metadata"] {
+        let (_temp, mut terminal) = demo((160, 45), &[scenario]);
+        terminal.see("Next: press R");
+        apply(&mut terminal, "R");
+        start(&mut terminal);
+        stop(&mut terminal);
+        start(&mut terminal);
+    }
+}
+
+#[test]
+fn the_simulated_broker_does_not_start_on_a_log_dir_outside_its_folder() {
+    let (temp, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let mut terminal = open_terminal(&["demo", "retention"], temp.path(), (160, 45));
+    terminal.see("Next: press B");
+    let (dir, moved) = (folder(&temp).unwrap().join("data2"), outside.path().join("data2"));
+    std::fs::rename(&dir, &moved).unwrap();
+    std::os::unix::fs::symlink(&moved, &dir).unwrap();
+    let before = contents(&moved);
+    apply(&mut terminal, "B");
+    terminal.see_wrapped("is outside the demo's folder");
+    assert!(contents(&moved) == before);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use tempfile::TempDir;
 
 use super::*;
-use crate::support::namespace::{is_privileged, needs_privileges};
+use crate::support::namespace::needs_privileges;
 
 const PANES: [&str; 4] = ["┌ 2 Recovery", "┌ 3 Segments", "┌ 4 Volumes", "┌ 5 Replicas"];
 
@@ -47,12 +47,12 @@ fn assert_opens_on(words: &[&str], panes: &[&str], hint: &str) {
 
 #[test]
 fn the_demo_opens_on_the_overview() {
-    assert_opens_on(&[], &PANES, "Brokers 1 and 2 are recorded.");
+    assert_opens_on(&[], &PANES, "the volumes are simulated.");
 }
 
 #[test]
 fn the_retention_demo_opens_on_segments() {
-    assert_opens_on(&["retention"], &["┌ 3 Segments"], "delete older records once.");
+    assert_opens_on(&["retention"], &["┌ 3 Segments"], "W changes a retention.");
 }
 
 #[test]
@@ -72,12 +72,7 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    let hint = if is_privileged() {
-        "or press F to choose."
-    } else {
-        "full only if root runs this. To free space anyway, press F."
-    };
-    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], hint);
+    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or press F to choose.");
 }
 
 #[test]
@@ -116,7 +111,7 @@ fn the_log_pane_uses_the_clock_of_the_demo() {
 
 #[test]
 fn the_cluster_demo_opens_on_replicas() {
-    assert_opens_on(&["cluster"], &["┌ 5 Replicas"], "This takes 2 minutes.");
+    assert_opens_on(&["cluster"], &["┌ 5 Replicas"], "is back in 2 minutes.");
 }
 
 #[test]
@@ -125,13 +120,13 @@ fn the_mirror_demo_opens_on_mirror() {
 }
 
 #[test]
-fn the_boot_demo_opens_on_recovery() {
-    assert_opens_on(&["boot"], &["┌ 2 Recovery"], "until it has started.");
+fn the_boot_demo_opens_on_the_overview() {
+    assert_opens_on(&["boot"], &PANES, "slowly enough to watch.");
 }
 
 #[test]
-fn the_boot_demo_starts_right_before_the_progress() {
-    let (_temp, mut terminal) = demo(&["boot"], (120, 32));
+fn the_read_only_boot_demo_starts_right_before_the_progress() {
+    let (_temp, mut terminal) = demo(&["boot", "--read-only"], (120, 32));
     // The recording begins at 23:23:45. Its first progress is at 23:24:21, so any first frame from here on moves in time.
     let first = terminal.wait_for("clock", |screen| {
         screen.contains("REPLAY") && header_clock(screen).matches(':').count() == 2 && header_clock(screen).len() == 8
@@ -323,7 +318,7 @@ fn the_recovery_pane_says_that_an_undo_restored_the_files() {
 
 /// Watches a recorded demo in `pane` until it shows `end`. Returns every screen before that.
 fn watch(name: &str, pane: char, end: &str) -> Vec<String> {
-    let (_temp, mut terminal) = demo(&[name], (160, 45));
+    let (_temp, mut terminal) = demo(&[name, "--read-only"], (160, 45));
     let mut screens = vec![terminal.see(&format!("┌ {pane} "))];
     while let Some(last) = screens.last().filter(|it| !it.contains(end)) {
         assert!(!next_line(last).contains(&format!("press {pane} ")), "{last}");

@@ -57,7 +57,7 @@ fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) 
     let (mut confirmed, mut taken) = (Vec::new(), Vec::new());
     loop {
         let screen = terminal.wait_for("a new next step", |it| {
-            let is_step = [START, START_WITH_CARE, "Next: press B", "Next: press R"]
+            let is_step = [START, START_WITH_CARE, "press B to start", "Next: press B", "Next: press R"]
                 .iter()
                 .any(|words| step(it).is_some_and(|line| line.contains(words)));
             // The freed volume of the full-disk demo holds less than an hour of its growth.
@@ -197,7 +197,7 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
     assert!(shows_whole(&plan, "records of clicks-0 ("), "{plan}");
     assert!(plan.contains("Unchanged: that needs a running broker."), "{plan}");
     terminal.see_wrapped("The setting is unchanged: start the broker, then press W.");
-    terminal.see("Demo: done.");
+    terminal.see("Next: press B");
     terminal.wait_for("freed space", |it| it.contains("Freed ") && it.contains("SAFE TO START"));
     quit(terminal);
 }

@@ -165,13 +165,28 @@ fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
 
 #[test]
 #[ignore = "slow"]
-fn the_flag_the_policy_and_a_demo_forbid_both() {
+fn a_demo_starts_only_its_simulated_broker() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    let mut terminal = host.open(&["demo", "retention"]);
+    terminal.see("SAFE TO START");
+    press(&mut terminal, "B", "simulated-kafka start");
+    confirm(&mut terminal);
+    terminal.see("HEALTHY");
+    terminal.type_keys("\x03\x03");
+    assert!(terminal.end());
+    assert_eq!(calls(), "");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_flag_and_the_policy_forbid_both() {
     let Some(host) = Host::with_unit() else {
         return;
     };
     for (arguments, policy, cause) in [
         (&["--read-only"][..], "", "--read-only"),
-        (&["demo"], "", "A demo has no broker"),
         (&[], "read_only = true", "read_only in"),
         (&[], "forbid_start_stop = true", "forbid_start_stop in"),
     ] {

@@ -152,7 +152,6 @@ fn context(global: &GlobalArgs, tree: DemoTree, folder: &Path, capacities: [u64;
     context.settings.log_dirs = None;
     context.settings.topic_config = None;
     context.settings.quarantine = None;
-    (context.bootstrap, context.command_config) = (None, None);
     context.enter_demo()?;
     Ok(context)
 }

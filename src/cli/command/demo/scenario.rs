@@ -40,7 +40,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
         }
         Scenario::Boot => (PaneId::Overview, "Demo: a simulated broker recovers real files, slowly enough to watch."),
         Scenario::Cluster => {
-            (PaneId::Replicas, "Demo: watch broker 3 fail, come back and catch up. This takes 2 minutes.")
+            (PaneId::Replicas, "Demo: a recording, so only watch: broker 3 fails and is back in 2 minutes.")
         }
     };
     let hint_after_job = match scenario {

@@ -21,11 +21,8 @@ use crate::ops::simulation::cluster::Cluster;
 
 const TOPIC: i8 = 2;
 
-pub(super) fn answer(cluster: &mut Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |it| describe(cluster, it))
-        .or_else(|| on(request, |it| alter(cluster, it)))
-        .or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
-        .or_else(|| on(request, |it| alter_quotas(cluster, it)))
+pub(super) fn read(cluster: &Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
+    on(request, |it| describe(cluster, it)).or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
 }
 
 fn code(source: ConfigSource) -> i8 {
@@ -86,7 +83,10 @@ fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConf
     DescribeConfigsResponse::default().with_results(results.collect())
 }
 
-fn alter(cluster: &mut Cluster, request: &IncrementalAlterConfigsRequest) -> IncrementalAlterConfigsResponse {
+pub(super) fn alter(
+    cluster: &mut Cluster,
+    request: &IncrementalAlterConfigsRequest,
+) -> IncrementalAlterConfigsResponse {
     let (image, unwritten) = (cluster.image.clone(), cluster.unwritten.len());
     let mut refusals = Vec::new();
     for resource in &request.resources {
@@ -123,7 +123,7 @@ fn quotas(cluster: &Cluster) -> DescribeClientQuotasResponse {
     DescribeClientQuotasResponse::default().with_entries(Some(entries.collect()))
 }
 
-fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasRequest) -> AlterClientQuotasResponse {
+pub(super) fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasRequest) -> AlterClientQuotasResponse {
     for entry in &request.entries {
         for op in &entry.ops {
             let parts = entry.entity.iter();

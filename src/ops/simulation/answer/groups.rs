@@ -18,12 +18,11 @@ use crate::ops::simulation::cluster::Cluster;
 use crate::ops::simulation::replica::for_each_record;
 use crate::terms::{Offset, TopicPartition};
 
-pub(super) fn answer(cluster: &mut Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
+pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
     let coordinator = FindCoordinatorResponse::default().with_node_id(BrokerId(controller(cluster)));
     on(request, |_: &FindCoordinatorRequest| coordinator)
         .or_else(|| on(request, |_: &ListGroupsRequest| list(cluster, broker)))
         .or_else(|| on(request, |it| fetch(cluster, it)))
-        .or_else(|| on(request, |it| commit(cluster, it)))
 }
 
 fn commits(cluster: &Cluster) -> BTreeMap<(String, TopicPartition), Offset> {
@@ -76,7 +75,7 @@ fn fetch(cluster: &Cluster, request: &OffsetFetchRequest) -> OffsetFetchResponse
     OffsetFetchResponse::default().with_groups(groups.collect())
 }
 
-fn commit(cluster: &mut Cluster, request: &OffsetCommitRequest) -> OffsetCommitResponse {
+pub(super) fn commit(cluster: &mut Cluster, request: &OffsetCommitRequest) -> OffsetCommitResponse {
     for topic in &request.topics {
         for it in &topic.partitions {
             let partition = TopicPartition::new(topic.name.as_str(), it.partition_index);

@@ -37,14 +37,12 @@ const PEER_CAPACITY: u64 = 1 << 30;
 const LATEST: i64 = -1;
 const NEWEST: i64 = -3;
 
-pub(super) fn answer(cluster: &mut Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
+pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
     on(request, |it| offsets(cluster, broker, it))
         .or_else(|| on(request, |it| epoch_ends(cluster, broker, it)))
         .or_else(|| on(request, |it| fetch(cluster, broker, it)))
         .or_else(|| on(request, |_: &DescribeLogDirsRequest| log_dirs(cluster, broker)))
         .or_else(|| on(request, no_producers))
-        .or_else(|| on(request, |it| delete_records(cluster, it)))
-        .or_else(|| on(request, |it| move_replicas(cluster, it)))
 }
 
 fn key(topic: &str, partition: i32) -> TopicPartition {
@@ -184,7 +182,7 @@ fn no_producers(request: &DescribeProducersRequest) -> DescribeProducersResponse
     DescribeProducersResponse::default().with_topics(topics.collect())
 }
 
-fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsRequest) -> DeleteRecordsResponse {
+pub(super) fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsRequest) -> DeleteRecordsResponse {
     let mut results = Vec::new();
     for topic in &request.topics {
         for wanted in &topic.partitions {
@@ -205,7 +203,10 @@ fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsRequest) -> Dele
     DeleteRecordsResponse::default().with_topics(vec![DeleteRecordsTopicResult::default().with_partitions(results)])
 }
 
-fn move_replicas(cluster: &mut Cluster, request: &AlterReplicaLogDirsRequest) -> AlterReplicaLogDirsResponse {
+pub(super) fn move_replicas(
+    cluster: &mut Cluster,
+    request: &AlterReplicaLogDirsRequest,
+) -> AlterReplicaLogDirsResponse {
     let mut results = Vec::new();
     for dir in &request.dirs {
         for partition in dir.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| key(&topic.name, *it))) {

@@ -28,8 +28,8 @@ use crate::ops::clock;
 
 const UNKNOWN: i16 = KafkaError::UNKNOWN_TOPIC_OR_PARTITION.0;
 
-/// Returns the response of `broker`, or `None` if the API is not simulated.
-pub(super) fn answer(cluster: &mut Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
+/// Returns the response of `broker`, if `request` only reads and its API is simulated.
+pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
     let no_authorizer = DescribeAclsResponse::default().with_error_code(KafkaError::SECURITY_DISABLED.0);
     on(request, |_: &ApiVersionsRequest| versions(cluster))
         .or_else(|| on(request, |it| metadata(cluster, it)))
@@ -39,9 +39,18 @@ pub(super) fn answer(cluster: &mut Cluster, broker: i32, request: &dyn Any) -> O
         .or_else(|| nothing::<ListPartitionReassignmentsRequest>(request))
         .or_else(|| nothing::<ListTransactionsRequest>(request))
         .or_else(|| nothing::<DescribeGroupsRequest>(request))
-        .or_else(|| logs::answer(cluster, broker, request))
-        .or_else(|| configs::answer(cluster, request))
-        .or_else(|| groups::answer(cluster, broker, request))
+        .or_else(|| logs::read(cluster, broker, request))
+        .or_else(|| configs::read(cluster, request))
+        .or_else(|| groups::read(cluster, broker, request))
+}
+
+/// Applies a request that changes the cluster, and returns its response.
+pub(super) fn change(cluster: &mut Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
+    on(request, |it| configs::alter(cluster, it))
+        .or_else(|| on(request, |it| configs::alter_quotas(cluster, it)))
+        .or_else(|| on(request, |it| logs::delete_records(cluster, it)))
+        .or_else(|| on(request, |it| logs::move_replicas(cluster, it)))
+        .or_else(|| on(request, |it| groups::commit(cluster, it)))
 }
 
 /// Calls `handler` if `request` is of the type that it takes.
