@@ -41,7 +41,7 @@ fn each_command_has_one_module_with_its_arguments_help_and_action() {
         }
     }
     // The dashboard opens without a command.
-    assert_eq!(Vec::from_iter(modules.keys()), ["dashboard"]);
+    assert_eq!(modules.keys().collect::<Vec<_>>(), ["dashboard"]);
 }
 
 #[test]

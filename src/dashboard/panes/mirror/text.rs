@@ -5,7 +5,6 @@ use super::state::{Item, MirrorView};
 use crate::dashboard::panes::replicas::text::{Note, Tone};
 use crate::dashboard::state::State;
 use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
-use crate::present::explain;
 use crate::present::mirror::summary::version_text;
 use crate::present::mirror::text::{partition, position};
 use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
