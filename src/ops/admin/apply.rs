@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::facts::{MoveOutcome, follow_move, own_value, producer_quotas, replica_sizes, retention_check_interval};
+use super::facts::{MoveOutcome, follow_move, producer_quotas, replica_sizes, retention_check_interval};
 use super::freed::AppliedChange;
 use super::gate::Gate;
 use super::route::Route;
 use super::throttle::Balancing;
-use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Deleted, Recipient};
+use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, Deleted, Recipient};
 use crate::engine::{ActiveChange, AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
 use crate::ops::leaders::next_step::reports_after;
 use crate::ops::leaders::{elect, keep, reassignments, reset};
@@ -381,9 +381,12 @@ async fn read_back(client: &Client, configs: &[(ConfigResource, Vec<ConfigChange
             let found = client.configs(Recipient::Broker(broker), &resources, &keys).await.unwrap_or_default();
             let is_there = configs.iter().all(|(resource, changes)| {
                 let Some(Ok(entries)) = found.get(resource) else { return false };
-                changes
-                    .iter()
-                    .all(|change| own_value(entries, &change.key).filter(|value| !value.is_empty()) == change.value)
+                let level =
+                    if let ConfigResource::Broker(_) = resource { ConfigOrigin::Broker } else { ConfigOrigin::Topic };
+                changes.iter().all(|change| {
+                    let own = entries.get(&change.key).filter(|it| it.origin == level);
+                    own.and_then(|it| it.value.as_ref()).filter(|value| !value.is_empty()) == change.value.as_ref()
+                })
             });
             if is_there {
                 has.push(broker);
