@@ -25,7 +25,7 @@ use crate::observe::BootReport;
 use crate::observe::server_log::{BootEnd, BootPhase};
 use crate::ops::clock;
 use crate::plan::{HandOver, OnLoss};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// How many replicas outside the ISR fetch a segment in one tick. More would catch up too fast to be watched.
 const FETCHES_PER_TICK: usize = 2;
@@ -50,6 +50,9 @@ impl Broker {
         let (dir, image) = found.ok_or("the metadata log is missing")?;
         let recovery = recover(cluster, HandOver::None, Vec::new())?;
         let locks = host.log_dirs.iter().map(|dir| LogDirLock::acquire(&RealStorage, dir)).collect::<Result<_, _>>()?;
+        for dir in &host.log_dirs {
+            tidy(dir, Timestamp(image.timestamp.0.min(clock::now().0) - script.file_age_ms))?;
+        }
         let busy = cluster.copies.iter().filter(|it| Some(it.0.topic.as_str()) == script.busy_topic);
         Ok(Self {
             locks,
@@ -154,9 +157,8 @@ fn recover(cluster: &Cluster, hand_over: HandOver, locks: Vec<LogDirLock>) -> Ou
 
 /// Opens the logs at the end of a startup, and registers the broker.
 fn open(cluster: &mut Cluster) -> Outcome {
-    for dir in &cluster.host.log_dirs {
-        tidy(dir)?;
-    }
+    let markers = cluster.host.log_dirs.iter().map(|dir| dir.join(CLEAN_SHUTDOWN_MARKER));
+    markers.filter(|it| it.exists()).try_for_each(|it| files::remove_file(&it))?;
     cluster.local = cluster.read_local()?;
     let emptiest = cluster.host.log_dirs.iter().max_by_key(|dir| VolumeSpace::of(dir).map_or(0, |it| it.free));
     let emptiest = emptiest.ok_or("no log dir is usable")?;
@@ -183,18 +185,18 @@ fn open(cluster: &mut Cluster) -> Outcome {
     Ok(())
 }
 
-/// Deletes what Kafka deletes at startup. Files that a repair has dated by the wall clock get the demo's time.
-fn tidy(dir: &Path) -> Outcome {
+/// Deletes what Kafka deletes at startup. Files that are ahead of the demo's clock count as `written` then.
+fn tidy(dir: &Path, written: Timestamp) -> Outcome {
     let now = clock::now();
     for entry in fs::read_dir(dir)?.flatten() {
         let (path, name, metadata) = (entry.path(), entry.file_name(), entry.metadata()?);
         let name = name.to_string_lossy();
         match DirName::parse(&name) {
             DirName::Delete(_) if metadata.is_dir() => files::remove_dir_all(&path)?,
-            _ if metadata.is_dir() => tidy(&path)?,
-            _ if name == CLEAN_SHUTDOWN_MARKER || name.ends_with(DELETED_SUFFIX) => files::remove_file(&path)?,
+            _ if metadata.is_dir() => tidy(&path, written)?,
+            _ if name.ends_with(DELETED_SUFFIX) => files::remove_file(&path)?,
             _ if metadata.is_file() && jiff::Timestamp::try_from(metadata.modified()?)?.as_millisecond() > now.0 => {
-                date(&files::edit(&path)?, now)?;
+                date(&files::edit(&path)?, written)?;
             }
             _ => {}
         }

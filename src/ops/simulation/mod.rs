@@ -49,6 +49,8 @@ pub(crate) struct Script {
     pub(crate) busy_topic: Option<&'static str>,
     /// How long a startup takes if it has logs to recover.
     pub(crate) recovery_time: Duration,
+    /// The age that a start gives to the files that were written by the wall clock.
+    pub(crate) file_age_ms: i64,
 }
 
 struct Simulation {

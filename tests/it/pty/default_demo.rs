@@ -166,6 +166,8 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
     terminal.type_keys("1");
     let free = |screen: &str| screen.split_once(" MiB free")?.0.rsplit(' ').next()?.parse::<f64>().ok();
     let before = free(&terminal.wait_for("no expired segment", |it| free(it).is_some() && !it.contains("delete now")));
+    terminal.type_keys("3/orders\r");
+    terminal.see("› orders");
     terminal.type_keys("W");
     terminal.see("Retention time");
     apply(&mut terminal, "1d\r");
@@ -173,7 +175,7 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
     assert!(log(&orders).len() < whole.len() / 4);
     terminal.press_escape();
     terminal
-        .wait_for("the rest of orders", |it| it.lines().any(|row| row.contains(" 169 KiB") && row.contains("1 day")));
+        .wait_for("the rest of orders", |it| it.lines().any(|row| row.contains(" 55.8 KiB") && row.contains("1 day")));
     terminal.type_keys("1");
     terminal.wait_for("more free space", |it| free(it) > before.map(|mib| mib + 0.4));
 
@@ -199,6 +201,17 @@ fn the_full_disk_is_full_and_then_projected_to_fill_again() {
     apply(&mut terminal, "B");
     screens_until(&mut terminal, "DISK FILLING");
     terminal.see("data1 will be full in");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cordon_is_read_back_from_the_settings_of_the_broker() {
+    let (_temp, mut terminal) = demo((160, 45), &["retention"]);
+    start(&mut terminal);
+    terminal.type_keys("4v");
+    terminal.see("/var/lib/kafka/data");
+    apply(&mut terminal, "xC");
+    terminal.see("in effect, read back from broker 3");
 }
 
 #[test]

@@ -52,7 +52,7 @@ fn the_demo_opens_on_the_overview() {
 
 #[test]
 fn the_retention_demo_opens_on_segments() {
-    assert_opens_on(&["retention"], &["┌ 3 Segments"], "W changes a retention.");
+    assert_opens_on(&["retention"], &["┌ 3 Segments"], "the simulated broker running.");
 }
 
 #[test]

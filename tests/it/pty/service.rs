@@ -171,7 +171,8 @@ fn a_demo_starts_only_its_simulated_broker() {
     };
     let mut terminal = host.open(&["demo", "retention"]);
     terminal.see("SAFE TO START");
-    press(&mut terminal, "B", "simulated-kafka start");
+    terminal.type_keys("B");
+    terminal.see("simulated-kafka start");
     confirm(&mut terminal);
     terminal.see("HEALTHY");
     terminal.type_keys("\x03\x03");

@@ -76,7 +76,7 @@ fn a_key_typed_while_the_size_changes_is_not_lost() {
 #[test]
 #[ignore = "slow"]
 fn every_pane_of_a_host_and_of_a_recording_can_be_ascii() {
-    for (scenario, ready) in [("crashed", "781 records"), ("cluster", "IN SYNC"), ("boot", "Recovering")] {
+    for (scenario, ready) in [("crashed", "781 records"), ("cluster", "IN SYNC"), ("boot", "KiB/s")] {
         let temp = tempfile::tempdir().unwrap();
         let mut terminal = open_terminal(&["demo", scenario, "--ascii"], temp.path(), (120, 32));
         terminal.see(ready);

@@ -45,11 +45,7 @@ fn mount_succeeds(options: &[&str]) -> bool {
 }
 
 /// Checks whether this user is root and may mount, as a demo's own volumes need. A container's root may not.
-pub(crate) fn is_privileged() -> bool {
-    is_root() && mount_succeeds(&[])
-}
-
-/// Returns [`is_privileged`], and reports a skip if that is false.
+/// It reports a skip otherwise.
 pub(crate) fn needs_privileges() -> bool {
     needs_root() && can_mount()
 }

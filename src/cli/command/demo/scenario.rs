@@ -18,7 +18,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
     let (pane, hint) = match scenario {
         Scenario::Crashed => (PaneId::Overview, SIMULATED),
         Scenario::Retention => {
-            (PaneId::Segments, "Demo: press B to start the simulated broker. Then W changes a retention.")
+            (PaneId::Segments, "Demo: press W for retention. A setting needs the simulated broker running.")
         }
         Scenario::FullDisk => {
             (PaneId::Volumes, "Demo: data1 is full. Press R for the safest way, or press F to choose.")
@@ -57,6 +57,8 @@ pub(super) fn script(scenario: Scenario) -> Script {
         has_peers: matches!(scenario, Scenario::Crashed | Scenario::Retention | Scenario::FullDisk | Scenario::Boot),
         busy_topic: (scenario == Scenario::FullDisk).then_some("clicks"),
         recovery_time: Duration::from_secs(if scenario == Scenario::Boot { 30 } else { 8 }),
+        // Gigabytes that were all written a moment ago would look like a flood.
+        file_age_ms: if scenario == Scenario::Large { 2 * 86_400_000 } else { 0 },
     }
 }
 
