@@ -90,12 +90,15 @@ def recovery(program: str) -> None:
         for percent in ("[1-9]", "[4-9]", "[7-9]"):
             step("", rf"CHECKING[^\n]*{percent}\d%|DO NOT START", 700)
         step("", "Next: press R", 3500)
-        step("V", "Corrupt data", 3000)
+        step("3:payments-1\r", "CRC mismatch at", 3500)
+        step("1V", "Corrupt data", 3000)
         step("hR", "RECORDS LOST", 3500)
         step("\r", "w Enable changes", 3500)
         step("w", r"\A(?!.*\(wait\)).*y/N", 1200)
         step("y", "Next: press B", 3500)
-        step("B", "STARTING", 700)
+        step("B", "w Enable changes", 1500)
+        step("w", r"\A(?!.*\(wait\)).*y/N", 800)
+        step("y", "STARTING", 700)
         # The startup is shown at about twice its speed.
         while "HEALTHY" not in demo.screen.display[1]:
             time.sleep(1)

@@ -7,8 +7,8 @@ use super::session::look;
 use crate::dashboard::screen::root::{Charset, Root};
 
 /// Opens a partition on a screen without colors and symbols.
-fn open(partition: &str) -> Host {
-    let mut host = Host::crashed().with_segments();
+fn open(host: Host, partition: &str) -> Host {
+    let mut host = host.with_segments();
     host.session.root = Root::new(look(Charset::Ascii, false));
     host.press(&format!("3:{partition}\n"));
     host
@@ -28,7 +28,7 @@ fn strip(host: &mut Host) -> Vec<String> {
 
 #[test]
 fn the_damage_and_all_that_a_start_deletes_are_drawn_without_color() {
-    let mut host = open("payments-1");
+    let mut host = open(Host::crashed(), "payments-1");
     assert_eq!(strip(&mut host), ["-", "-", "-!x", "x", "x"]);
     assert!(host.line("1 damaged  ").contains("- 2 keep  ! 1 damaged  x 2 delete at start"));
     assert!(host.session.screen(160, 45).contains("Kafka keeps"));
@@ -42,12 +42,12 @@ fn the_damage_and_all_that_a_start_deletes_are_drawn_without_color() {
 
 #[test]
 fn a_torn_tail_is_no_damage_and_marks_only_the_end() {
-    assert_eq!(strip(&mut open("notifications-0")), ["-", "-", "-x"]);
+    assert_eq!(strip(&mut open(Host::crashed(), "notifications-0")), ["-", "-", "-x"]);
 }
 
 #[test]
 fn the_open_plan_is_drawn_behind_its_dialog_until_it_is_cancelled() {
-    let mut host = open("orders-1");
+    let mut host = open(Host::crashed(), "orders-1");
     assert_eq!(strip(&mut host), ["-", "->"]);
     host.press(":truncate orders-1 100\n");
     assert_eq!(strip(&mut host), ["-%", "%"]);
@@ -62,4 +62,25 @@ fn the_overview_lists_the_damaged_partitions_first() {
     let mut names: Vec<_> = rows.map(|line| line.split_whitespace().nth(1).unwrap()).collect();
     names.sort_unstable();
     assert_eq!(names, ["orders-2", "payments-1"], "{screen}");
+}
+
+#[test]
+fn a_repair_unmarks_the_segments_that_it_saves() {
+    let mut host = open(Host::crashed(), "payments-1");
+    // This option truncates only the damaged segment.
+    host.press("xu");
+    assert_eq!(strip(&mut host), ["-", "-", "-!%", "-", "->"]);
+}
+
+#[test]
+fn zeros_after_an_older_segment_are_damage_in_that_segment() {
+    let host = Host::new(|dir| {
+        let segment = dir.join("notifications-0/00000000000000000252.log");
+        if let Ok(bytes) = std::fs::read(&segment) {
+            std::fs::write(segment, [bytes, vec![0; 30]].concat()).unwrap();
+            std::fs::write(dir.join("recovery-point-offset-checkpoint"), "0\n0\n").unwrap();
+        }
+    });
+    let strip = strip(&mut open(host, "notifications-0"));
+    assert!(strip[0] == "-" && strip[1].starts_with("-!") && strip[2].starts_with('x'), "{strip:?}");
 }

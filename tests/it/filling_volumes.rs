@@ -529,7 +529,7 @@ fn new_writes_count_before_the_broker_opens_its_port() {
     host.log("b/d/bulk-0", 2, 64, 0);
     let segment = |number: u64| host.path(&format!("b/d/bulk-0/{number:020}.log"));
     for number in [1, 2] {
-        set_modified(&segment(number), SystemTime::now() - Duration::from_hours(10 - number));
+        set_modified(&segment(number), SystemTime::from(jiff::Timestamp::now()) - Duration::from_hours(10 - number));
     }
     let (config, log) = (host.path("server.properties"), File::create(host.path("server.log")).unwrap());
     let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());

@@ -21,10 +21,7 @@ use self::session::Session;
 use self::view::View;
 use self::world::World;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::panes::segments::state::marks::SegmentMarks;
 use crate::present::admin::freeing::Freeing;
-use crate::present::facts::Presence;
 use crate::terms::Timestamp;
 
 /// The settings with which a session starts.
@@ -104,26 +101,6 @@ impl State {
         self.view.volumes.set_retention(retention.as_ref());
         let volumes = self.shown().volumes.clone();
         self.view.volumes.refresh(volumes.as_deref());
-    }
-
-    /// Gives the segment map what the other panes and the open plan know.
-    fn refresh_marks(&mut self) {
-        let world = self.shown();
-        let start =
-            world.logs.start_loss().filter(|_| world.presence() == Some(&Presence::Down) && world.booting().is_none());
-        let plan = match self.view.top() {
-            Some(Overlay::Plan(dialog)) => Some(dialog.hash.clone()),
-            Some(Overlay::Live(dialog)) if !dialog.applied => Some(dialog.hash.clone()),
-            _ => None,
-        };
-        let wanted = (start.is_some(), plan);
-        if self.view.table.is_stale || wanted != self.view.segments.marked_for {
-            let of_plan = wanted.1.as_ref().and_then(|_| self.plan_loss());
-            let marks = SegmentMarks::new(&world.logs, start, of_plan.as_ref());
-            self.view.segments.set_marks(marks);
-            self.view.segments.marked_for = wanted;
-        }
-        self.view.segments.set_growing(&self.view.volumes.loads.growing);
     }
 
     /// Has `action` run once the current handler returns. A pane or a form thus needs no import of the dispatcher.

@@ -5,7 +5,7 @@ use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
-use crate::dashboard::state::State;
+use crate::dashboard::state::{State, Subject};
 use crate::plan::ClusterRequest;
 use crate::plan::preflight::ProblemKind;
 use crate::present::findings::code_name;
@@ -47,6 +47,8 @@ pub(super) fn specific(state: &State, general: NextStep) -> NextStep {
 
 /// Words `step`. A step that leads to a pane has other words while that pane is open.
 fn words(state: &State, step: &NextStep) -> Words {
+    const WATCH_REPLAY: &str = "watch the replay.";
+    let is_replay = state.setup.subject == Subject::Recording;
     let open = |pane: PaneId, purpose: &str, then: &str| {
         if state.view.pane == pane { (then.to_owned(), Some(pane.digit())) } else { press(pane.digit(), purpose) }
     };
@@ -61,6 +63,9 @@ fn words(state: &State, step: &NextStep) -> Words {
             press('F', "to move or delete files that are not Kafka's.")
         }
         StepKind::Outside(text) => service_step(state, step).unwrap_or_else(|| (text.clone(), None)),
+        // These steps need the host.
+        StepKind::Plain(_) if is_replay => (WATCH_REPLAY.to_owned(), None),
+        StepKind::SeeReplicas { purpose, .. } if is_replay => open(PaneId::Replicas, purpose, WATCH_REPLAY),
         StepKind::Plain(text) => (text.clone(), None),
         StepKind::Nothing => (String::new(), None),
         StepKind::Start(_) if state.shown().logs.start_verdict() == Some(StartVerdict::SafeToStart) => {

@@ -63,7 +63,7 @@ impl Producer {
             let (bytes, mut last) = (replica.read(base), None);
             let batch = batches(&bytes).filter(|it| !it.header().attributes.is_control()).last()?;
             for_each_record(&batch, |it| {
-                last = Some(Self { key: it.key.map(Vec::from), value: it.value.map(Vec::from) })
+                last = Some(Self { key: it.key.map(Vec::from), value: it.value.map(Vec::from) });
             });
             last
         });

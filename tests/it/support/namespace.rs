@@ -44,8 +44,7 @@ fn mount_succeeds(options: &[&str]) -> bool {
     tried.is_ok_and(|tried| tried.status.success())
 }
 
-/// Checks whether this user is root and may mount, as a demo's own volumes need. A container's root may not.
-/// It reports a skip otherwise.
+/// Checks whether this user is root and may mount, and reports a skip if not. A container's root may not.
 pub(crate) fn needs_privileges() -> bool {
     needs_root() && can_mount()
 }

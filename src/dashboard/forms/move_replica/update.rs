@@ -45,7 +45,15 @@ pub(crate) fn open(state: &mut State, partition: TopicPartition, broker: i32) {
     if targets.is_empty() {
         return stack::explain(state, TITLE, vec![format!("Broker {broker} has no other log dir that is online.")]);
     }
-    stack::open(state, OpenForm::Move(MoveForm { partition, broker, is_offline, from, bytes, targets, selected: 0 }));
+    let is_served_here = !is_offline && state.world.broker.as_ref().is_some_and(|here| here.node_id == Some(broker));
+    let row = find_log(&partition.to_string(), state).and_then(|id| state.world.logs.row(id));
+    let mut findings =
+        row.iter().flat_map(|row| &row.findings).filter(|finding| is_served_here && finding.survives_startup());
+    let corrupt_at = findings.find_map(|finding| Some(finding.damage?.first_offset));
+    stack::open(
+        state,
+        OpenForm::Move(MoveForm { partition, broker, is_offline, corrupt_at, from, bytes, targets, selected: 0 }),
+    );
 }
 
 fn on_disk<'a>(state: &'a State, partition: &TopicPartition) -> Option<Placement<'a>> {

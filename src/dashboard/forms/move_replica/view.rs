@@ -26,6 +26,11 @@ pub(crate) fn dialog(form: &MoveForm, theme: &Theme, screen: Rect) -> Dialog {
         body.line(vec![mark, Span::styled(row(&target.dir, &size(target.free)), style)]);
         body.clickable(Target::row(index, form.selected));
     }
+    if let Some(offset) = form.corrupt_at.map(text::offset) {
+        let warning =
+            format!("Kafka cannot copy past the corrupt batch at offset {offset}. Salvage the partition first.");
+        dialog.pinned.text(warning, theme.danger);
+    }
     dialog.keys = vec![CHOOSE, KeyHint::new("Enter", "Review the plan"), CANCEL];
     dialog
 }

@@ -59,8 +59,9 @@ pub(crate) fn marks_headline(drawn: &Tally) -> Option<String> {
 
 /// Returns the part of segment `index`, or of the partition, that a mark covers.
 fn marked_part(mark: &SegmentMark, log: &LogFacts, index: Option<usize>) -> String {
-    let first = text::offset(mark.first);
-    match mark.end {
+    let base = |index: usize| log.segments.get(index).map(|segment| segment.base_offset);
+    let first = text::offset(index.and_then(base).map_or(mark.first, |base| base.max(mark.first)));
+    match mark.end(log).into_iter().chain(index.and_then(|index| base(index + 1))).min() {
         _ if index.is_some_and(|index| mark.covers(log, index)) => "the whole segment".to_owned(),
         Some(end) => format!("offsets {first} to {}", text::offset(end.plus(-1))),
         None => format!("all from offset {first}"),
@@ -91,7 +92,7 @@ pub(crate) fn explain_marks<'a>(
             MarkKind::Damage { code, .. } => {
                 format!("Damage at offset {}: {}.", text::offset(mark.first), crate::present::recovery::code(*code))
             }
-            MarkKind::Plan => format!("The plan deletes {part}."),
+            MarkKind::Plan { .. } => format!("The plan deletes {part}."),
             MarkKind::Diverged => format!("At startup, Kafka would delete {part} to follow the leader."),
             MarkKind::Recovery { is_refetched: true } => {
                 format!("At startup, Kafka would delete {part}, and refetch from the leader.")

@@ -13,11 +13,13 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
+use crate::dashboard::panes::segments::state::marks::{OpenPlan, SegmentMarks};
 use crate::dashboard::screen::root::Charset;
 use crate::dashboard::state::world::FinishedJob;
 use crate::dashboard::state::{Setup, Subject};
 use crate::engine::JobOutcome;
 use crate::plan::StopState;
+use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::plan::retention::{
     BrokerRules, CleanerGaveUp, FactSources, HighWatermark, RetentionLimits, StaleSegment, StaleSegmentKind,
 };
@@ -475,4 +477,16 @@ fn the_help_and_the_menu_show_one_key_for_retention() {
     session.type_keys("?/try\n");
     let screen = session.screen(120, 32);
     assert!(screen.contains("│   W ") && !screen.contains("│   w "), "{screen}");
+}
+
+#[test]
+fn a_new_retention_marks_only_the_segments_that_expire_whole() {
+    let log = &facts().host.logs[0].facts;
+    let entry = LossEntry::new("orders-2", (Some(Offset(0)), Some(Offset(2500))), Cause::Plan, RecordState::Valid);
+    for (changes_retention, count) in [(true, 2), (false, 3)] {
+        let loss = LossAccount { entries: vec![entry.clone()], ..LossAccount::default() };
+        let plan = OpenPlan { loss, changes_retention, ..OpenPlan::default() };
+        let marks = SegmentMarks::new(&listed().state.world.logs, None, &plan);
+        assert_eq!((0..8).flat_map(|index| marks.of_segment(log, index)).count(), count);
+    }
 }

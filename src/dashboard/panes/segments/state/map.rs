@@ -99,10 +99,11 @@ impl SegmentMap {
 
     /// Returns the columns of a mark. The smallest one gets a column.
     fn columns_of(&self, log: &LogFacts, mark: &SegmentMark) -> Option<Range<u16>> {
-        let touched = log.segments.partition_point(|segment| mark.end.is_none_or(|end| segment.base_offset < end));
+        let end = mark.end(log);
+        let touched = log.segments.partition_point(|segment| end.is_none_or(|end| segment.base_offset < end));
         let block = self.block_of(touched.checked_sub(1)?)?;
         let next = log.next_offset(block.segments.end - 1);
-        let end = match mark.end.filter(|end| next.is_none_or(|next| *end < next)) {
+        let end = match end.filter(|end| next.is_none_or(|next| *end < next)) {
             Some(end) => self.column_of(log, end.plus(-1))? + 1,
             None => block.columns.end,
         };

@@ -1,11 +1,12 @@
 //! What the map draws over the verdicts of retention: damage, and what a start or the open plan would delete.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::LogRow;
 use crate::dashboard::state::logs::status::Status;
+use crate::format::file_name::leading_offset;
 use crate::log::{Finding, FindingCode};
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
 use crate::plan::retention::{Amount, LogFacts, LogRetention};
@@ -21,7 +22,10 @@ pub(crate) enum MarkKind {
     },
     /// The replica truncates to its leader.
     Diverged,
-    Plan,
+    Plan {
+        /// Whether retention does the deleting, which spares a segment that the range covers only in part.
+        is_by_segment: bool,
+    },
     Damage {
         log_dir: PathBuf,
         code: FindingCode,
@@ -32,8 +36,7 @@ pub(crate) enum MarkKind {
 pub(crate) struct SegmentMark {
     pub(crate) kind: MarkKind,
     pub(crate) first: Offset,
-    /// The offset after the range; `None` if it reaches the end of the log.
-    pub(crate) end: Option<Offset>,
+    end: Option<Offset>,
     /// Whether the cluster may lose records that its leader has or had.
     is_loss: bool,
 }
@@ -59,14 +62,19 @@ impl SegmentMark {
         Some(Self { kind, first, end, is_loss })
     }
 
-    fn of_finding(finding: &Finding, log_dir: PathBuf) -> Option<Self> {
-        // A crash leaves a torn or zeroed tail in a healthy log, and a dropped segment is only the result of damage.
-        let is_routine =
-            matches!(finding.code, FindingCode::TornTail | FindingCode::ZeroTail | FindingCode::SegmentDropped);
-        let (first, last) = match finding.damage {
-            Some(damage) => (damage.first_offset, damage.last_offset),
-            None if finding.is_cut() && !is_routine => (finding.offset?, None),
-            None => return None,
+    fn of_finding(finding: &Finding, row: &LogRow, log_dir: PathBuf) -> Option<Self> {
+        let (first, last) = match (finding.damage, finding.code) {
+            (Some(damage), _) => (damage.first_offset, damage.last_offset),
+            (_, FindingCode::SegmentMissing) => (finding.offset?, None),
+            // That is only the result of damage.
+            (_, FindingCode::SegmentDropped) => return None,
+            // A crash leaves such a tail in the last segment of a healthy log. In an earlier one, it costs the later segments.
+            (_, FindingCode::TornTail | FindingCode::ZeroTail) => {
+                row.findings.iter().find(|other| other.code == FindingCode::SegmentDropped)?;
+                (finding.offset?.plus(-1).max(leading_offset(finding.file.as_deref()?)?), None)
+            }
+            _ if finding.is_cut() => (finding.offset?, None),
+            _ => return None,
         };
         let kind = MarkKind::Damage { log_dir, code: finding.code };
         Some(Self {
@@ -77,17 +85,27 @@ impl SegmentMark {
         })
     }
 
+    /// Returns the offset after the range; `None` if it reaches the end of the log.
+    pub(crate) fn end(&self, log: &LogFacts) -> Option<Offset> {
+        let end = self.end?;
+        if self.kind != (MarkKind::Plan { is_by_segment: true }) || log.log_end_offset.is_some_and(|last| last <= end) {
+            return Some(end);
+        }
+        let begun = log.segments.partition_point(|segment| segment.base_offset <= end);
+        Some(log.segments.get(begun.saturating_sub(1)).map_or(end, |segment| segment.base_offset))
+    }
+
     pub(crate) fn fate(&self) -> Fate {
         match self.kind {
             MarkKind::Recovery { .. } | MarkKind::Diverged => Fate::StartCut,
-            MarkKind::Plan => Fate::PlanCut,
+            MarkKind::Plan { .. } => Fate::PlanCut,
             MarkKind::Damage { .. } => Fate::Damaged,
         }
     }
 
     pub(crate) fn touches(&self, log: &LogFacts, index: usize) -> bool {
         let base = |index: usize| log.segments.get(index).map(|segment| segment.base_offset);
-        base(index).is_some_and(|base| self.end.is_none_or(|end| end > base))
+        base(index).is_some_and(|base| self.end(log).is_none_or(|end| end > base))
             && base(index + 1).is_none_or(|next| self.first < next)
     }
 
@@ -95,8 +113,18 @@ impl SegmentMark {
     pub(crate) fn covers(&self, log: &LogFacts, index: usize) -> bool {
         let starts_before = |base: Offset| self.first <= base.max(log.log_start_offset);
         log.segments.get(index).is_some_and(|segment| starts_before(segment.base_offset))
-            && self.end.is_none_or(|end| log.next_offset(index).is_some_and(|next| next <= end))
+            && self.end(log).is_none_or(|end| log.next_offset(index).is_some_and(|next| next <= end))
     }
+}
+
+/// What the map needs of the open plan.
+#[derive(Debug, Default)]
+pub(crate) struct OpenPlan<'a> {
+    pub(crate) loss: LossAccount,
+    /// The partitions that the plan recovers, so that its account replaces that of Kafka's recovery.
+    pub(crate) recovered: BTreeSet<&'a str>,
+    /// Whether it changes the settings of topics.
+    pub(crate) changes_retention: bool,
 }
 
 /// The marks of each partition dir, in the order in which they are drawn.
@@ -105,7 +133,7 @@ pub(crate) struct SegmentMarks(BTreeMap<String, Vec<SegmentMark>>);
 
 impl SegmentMarks {
     /// Collects the marks from the scanned rows, and from the loss accounts of the verdict and of the open plan.
-    pub(crate) fn new(logs: &Logs, start: Option<&LossAccount>, plan: Option<&LossAccount>) -> Self {
+    pub(crate) fn new(logs: &Logs, start: Option<&LossAccount>, plan: &OpenPlan<'_>) -> Self {
         let mut all = BTreeMap::<String, Vec<SegmentMark>>::new();
         let mut add = |name: &str, mark: Option<SegmentMark>| {
             if let Some(mark) = mark {
@@ -113,18 +141,26 @@ impl SegmentMarks {
             }
         };
         let mut of_start: Vec<_> = start.iter().flat_map(|account| &account.entries).collect();
+        let is_replaced = |entry: &&LossEntry| {
+            entry.cause == Cause::StartupRecovery && plan.recovered.contains(entry.partition.as_str())
+        };
+        of_start.retain(|entry| !is_replaced(entry));
+        of_start.extend(plan.loss.entries.iter().filter(is_replaced));
         // The earliest truncation decides the end of the log, so it is drawn last.
         of_start.order_by_key(|entry| std::cmp::Reverse(entry.first_offset));
         for entry in of_start {
             add(&entry.partition, SegmentMark::of_start(entry));
         }
-        for entry in plan.iter().flat_map(|account| account.of_cause(Cause::Plan)) {
-            add(&entry.partition, SegmentMark::of_entry(entry, MarkKind::Plan));
+        for entry in plan.loss.of_cause(Cause::Plan) {
+            add(
+                &entry.partition,
+                SegmentMark::of_entry(entry, MarkKind::Plan { is_by_segment: plan.changes_retention }),
+            );
         }
         for row in logs.rows().filter(|row| has_current_findings(row)) {
             let Some(dir) = logs.dir_of(row) else { continue };
             for finding in row.findings.iter().filter(|finding| row.boot.is_none() || finding.survives_startup()) {
-                add(&row.dir_name, SegmentMark::of_finding(finding, dir.path.clone()));
+                add(&row.dir_name, SegmentMark::of_finding(finding, row, dir.path.clone()));
             }
         }
         Self(all)
@@ -133,7 +169,11 @@ impl SegmentMarks {
     pub(crate) fn of<'a>(&'a self, log: &'a LogFacts) -> impl DoubleEndedIterator<Item = &'a SegmentMark> {
         let is_elsewhere =
             |mark: &SegmentMark| matches!(&mark.kind, MarkKind::Damage { log_dir, .. } if *log_dir != log.log_dir);
-        self.0.get(&log.dir_name).into_iter().flatten().filter(move |mark| !is_elsewhere(mark))
+        self.0
+            .get(&log.dir_name)
+            .into_iter()
+            .flatten()
+            .filter(move |mark| !is_elsewhere(mark) && mark.end(log).is_none_or(|end| end > mark.first))
     }
 
     /// Returns the marks of segment `index`, the one on top first.
@@ -156,7 +196,7 @@ impl SegmentMarks {
 
     /// Returns whether a partition is damaged, and whether it loses records. The open plan does not count.
     pub(crate) fn danger(&self, log: &LogFacts) -> [bool; 2] {
-        let marks = || self.of(log).filter(|mark| mark.kind != MarkKind::Plan);
+        let marks = || self.of(log).filter(|mark| mark.fate() != Fate::PlanCut);
         [marks().any(|mark| mark.fate() == Fate::Damaged), marks().any(|mark| mark.is_loss)]
     }
 }

@@ -31,6 +31,7 @@ use crate::present::{retention as words, text};
 const SPACIOUS: u16 = 20;
 
 /// The rows of the host map and everything that is needed to draw them.
+#[derive(Clone, Copy)]
 pub(super) struct HostMap<'a> {
     state: &'a State,
     facts: &'a RetentionFacts,
@@ -270,28 +271,45 @@ impl<'a> HostMap<'a> {
         self.outlook.logs_of(row).iter().filter_map(|&number| self.facts.host.logs.get(number))
     }
 
-    fn map_cell(&self, row: &HostRow, tally: Tally) -> Cell<'a> {
+    fn map_cell(&self, row: &'a HostRow, tally: Tally) -> Cell<'a> {
+        let map = *self;
+        Cell::drawn(move |width| {
+            // An empty partition is one arrow, not a row full of data.
+            let width = if tally.all().bytes == 0 { width.min(1) } else { width };
+            let columns = match *row {
+                HostRow::Log(number) => map.partition_columns(number, width),
+                HostRow::Topic(_) => map.topic_columns(row, &tally, width),
+            };
+            map::partition_spans(&columns, map.theme)
+        })
+    }
+
+    fn partition_columns(&self, number: usize, width: u16) -> Vec<Option<Fate>> {
+        let (view, host) = (&self.state.view.segments, &self.facts.host);
+        let Some((log, judged)) = host.logs.get(number).zip(self.outlook.judged.logs.get(number)) else {
+            return Vec::new();
+        };
+        SegmentMap::new(&log.facts, judged, view.scale, host.now, width)
+            .columns(&log.facts, view.marks().of(&log.facts))
+    }
+
+    /// Damage stands where it does on the map of its partition.
+    fn topic_columns(&self, row: &HostRow, tally: &Tally, width: u16) -> Vec<Option<Fate>> {
         let marks = self.state.view.segments.marks();
-        let (theme, host, scale) = (self.theme, &self.facts.host, self.state.view.segments.scale);
-        if let HostRow::Log(number) = *row
-            && let Some(log) = host.logs.get(number)
-            && let Some(judged) = self.outlook.judged.logs.get(number)
-        {
-            return Cell::drawn(move |width| {
-                // An empty partition is one arrow, not a row full of data.
-                let width = if log.facts.bytes() == 0 { width.min(1) } else { width };
-                let map = SegmentMap::new(&log.facts, judged, scale, host.now, width);
-                map::partition_spans(&map.columns(&log.facts, marks.of(&log.facts)), theme)
-            });
-        }
         let loses_oldest = |log: &RetainedLog| {
             marks.of(&log.facts).any(|mark| mark.fate() == Fate::PlanCut && mark.covers(&log.facts, 0))
         };
         let plan_deletes_oldest = tally.get(Fate::PlanCut).segments > 0 && self.logs(row).any(loses_oldest);
-        Cell::drawn(move |width| {
-            let width = if tally.all().bytes == 0 { width.min(1) } else { width };
-            map::tally_spans(&tally, plan_deletes_oldest, width, theme)
-        })
+        let mut columns = map::tally_columns(tally, plan_deletes_oldest, width);
+        if tally.get(Fate::Damaged).segments > 0 {
+            let is_damaged =
+                |number: &&usize| self.outlook.drawn(&HostRow::Log(**number)).get(Fate::Damaged).segments > 0;
+            for &number in self.outlook.logs_of(row).iter().filter(is_damaged).take(width.into()) {
+                let pairs = columns.iter_mut().zip(self.partition_columns(number, width));
+                pairs.filter(|(_, fate)| *fate == Some(Fate::Damaged)).for_each(|(column, fate)| *column = fate);
+            }
+        }
+        columns
     }
 }
 

@@ -74,15 +74,15 @@ fn spans_with(columns: &[Option<Fate>], theme: &Theme, run: impl Fn(Fate, usize)
     columns.chunk_by(PartialEq::eq).map(span).collect()
 }
 
-/// Returns the map of several partitions: their bytes by fate, oldest first.
-pub(super) fn tally_spans(tally: &Tally, plan_deletes_oldest: bool, width: u16, theme: &Theme) -> Vec<Span<'static>> {
+/// Returns the columns of several partitions: their bytes by fate, oldest first. Damage has no place in that order.
+pub(super) fn tally_columns(tally: &Tally, plan_deletes_oldest: bool, width: u16) -> Vec<Option<Fate>> {
     let mut fates = Fate::ALL;
     fates.rotate_right(usize::from(plan_deletes_oldest));
     let part = |fate| {
         let amount = tally.get(fate);
-        (amount.bytes.max(amount.segments), glyph(fate), style(fate, theme))
+        let weight = if fate == Fate::Damaged { amount.bytes } else { amount.bytes.max(amount.segments) };
+        (weight, glyph(fate), Style::new())
     };
     let parts = stacked_bar(&fates.map(part), width).into_iter().zip(fates);
-    let columns: Vec<_> = parts.flat_map(|(span, fate)| std::iter::repeat_n(Some(fate), span.width())).collect();
-    partition_spans(&columns, theme)
+    parts.flat_map(|(span, fate)| std::iter::repeat_n(Some(fate), span.width())).collect()
 }
