@@ -47,6 +47,11 @@ impl Ownership {
         Ok(read.flatten().map_err(DiskError::of(DiskAction::Stat, dir))?.0)
     }
 
+    /// Returns what a copy needs while it is being filled, if that differs. Kafka's metadata snapshots are read-only.
+    pub(crate) fn made_writable(&self) -> Option<Self> {
+        (self.mode & 0o200 == 0).then(|| Self { mode: self.mode | 0o200, ..self.clone() })
+    }
+
     /// Makes a file lose the ACL that it inherits from its directory, so that a copy grants no more than its source.
     pub(crate) fn for_copy(mut self) -> Self {
         let acl = c"system.posix_acl_access";

@@ -244,3 +244,22 @@ fn truncation_affects_hard_links_and_quarantines_the_removed_bytes() {
     let kept = contents(&tree.path("quarantine"));
     assert!(kept.values().any(|bytes| *bytes == tail));
 }
+
+/// Kafka's metadata snapshots have this mode.
+#[test]
+fn an_ordinary_user_evacuates_a_read_only_file() {
+    if !needs_root() {
+        return;
+    }
+    let (tree, Some(target)) = (Tree::t4(), on_another_volume()) else { return };
+    let source = tree.t0(0, "log");
+    std::fs::set_permissions(&source, std::fs::Permissions::from_mode(0o400)).unwrap();
+    let home = tree.path(".");
+    let owner = format!("{NOBODY}:{NOBODY}");
+    assert!(Command::new("chown").args(["-R", &owner]).arg(&home).arg(target.path()).status().unwrap().success());
+    let words = "--log-dirs d1 --kafka-version 4.4.0 evacuate d1 --apply --yes-to-all --to".split(' ');
+    let ran = run_output(program_as(NOBODY, &home).args(words).arg(target.path()).output().unwrap());
+    let copy = target.path().join("t-0").join(source.file_name().unwrap());
+    assert!(std::fs::read(&copy).ok() == Some(std::fs::read(&source).unwrap()), "{ran:?}");
+    assert_eq!(std::fs::metadata(copy).unwrap().mode() & 0o777, 0o400);
+}

@@ -83,7 +83,9 @@ fn copy_and_compare(
 ) -> Result<(), ApplyFailure> {
     let storage = shared.storage;
     let owner = Ownership::of(source).map_err(DiskError::of(DiskAction::Stat, source))?;
-    storage.write_file(temp, b"", &owner.for_copy())?;
+    let owner = owner.for_copy();
+    let writable = owner.made_writable();
+    storage.write_file(temp, b"", writable.as_ref().unwrap_or(&owner))?;
     storage.set_len(temp, stat.len)?;
     let file = storage.open(source)?;
     let read = |error| DiskError::new(DiskAction::Read, source, error);
@@ -107,6 +109,9 @@ fn copy_and_compare(
         }
     }
     count(stat.len.saturating_sub(position));
+    if writable.is_some() {
+        storage.set_owner(temp, &owner)?;
+    }
     storage.sync_file(temp)?;
     // Compare with the disk, not with the page cache.
     storage.open(temp)?.drop_cached(0, stat.len);

@@ -105,14 +105,11 @@ impl<'a> Staging<'a> {
                 None => GapMap::default(),
             };
             let owner = unless_hung(&source, |it| Ownership::of(it).ok()).flatten();
-            self.files.push(StagedFile {
-                owner: owner.map_or_else(|| owner_of(dir, dir.mode & 0o666), Ownership::for_copy),
-                stamp,
-                source,
-                copy,
-                map,
-                is_copied,
-            });
+            let owner = owner.map_or_else(|| owner_of(dir, dir.mode & 0o666), Ownership::for_copy);
+            if let Some(writable) = found.and(owner.made_writable()) {
+                storage.set_owner(&copy, &writable)?;
+            }
+            self.files.push(StagedFile { owner, stamp, source, copy, map, is_copied });
         }
         // The small files say whose records these are, and the newest records are the least likely to be anywhere else.
         self.files.order_by_key(|it| {
@@ -126,6 +123,9 @@ impl<'a> Staging<'a> {
     /// Returns the names of the files that are left out.
     pub(super) fn finish(&self, storage: &dyn Storage) -> Result<Vec<String>, DiskError> {
         use FileKind::{Index, Snapshot, TimeIndex, TxnIndex};
+        for file in self.files.iter().filter(|it| it.owner.made_writable().is_some()) {
+            storage.set_owner(&file.copy, &file.owner)?;
+        }
         let mut dropped = Vec::new();
         for file in self.files.iter().filter(|it| !it.map.is_empty()) {
             let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&file.stamp.name) else {
@@ -155,7 +155,7 @@ impl<'a> Staging<'a> {
 impl StagedFile<'_> {
     /// Creates the copy as a hole of the source's length.
     pub(super) fn create(&self, storage: &dyn Storage) -> Result<(), DiskError> {
-        storage.write_file(&self.copy, b"", &self.owner)?;
+        storage.write_file(&self.copy, b"", self.owner.made_writable().as_ref().unwrap_or(&self.owner))?;
         storage.set_len(&self.copy, self.stamp.len)
     }
 
