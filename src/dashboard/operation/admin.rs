@@ -73,9 +73,9 @@ pub(crate) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<
     Some(match name {
         "retention" => retention(words, subject),
         "delete-records" => delete_records(words, subject),
-        "move" => move_replica(words, subject),
+        "move" => move_replica(words, subject, state),
         "quota" => quota(words),
-        "cordon" => cordon(words, &subject),
+        "cordon" => cordon(words, &subject, state),
         _ => return None,
     })
 }
@@ -161,12 +161,12 @@ pub(crate) fn is_stopped_here(state: &State) -> bool {
         .is_some_and(|here| here.presence == Presence::Down && here.node_id == subject(state).broker)
 }
 
-fn move_replica(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
+fn move_replica(words: &[&str], subject: LiveSubject, state: &State) -> Result<AdminRequest, String> {
     let broker = subject.broker;
     let (partition, words) = named(words, &["to", "cancel"], subject)?;
     let broker = broker.ok_or("No replica is selected. Select one in the Replicas pane.")?;
     let to = match words {
-        ["to", dir] => Some((*dir).to_owned()),
+        ["to", dir] => Some(whole_path(dir, broker, state)),
         ["cancel"] => None,
         _ => return Err("Expected to DIR, or cancel.".to_owned()),
     };
@@ -188,14 +188,22 @@ fn quota(words: &[&str]) -> Result<AdminRequest, String> {
     Ok(AdminRequest::Quota { client_id, cap })
 }
 
-fn cordon(words: &[&str], subject: &LiveSubject) -> Result<AdminRequest, String> {
+fn cordon(words: &[&str], subject: &LiveSubject, state: &State) -> Result<AdminRequest, String> {
     let broker = subject.broker.ok_or("No broker is selected. Select one of its replicas or log dirs.")?;
     let (dir, on) = match words {
         [dir] => (*dir, true),
         [dir, "lift"] => (*dir, false),
         _ => return Err("Expected DIR, or DIR lift.".to_owned()),
     };
-    Ok(AdminRequest::Cordon { broker, dir: dir.to_owned(), on })
+    Ok(AdminRequest::Cordon { broker, dir: whole_path(dir, broker, state), on })
+}
+
+/// Returns the broker's only log dir that ends in `name`, as the panes shorten it, or else `name`.
+fn whole_path(name: &str, broker: i32, state: &State) -> String {
+    let volumes = state.world.cluster.facts.iter().flat_map(|facts| &facts.volumes);
+    let mut found =
+        volumes.filter(|volume| volume.broker == broker && std::path::Path::new(&volume.dir).ends_with(name));
+    found.next().filter(|_| found.next().is_none()).map_or(name, |volume| &volume.dir).to_owned()
 }
 
 /// Returns the partition that is named before one of `verbs`, else the selected one.

@@ -108,7 +108,7 @@ fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<Str
     let others = others.iter().filter(|it| it.is_data_loss());
     let names: BTreeSet<_> = others.map(|it| it.partition.as_str()).collect();
     let names = Vec::from_iter(names);
-    let others = (!names.is_empty()).then(|| format!("an unrelated loss in {}", named(&names)));
+    let others = (!names.is_empty()).then(|| format!("a loss in {} from another cause", named(&names)));
     (LossAccount { entries, unchecked }, others)
 }
 

@@ -416,7 +416,8 @@ fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space()
     let other = [dir("/other", Some(999))];
     let mut facts = super::replicas::facts();
     facts.volumes = BrokerVolume::worst_first([(3, &own[..]), (1, &other[..])].into_iter());
-    for (keys, to) in [("xm\n", "/large"), ("xmG\n", "/small"), (":move\n\n", "/large")] {
+    for (keys, to) in [("xm\n", "/large"), ("xmG\n", "/small"), (":move\n\n", "/large"), (":move to small\n", "/small")]
+    {
         let mut session = told();
         session.state.world.broker.as_mut().unwrap().presence = Presence::Running { pid: None };
         session.event(AppEvent::Cluster(Box::new(facts.clone())));

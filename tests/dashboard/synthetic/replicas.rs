@@ -262,14 +262,14 @@ fn enter_lists_the_partitions_of_a_broker_and_esc_goes_back() {
     keep("replicas-broker", &mut session);
     session.assert_readable("A restart or a new leader restarts the fetcher.");
     session.assert_readable("kafka-configs.sh --alter --delete-config.");
-    session.event(AppEvent::Cluster(Box::new(lagging(healthy(3), |_| Some(500)))));
-    session.press(KeyCode::Esc);
-    session.type_keys("G\n");
+    let mut behind = sampled(lagging(healthy(3), |_| Some(500)));
+    behind.type_keys("\n");
     for size in SIZES {
-        assert_shows(&mut session, size, &["5 Replicas › Broker 3", "in records"]);
+        assert_shows(&mut session, size, &["5 Replicas › Broker 2"]);
+        assert_shows(&mut behind, size, &["5 Replicas › Broker 3", "in records"]);
     }
     session.press(KeyCode::Esc);
-    assert_shows(&mut session, (80, 24), &["› 3 "]);
+    assert_shows(&mut session, (80, 24), &["› 2 "]);
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.pane, crate::dashboard::action::PaneId::Overview);
 }

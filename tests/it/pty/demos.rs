@@ -65,7 +65,7 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
     terminal.see("Next: press R");
     terminal.type_keys(":cleanup --stale-files\r");
     let screen = terminal.see("Adds no loss");
-    assert!(screen.contains("an unrelated loss in "), "{screen}");
+    assert!(screen.contains("and a loss in "), "{screen}");
     terminal.type_keys("d");
     terminal.see("37 records of telemetry-0");
 }
@@ -333,13 +333,11 @@ fn watch(name: &str, pane: char, end: &str) -> Vec<String> {
 #[ignore = "slow"]
 fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
     let screens = watch("boot", '2', "STARTED  Kafka has started");
-    let times = screens.iter().filter_map(|screen| {
-        let left = |start| Some(screen.split_once(start)?.1.split_once(" left")?.0);
-        Some((left("%, about ")?, left("Slowest: ")?.split_once(", ")?.1))
-    });
-    let times: Vec<_> = times.collect();
-    assert!(!times.is_empty());
-    assert!(times.iter().all(|(total, slowest)| total == slowest), "{times:?}");
+    let timed: Vec<_> = screens.iter().filter(|screen| screen.contains("%, about ")).collect();
+    assert!(timed.iter().any(|screen| screen.contains("Slowest: ")));
+    for screen in timed {
+        assert_eq!(screen.matches(" left").count(), 1, "{screen}");
+    }
 }
 
 #[test]

@@ -171,7 +171,7 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
     let first = plan.lines().skip_while(|it| !it.starts_with("┌ Recover the broker")).nth(1).unwrap();
     assert!(first.contains("Salvages payments-1"), "{plan}");
     assert!(plan.contains("5 records of orders-2"), "{plan}");
-    assert!(plan.contains("an unrelated loss in telemetry-0"), "{plan}");
+    assert!(plan.contains("a loss in telemetry-0 from another cause"), "{plan}");
     assert!(!plan.contains("37 records") && !plan.contains("↓ more"), "{plan}");
     terminal.type_keys("d");
     terminal.see("37 records of telemetry-0");

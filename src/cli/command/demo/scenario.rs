@@ -45,7 +45,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
     };
     let hint_after_job = match scenario {
         Scenario::DyingDisk => "Demo: log.dirs is edited for you after the copy. The broker is simulated.",
-        Scenario::FullDisk => "Demo: once the simulated broker runs, Volumes projects the growth of data1.",
+        Scenario::FullDisk => "Demo: a minute after the simulated start, Volumes shows when data1 is full.",
         _ => SIMULATED,
     };
     Start { pane: Some(pane), hint: Some(hint.to_owned()), hint_after_job: Some(hint_after_job.to_owned()) }

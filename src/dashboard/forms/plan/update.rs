@@ -250,6 +250,7 @@ fn apply(state: &mut State, effects: &mut Effects) {
     state.session.disarm();
     state.view.dialogs.origin = None;
     state.view.volumes.on_plan_applied();
+    state.view.segments.on_plan_applied();
     records::update::close(state, effects);
     if let Some(checked) = state.shown_change() {
         return admin_update::apply(state, &checked.plan, effects);

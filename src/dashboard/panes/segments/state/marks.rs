@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::LogRow;
 use crate::dashboard::state::logs::status::Status;
-use crate::format::file_name::leading_offset;
 use crate::log::{Finding, FindingCode};
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
 use crate::plan::retention::{Amount, LogFacts, LogRetention};
@@ -71,7 +70,9 @@ impl SegmentMark {
             // A crash leaves such a tail in the last segment of a healthy log. In an earlier one, it costs the later segments.
             (_, FindingCode::TornTail | FindingCode::ZeroTail) => {
                 row.findings.iter().find(|other| other.code == FindingCode::SegmentDropped)?;
-                (finding.offset?.plus(-1).max(leading_offset(finding.file.as_deref()?)?), None)
+                // The offset after the last batch may be the first one of the next segment.
+                let has_batches = finding.position?.0 > 0;
+                (finding.offset?.plus(-i64::from(has_batches)), None)
             }
             _ if finding.is_cut() => (finding.offset?, None),
             _ => return None,

@@ -84,6 +84,14 @@ impl SegmentsView {
         self.is_stale = true;
     }
 
+    /// Forgets the limits of a submitted form, so that no later action offers them.
+    pub(crate) fn on_plan_applied(&mut self) {
+        if self.submitted.take().is_some() {
+            self.what_if = WhatIfEdit::default();
+            self.touch();
+        }
+    }
+
     pub(crate) fn marks(&self) -> &SegmentMarks {
         &self.marks
     }
