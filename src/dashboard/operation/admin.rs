@@ -6,6 +6,7 @@ use crate::dashboard::panes::cluster_volumes;
 use crate::dashboard::panes::replicas::state::table::ReplicaPage;
 use crate::dashboard::selection;
 use crate::dashboard::state::{State, Subject};
+use crate::observe::cluster::BrokerVolume;
 use crate::plan::{
     AdminRequest, Class, ClusterRequest, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size, parse_time,
     parse_topic_setting,
@@ -70,12 +71,13 @@ fn subject(state: &State) -> LiveSubject {
 /// Parses a command for the running cluster. Returns `None` for any other command.
 pub(crate) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<AdminRequest, String>> {
     let subject = subject(state);
+    let volumes = state.world.cluster.facts.as_ref().map_or(&[][..], |facts| &facts.volumes);
     Some(match name {
         "retention" => retention(words, subject),
         "delete-records" => delete_records(words, subject),
-        "move" => move_replica(words, subject, state),
+        "move" => move_replica(words, subject, volumes),
         "quota" => quota(words),
-        "cordon" => cordon(words, &subject, state),
+        "cordon" => cordon(words, &subject, volumes),
         _ => return None,
     })
 }
@@ -161,12 +163,12 @@ pub(crate) fn is_stopped_here(state: &State) -> bool {
         .is_some_and(|here| here.presence == Presence::Down && here.node_id == subject(state).broker)
 }
 
-fn move_replica(words: &[&str], subject: LiveSubject, state: &State) -> Result<AdminRequest, String> {
+fn move_replica(words: &[&str], subject: LiveSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
     let broker = subject.broker;
     let (partition, words) = named(words, &["to", "cancel"], subject)?;
     let broker = broker.ok_or("No replica is selected. Select one in the Replicas pane.")?;
     let to = match words {
-        ["to", dir] => Some(whole_path(dir, broker, state)),
+        ["to", dir] => Some(whole_path(dir, broker, volumes)),
         ["cancel"] => None,
         _ => return Err("Expected to DIR, or cancel.".to_owned()),
     };
@@ -188,21 +190,20 @@ fn quota(words: &[&str]) -> Result<AdminRequest, String> {
     Ok(AdminRequest::Quota { client_id, cap })
 }
 
-fn cordon(words: &[&str], subject: &LiveSubject, state: &State) -> Result<AdminRequest, String> {
+fn cordon(words: &[&str], subject: &LiveSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
     let broker = subject.broker.ok_or("No broker is selected. Select one of its replicas or log dirs.")?;
     let (dir, on) = match words {
         [dir] => (*dir, true),
         [dir, "lift"] => (*dir, false),
         _ => return Err("Expected DIR, or DIR lift.".to_owned()),
     };
-    Ok(AdminRequest::Cordon { broker, dir: whole_path(dir, broker, state), on })
+    Ok(AdminRequest::Cordon { broker, dir: whole_path(dir, broker, volumes), on })
 }
 
 /// Returns the broker's only log dir that ends in `name`, as the panes shorten it, or else `name`.
-fn whole_path(name: &str, broker: i32, state: &State) -> String {
-    let volumes = state.world.cluster.facts.iter().flat_map(|facts| &facts.volumes);
+fn whole_path(name: &str, broker: i32, volumes: &[BrokerVolume]) -> String {
     let mut found =
-        volumes.filter(|volume| volume.broker == broker && std::path::Path::new(&volume.dir).ends_with(name));
+        volumes.iter().filter(|volume| volume.broker == broker && std::path::Path::new(&volume.dir).ends_with(name));
     found.next().filter(|_| found.next().is_none()).map_or(name, |volume| &volume.dir).to_owned()
 }
 
@@ -414,7 +415,7 @@ mod tests {
         let line = "delete-records a-b-1 --delete-before 12000".to_owned();
         assert_eq!(delete(&["a-b-1", "to-offset", "12,000"]), Ok(line));
         assert!(delete(&["to-offset", "-1"]).is_err());
-        let move_it = |words: &[&str]| move_replica(words, subject()).map(|request| request.command_text());
+        let move_it = |words: &[&str]| move_replica(words, subject(), &[]).map(|request| request.command_text());
         assert_eq!(move_it(&["to", "/d2"]), Ok("move orders-7 --to /d2 --broker 3".to_owned()));
         assert_eq!(move_it(&["cancel"]), Ok("move orders-7 --cancel --broker 3".to_owned()));
         assert!(retention(&["set", "a.ms=1"], LiveSubject::default()).is_err());

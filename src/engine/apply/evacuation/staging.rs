@@ -109,7 +109,7 @@ impl<'a> Staging<'a> {
             if let Some(writable) = found.and(owner.made_writable()) {
                 storage.set_owner(&copy, &writable)?;
             }
-            self.files.push(StagedFile { owner, stamp, source, copy, map, is_copied });
+            self.files.push(StagedFile { stamp, source, copy, owner, map, is_copied });
         }
         // The small files say whose records these are, and the newest records are the least likely to be anywhere else.
         self.files.order_by_key(|it| {
