@@ -6,6 +6,7 @@ use std::path::Path;
 use super::full_disk::FullVolume;
 use super::tree::{DemoError, DemoTree, point_to, unpack_broker};
 use crate::disk::{enter_user_namespace, files, mount_private_tmpfs, remount_read_only};
+use crate::format::file_name::DirName;
 
 /// `demo-data/README.md` describes the archive.
 const ARCHIVE: &[u8] = include_bytes!("../../demo-data/dying-disk.tar.zst");
@@ -28,15 +29,18 @@ pub(crate) fn write_dying_disk(folder: &Path) -> Result<Result<(DemoTree, FullVo
     Ok(Ok((tree, volume)))
 }
 
-/// Checks whether the healthy log dir has every partition of the dying one.
-pub(crate) fn is_evacuated(folder: &Path) -> bool {
-    fs::read_dir(folder.join(DYING)).is_ok_and(|entries| {
-        let mut partitions = entries.flatten().filter(|it| it.path().is_dir());
-        partitions.all(|it| folder.join(HEALTHY).join(it.file_name()).is_dir())
-    })
+/// Returns the log dir of any demo to which the other one was evacuated: it has each of that one's partitions.
+pub(crate) fn evacuation_target(folder: &Path) -> Option<&'static str> {
+    let is_copied = |from: &str, to: &str| {
+        let names = fs::read_dir(folder.join(from)).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        let mut partitions =
+            names.filter(|name| matches!(DirName::parse(&name.to_string_lossy()), DirName::Normal(_))).peekable();
+        partitions.peek().is_some() && partitions.all(|name| folder.join(to).join(name).is_dir())
+    };
+    [(DYING, HEALTHY), (HEALTHY, DYING)].into_iter().find(|(from, to)| is_copied(from, to)).map(|(_, to)| to)
 }
 
-/// Removes the dying disk from `log.dirs`.
-pub(crate) fn retire_disk(folder: &Path) -> Result<(), DemoError> {
-    point_to(&folder.join("server.properties"), &[folder.join(HEALTHY)])
+/// Leaves only `log_dir` in `log.dirs`.
+pub(crate) fn keep_only(folder: &Path, log_dir: &str) -> Result<(), DemoError> {
+    point_to(&folder.join("server.properties"), &[folder.join(log_dir)])
 }

@@ -25,7 +25,7 @@ pub(crate) use broker::ANSWERS;
 #[cfg(feature = "tui")]
 pub(crate) use broker::{write_no_leader, write_only_copy, write_undamaged};
 #[cfg(feature = "tui")]
-pub(crate) use dying_disk::{is_evacuated, retire_disk, write_dying_disk};
+pub(crate) use dying_disk::{evacuation_target, keep_only, write_dying_disk};
 #[cfg(feature = "tui")]
 pub(crate) use full_disk::fill_disk;
 #[cfg(feature = "tui")]

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crossterm::event::KeyCode;
-use ratatui::style::Modifier;
+use ratatui::style::Color;
 
 use super::fixtures::{Host, Plan, crashed, hash, keep, with_plan};
 use super::screen_text::shows_whole;
@@ -244,6 +244,6 @@ fn the_panes_stay_visible_and_dimmed_behind_a_dialog() {
     for (width, height) in [(80, 24), (160, 45)] {
         let row = session.screen(width, height).lines().position(|line| line.starts_with("┌ 2 Recovery")).unwrap();
         let buffer = session.buffer(width, height);
-        assert_eq!(buffer[(4, u16::try_from(row).unwrap())].modifier, Modifier::DIM);
+        assert_eq!(buffer[(4, u16::try_from(row).unwrap())].fg, Color::Indexed(244));
     }
 }

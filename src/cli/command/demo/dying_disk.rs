@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::failed;
 use super::folder::has_running_job;
-use crate::demo::{DemoTree, FullVolume, is_evacuated, retire_disk, write_dying_disk};
+use crate::demo::{DemoTree, FullVolume, evacuation_target, keep_only, write_dying_disk};
 use crate::ops::OpError;
 use crate::terms::rights;
 
@@ -23,17 +23,20 @@ pub(super) fn write(folder: &Path) -> Result<(DemoTree, FullVolume), OpError> {
     })
 }
 
-/// Runs `show`, and removes the dying disk from `log.dirs` once it is evacuated.
+/// Runs `show`, and removes a log dir from `log.dirs` once it is evacuated.
 pub(super) fn with_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
     let (open, closed) = channel::<()>();
     let operator = move || {
         let pause = |time| closed.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
-        let is_done = || is_evacuated(folder) && !has_running_job(folder);
+        let target = || evacuation_target(folder).filter(|_| !has_running_job(folder));
         while pause(POLL_INTERVAL) {
-            if is_done() && pause(READING_TIME) && is_done() {
-                match retire_disk(folder) {
+            if target().is_some()
+                && pause(READING_TIME)
+                && let Some(log_dir) = target()
+            {
+                match keep_only(folder, log_dir) {
                     Ok(()) => {
-                        tracing::info!(target: "krescue", "The demo removed data2 from log.dirs for you.");
+                        tracing::info!(target: "krescue", "The demo set log.dirs to {log_dir} for you.");
                     }
                     Err(error) => {
                         tracing::warn!(target: "krescue", "The demo cannot edit log.dirs: {error}");

@@ -75,11 +75,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if scenario == Scenario::Boot {
         simulation::run(ServiceAction::Start)?;
     }
-    let show = || open(context, Show::Host, None, start);
-    let exit = match scenario {
-        Scenario::DyingDisk => dying_disk::with_operator(folder.path(), show)?,
-        _ => show()?,
-    };
+    let exit = dying_disk::with_operator(folder.path(), || open(context, Show::Host, None, start))?;
     drop(guard);
     if folder::has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);

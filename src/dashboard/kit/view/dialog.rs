@@ -204,8 +204,9 @@ impl Dialog {
         let height = height.min(screen.height);
         let y = match self.anchor {
             Anchor::Center => {
-                // Not every terminal can dim text, so it is also gray.
-                let dimmed = Style::reset().patch(theme.dim).add_modifier(Modifier::DIM);
+                // Not every terminal can dim text, and dimmed gray is too dark to read.
+                let dimmed =
+                    theme.dim.fg.map_or(Style::reset().add_modifier(Modifier::DIM), |gray| Style::reset().fg(gray));
                 buf.set_style(screen, dimmed);
                 screen.y + (screen.height - height).div_ceil(2)
             }
