@@ -104,7 +104,7 @@ def recovery(program: str) -> None:
             time.sleep(1)
             step("", "STARTING|CHECKING|CATCHING UP|HEALTHY", 500)
         step("", "HEALTHY", 4000)
-    images = [image.quantize(32, dither=Image.Dither.NONE) for image, _ in frames]
+    images = [image.quantize(64, dither=Image.Dither.NONE) for image, _ in frames]
     durations = [milliseconds for _, milliseconds in frames]
     images[0].save(ASSETS / "pictures/recovery.gif", save_all=True, append_images=images[1:], duration=durations, loop=0)
 
