@@ -244,6 +244,6 @@ fn the_panes_stay_visible_and_dimmed_behind_a_dialog() {
     for (width, height) in [(80, 24), (160, 45)] {
         let row = session.screen(width, height).lines().position(|line| line.starts_with("┌ 2 Recovery")).unwrap();
         let buffer = session.buffer(width, height);
-        assert_eq!(buffer[(4, u16::try_from(row).unwrap())].fg, Color::Indexed(244));
+        assert_eq!(buffer[(4, u16::try_from(row).unwrap())].fg, Color::DarkGray);
     }
 }
