@@ -74,7 +74,7 @@ impl CleanupText<'_> {
         if self.offer.costless.is_empty() {
             return Ok(());
         }
-        Fold::Detail(1).write(out, |out| {
+        Fold::Detail(0).write(out, |out| {
             writeln!(out, "\n{}", output::heading("Other ways to free space"))?;
             for way in &self.offer.costless {
                 output::paragraph(out, 2, sentence(&way.text))?;
