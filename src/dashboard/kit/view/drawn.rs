@@ -1,6 +1,6 @@
 //! What the last frame has put where. Clicks, page keys and sort keys are answered from it.
 //!
-//! The public [`Pane`](super::pane::Pane) trait draws into a bare buffer, so widgets add to a record that belongs to the
+//! The public [`Pane`](crate::dashboard::screen::pane::Pane) trait draws into a bare buffer, so widgets add to a record that belongs to the
 //! drawing thread. Outside of [`record`], they add nothing.
 
 use std::cell::RefCell;

@@ -89,7 +89,7 @@ pub struct DirRow {
 pub struct LogRow {
     /// The id, which is stable for the session.
     pub id: LogId,
-    /// The index of its log dir in [`Logs::dirs`].
+    /// The index of its log dir in [`Logs::dirs`](super::Logs::dirs).
     pub dir: usize,
     /// The name of the partition dir, such as `orders-0`.
     pub dir_name: String,
