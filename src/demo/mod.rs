@@ -6,6 +6,8 @@
 mod broker;
 #[cfg(feature = "tui")]
 mod dying_disk;
+#[cfg(feature = "tui")]
+mod evacuation;
 mod full_disk;
 mod large;
 #[cfg(feature = "tui")]
@@ -25,7 +27,9 @@ pub(crate) use broker::ANSWERS;
 #[cfg(feature = "tui")]
 pub(crate) use broker::{write_no_leader, write_only_copy, write_undamaged};
 #[cfg(feature = "tui")]
-pub(crate) use dying_disk::{evacuation_target, keep_only, write_dying_disk};
+pub(crate) use dying_disk::write_dying_disk;
+#[cfg(feature = "tui")]
+pub(crate) use evacuation::{evacuation_target, keep_only};
 #[cfg(feature = "tui")]
 pub(crate) use full_disk::fill_disk;
 #[cfg(feature = "tui")]

@@ -1,9 +1,9 @@
 //! `demo`: the dashboard on embedded data, in a temporary folder.
 
 pub(in crate::cli) mod args;
-mod dying_disk;
 mod folder;
 mod large;
+mod operator;
 mod scenario;
 
 use std::io::Write as _;
@@ -14,8 +14,8 @@ use super::dashboard::{has_terminal, open, open_recording};
 use crate::cli::args::GlobalArgs;
 use crate::dashboard::Show;
 use crate::demo::{
-    DemoError, DemoTree, FullVolume, Marker, fill_disk, hurry_retention, write_lost_metadata, write_mirror,
-    write_no_leader, write_only_copy, write_size_limited, write_undamaged,
+    DemoError, DemoTree, FullVolume, Marker, fill_disk, hurry_retention, write_dying_disk, write_lost_metadata,
+    write_mirror, write_no_leader, write_only_copy, write_size_limited, write_undamaged,
 };
 use crate::disk::{enter_user_namespace, tree_usage};
 use crate::ops::context::{demo_folder, story};
@@ -23,7 +23,7 @@ use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::{Context, ErrorCode, Exit, OpError, simulation};
 use crate::present::service::ServiceAction;
 use crate::settings::Flags;
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, rights};
 
 /// The capacity of a simulated volume in the scenarios that are not about space.
 const LARGE_VOLUME: u64 = 100 << 30;
@@ -75,7 +75,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if scenario == Scenario::Boot {
         simulation::run(ServiceAction::Start)?;
     }
-    let exit = dying_disk::with_operator(folder.path(), || open(context, Show::Host, None, start))?;
+    let exit = operator::with_operator(folder.path(), || open(context, Show::Host, None, start))?;
     drop(guard);
     if folder::has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
@@ -100,7 +100,14 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
         Scenario::Crashed | Scenario::Cluster => write_only_copy(folder).map_err(failed)?,
         Scenario::NoLeader => write_no_leader(folder).map_err(failed)?,
         Scenario::DyingDisk => {
-            let (tree, mounted) = dying_disk::write(folder)?;
+            let (tree, mounted) = write_dying_disk(folder).map_err(failed)?.map_err(|error| {
+                OpError::refused("cannot mount the read-only volume of this demo").because(&error).hint(
+                    rights::by_user(
+                        "Run it as root, or on a host that allows user namespaces.",
+                        "Run it on a host that allows mounts.",
+                    ),
+                )
+            })?;
             volume = Some(mounted);
             tree
         }
