@@ -127,3 +127,12 @@ fn an_error_has_the_same_code_in_text_and_json() {
     let pointer = "krescue explain log_dir_missing\n";
     assert!(ran.err.ends_with(pointer), "{}", ran.err);
 }
+
+#[test]
+fn rare_rules_stand_apart_from_the_fix_and_before_it() {
+    let text = explain(&["broker_ambiguous"]).out;
+    let (before, fix) = text.split_once("How to fix it").unwrap();
+    let rule = "recover and prescan prefer a broker to a separate controller.";
+    assert!(before.contains(&format!("Details\n  {rule}")) && !fix.contains(rule), "{text}");
+    assert_eq!(explain(&["broker_ambiguous", "--json"]).kind("explanation")[0]["details"][0], rule);
+}

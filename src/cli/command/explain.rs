@@ -46,6 +46,7 @@ struct ExplanationLine<'a> {
     kafka: &'a str,
     fix: String,
     commands: Vec<&'a str>,
+    details: &'a [String],
 }
 
 /// Explains `code`, or lists all codes. Reads no configuration and needs no broker.
@@ -99,6 +100,16 @@ fn write_entry(group: &Group, entry: &Entry, out: &mut dyn Write) -> io::Result<
     let behavior = format!("What {} does", group.program());
     writeln!(out, "\n{}", heading(behavior))?;
     output::paragraph(out, 2, &entry.kafka)?;
+    // The fix comes last, so that it stays on screen.
+    if !entry.details.is_empty() {
+        writeln!(out, "\n{}", heading("Details"))?;
+    }
+    for (index, text) in entry.details.iter().enumerate() {
+        if index > 0 {
+            writeln!(out)?;
+        }
+        output::paragraph(out, 2, text)?;
+    }
     writeln!(out, "\n{}", heading("How to fix it"))?;
     for step in &entry.fix {
         match step {
@@ -143,6 +154,7 @@ fn write_json(group: &Group, entry: &Entry, out: &mut dyn Write) -> io::Result<(
         kafka: &entry.kafka,
         fix: fix.collect::<Vec<_>>().join("\n"),
         commands: entry.commands().collect(),
+        details: &entry.details,
     };
     serde_json::to_writer(&mut *out, &line)?;
     writeln!(out)

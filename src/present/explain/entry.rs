@@ -8,6 +8,7 @@
 //! kafka: What Kafka does.
 //! fix: How to fix it. Further fix lines and commands may follow in any order.
 //! $ krescue verify --partition PARTITION
+//! detail: A rare rule or a limit. There may be several.
 //! ```
 //!
 //! A word in capitals in a command stands for a value that the user fills in.
@@ -24,6 +25,7 @@ pub(crate) struct Entry {
     /// What Kafka does about it.
     pub(crate) kafka: String,
     pub(crate) fix: Vec<Step>,
+    pub(crate) details: Vec<String>,
 }
 
 /// A part of the section "How to fix it".
@@ -55,6 +57,7 @@ impl Entry {
             Some(("means:", text)) => text.clone_into(&mut self.meaning),
             Some(("kafka:", text)) => text.clone_into(&mut self.kafka),
             Some(("fix:", text)) => self.fix.push(Step::Text(text.to_owned())),
+            Some(("detail:", text)) => self.details.push(text.to_owned()),
             Some(("$", command)) => self.fix.push(Step::Command(command.to_owned())),
             _ => self.fix.push(Step::Text(line.to_owned())),
         }
@@ -84,7 +87,7 @@ mod tests {
 
     #[test]
     fn wrapped_lines_are_joined_and_steps_keep_their_order() {
-        let file = "== one first\ntitle: T\nmeans: M\n  more.\nkafka: K\nfix: F\n$ ls -l\nfix: G\n\n\
+        let file = "== one first\ntitle: T\nmeans: M\n  more.\nkafka: K\nfix: F\n$ ls -l\nfix: G\ndetail: D\n\n\
                     == two\ntitle: U\n";
         let one = Entry {
             code: "one",
@@ -93,6 +96,7 @@ mod tests {
             meaning: "M more.".into(),
             kafka: "K".into(),
             fix: vec![Step::Text("F".into()), Step::Command("ls -l".into()), Step::Text("G".into())],
+            details: vec!["D".into()],
         };
         let two = Entry { code: "two", title: "U".into(), ..Entry::default() };
         assert_eq!(parse(file), [one, two]);
