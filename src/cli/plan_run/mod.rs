@@ -163,6 +163,14 @@ impl<'a> PlanRun<'a> {
             (Ok(Some(prepared)), _) => self.show(host, &prepared),
             (Ok(None), Some(report)) => Ok(end_without_moves(self.out, &report, self.json)?),
             (Ok(None), None) => Ok(Exit::Ok),
+            (Err(error), _) if self.hides_plan() && error.exit == Exit::Refused => {
+                let reason =
+                    format!("The plan for a stopped broker is refused: {}. {}", error.message, error.hints.join(" "));
+                writeln!(self.out)?;
+                output::paragraph(self.out, 0, reason.trim_end())?;
+                write_next_step(self.out, &self.live_step.take().unwrap_or(NextStep::NOTHING))?;
+                Ok(error.exit)
+            }
             (Err(error), _) => self.refuse(host, None, error.into()),
         }
     }

@@ -229,3 +229,23 @@ fn the_dashboard_selects_a_loss_only_for_the_operator_and_one_at_a_time() {
     terminal.type_keys("\x03");
     assert!(terminal.end());
 }
+
+#[test]
+fn the_backup_of_a_plan_that_is_not_shown_does_not_hide_the_next_step() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    broker.write(DUMP, vec![7; 20 * MIB]);
+    let _locks = serve(&broker);
+    let path = |name| broker.path(name).to_str().unwrap().to_owned();
+    let mut words = Broker::options();
+    words.extend(["cleanup", "--on", &path("data1"), "--quarantine", &path("disk/backups")].map(str::to_owned));
+    let shown = broker.run_exactly(&words, "--free 5MiB").exits(4);
+    let refusal = shown.out.split_once("The plan for a stopped broker is refused").unwrap().1;
+    assert!(refusal.contains("--quarantine none") && refusal.contains("Next: "), "{}", shown.out);
+    assert!(!shown.out.contains("No single way"), "{}", shown.out);
+    assert!(broker.run_exactly(&words, "--free 1GiB").out.contains("No single way frees 1.00 GiB."));
+    assert!(!shown.err.contains("frees nothing"), "{}", shown.err);
+    assert!(broker.run_exactly(&words, "--free 5MiB --verbose").exits(4).err.contains("on the same volume"));
+}

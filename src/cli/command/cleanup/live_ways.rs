@@ -153,6 +153,9 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays
 
 pub(crate) fn write_text(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
     let hidden = write_rows(out, context, list)?;
+    if list.ways.iter().map(|it| it.freed).max().is_some_and(|most| most < list.target) {
+        writeln!(out, "\n{}", output::warning(format!("No single way frees {}.", bytes(list.target))))?;
+    }
     if output::verbose() {
         return writeln!(out, "\n{}", output::heading("If the broker were stopped"));
     }
