@@ -7,10 +7,11 @@ use crate::dashboard::action::Operation;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::run::workers::input::Input;
-use crate::dashboard::run::workers::inspect::Message;
+use crate::dashboard::run::workers::message::Message;
 use crate::engine::JobEvent;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PlanKind;
+use crate::present::facts::{BrokerFacts, Presence};
 use crate::settings::{Flags, Settings};
 
 #[test]
@@ -153,4 +154,22 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     assert_eq!(world.plan.as_ref().unwrap().plan.act, PlanKind::CleanUp);
     let top = session.dashboard.state.view.top();
     assert!(matches!(top, Some(crate::dashboard::forms::overlay::Overlay::Plan(_))), "{top:?}");
+}
+
+#[test]
+fn a_restart_between_two_polls_voids_the_report_on_the_old_process() {
+    let mut session = EventLoop::open(|_| {});
+    session.run_to(Stage::Complete);
+    let dashboard = &mut session.dashboard;
+    let report = std::sync::Arc::new(dashboard.state.world.logs.report().unwrap().clone());
+    let facts = dashboard.state.world.broker.clone().unwrap();
+    let running = |pid| {
+        AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(pid) }, ..facts.clone() }))
+    };
+    dashboard.update(running(7));
+    dashboard.update(AppEvent::Report(report, None));
+    dashboard.update(running(7));
+    assert!(dashboard.state.world.logs.report().is_some());
+    dashboard.update(running(8));
+    assert!(dashboard.state.world.logs.report().is_none());
 }

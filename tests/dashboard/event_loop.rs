@@ -11,7 +11,7 @@ use crate::dashboard::action::Action;
 use crate::dashboard::action::Operation;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::kit::view::Theme;
-use crate::dashboard::run::workers::inspect::Message;
+use crate::dashboard::run::workers::message::Message;
 use crate::dashboard::run::{Dashboard, Opening, Show};
 use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::dashboard::state::State;

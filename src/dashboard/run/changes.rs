@@ -6,7 +6,8 @@ use super::Dashboard;
 use super::active_changes::ActiveChangesPoll;
 use super::diagnosis::DiagnosisPoll;
 use super::workers::host_watch::{Modified, RuleDigest};
-use super::workers::inspect::{Message, Purpose, with_current_time};
+use super::workers::inspect::{Purpose, with_current_time};
+use super::workers::message::Message;
 use crate::dashboard::event::AppEvent;
 use crate::host::{Host, HostAccess, Network};
 

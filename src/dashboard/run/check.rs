@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use super::workers::advice::Offered;
-use super::workers::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
+use super::workers::check::{CheckWorker, RunningCheck};
 use super::workers::inspect::{Purpose, with_current_time};
+use super::workers::message::{CheckMessage, Reported};
 use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
 use crate::dashboard::event::AppEvent;
@@ -62,6 +63,8 @@ pub(super) struct AutoCheck {
     pub(super) waiting: Option<PlanRequest>,
     /// The log dirs that were tight, full or offline when the advice was last compared with them, and whether each was full.
     short_of_space: Vec<(PathBuf, bool)>,
+    /// Whether the advice for those log dirs rests on an earlier inspection.
+    is_space_outdated: bool,
 }
 
 /// Compares the cluster's samples with the answer that the last check used.
@@ -304,9 +307,7 @@ impl Dashboard {
 
     /// Makes a running broker's next step be chosen again, from a new inspection.
     pub(super) fn forget_space(&mut self) {
-        if !self.is_broker_down() {
-            self.check.short_of_space.clear();
-        }
+        self.check.is_space_outdated = !self.is_broker_down() && !self.check.short_of_space.is_empty();
     }
 
     /// Asks the preflight rules again when a volume has filled up or has space again, because they decide the verdict.
@@ -317,7 +318,7 @@ impl Dashboard {
         let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || is_tight(row));
         let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_exhausted())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
-        if short == self.check.short_of_space || !is_free {
+        if short == self.check.short_of_space && !self.check.is_space_outdated || !is_free {
             return;
         }
         let is_full = short.iter().any(|(_, is_full)| *is_full);
@@ -335,7 +336,7 @@ impl Dashboard {
                 Some(_) => {}
             }
         }
-        self.check.short_of_space = short;
+        (self.check.short_of_space, self.check.is_space_outdated) = (short, false);
     }
 
     /// Ends the scan before the program exits.

@@ -9,12 +9,13 @@ use super::workers::bytes::read_bytes;
 use super::workers::cleanup::{Amount, offer};
 use super::workers::cluster::ClusterWatch;
 use super::workers::failover::make_checklist;
-use super::workers::inspect::{Opened, Purpose, spawn_event, with_current_time};
+use super::workers::inspect::{Opened, Purpose, with_current_time};
 use super::workers::live::{apply_change, list_in_force, plan_balance, plan_change, plan_failover};
 use super::workers::log_view;
+use super::workers::message::spawn_event;
 use super::workers::retention::read_retention;
 use super::workers::undo::send_backups;
-use super::workers::volumes::read_volumes;
+use super::workers::volumes::{list_files, read_volumes, sample_volumes};
 use super::workers::work::{RunningGate, WatchedJob, kind};
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
@@ -67,8 +68,12 @@ impl Dashboard {
             }
             AppEffect::ReadRetention => self.read_retention(),
             AppEffect::ReadVolumes => self.read_volumes(),
-            AppEffect::SampleVolumes => self.sample_volumes(),
-            AppEffect::ListFiles { dir, name } => self.list_files(dir, name),
+            AppEffect::SampleVolumes => {
+                sample_volumes(&self.context, self.state.world.volumes.as_deref(), &self.messages);
+            }
+            AppEffect::ListFiles { dir, name } => {
+                list_files(self.state.world.volumes.as_deref(), dir, name, &self.messages);
+            }
             AppEffect::OfferFree { dir, target } => self.offer_free(dir, target),
             AppEffect::Plan(request) => self.plan(request),
             AppEffect::Preflight => self.request_check(),

@@ -7,7 +7,8 @@ use tokio::time::Instant;
 
 use super::Dashboard;
 use super::workers::boot::BootObserver;
-use super::workers::inspect::{Message, Purpose, inspect, poll_presence};
+use super::workers::inspect::{Purpose, inspect, poll_presence};
+use super::workers::message::Message;
 use super::workers::work::WatchedJob;
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::event::AppEvent;

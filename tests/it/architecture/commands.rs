@@ -19,7 +19,7 @@ const EXCEPTIONS: &[&str] = &[
     "present/startup/remedy.rs",
     "present/startup/status.rs",
     // The operator typed the arguments.
-    "dashboard/run/workers/query.rs",
+    "dashboard/run/query.rs",
     // These name the command that wrote a file. They are not instructions.
     "engine/planning/evacuation/targets.rs",
     "present/status/prometheus.rs",

@@ -70,3 +70,13 @@ fn no_pane_or_form_uses_the_event_loop() {
     let files = without_event_loop().into_iter().filter(|file| file.paths().iter().any(is_loop));
     assert_none(files.map(|file| file.path.display().to_string()));
 }
+
+/// The other files of `run/` hold the methods of the event loop, so they refer to each other.
+#[test]
+fn no_worker_is_in_an_import_cycle() {
+    let files: Vec<_> =
+        all_files().into_iter().filter(|file| file.module().join("::").starts_with("dashboard::run")).collect();
+    let is_worker = |module: &String| module.starts_with("dashboard::run::workers");
+    assert!(files.iter().any(|file| is_worker(&file.module().join("::"))));
+    assert_none(in_cycles(&files).into_iter().filter(is_worker));
+}

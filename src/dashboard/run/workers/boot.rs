@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::inspect::Message;
+use super::message::Message;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
 use crate::dashboard::state::notice::Level;

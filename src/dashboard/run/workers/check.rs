@@ -10,20 +10,17 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::{Offered, advice, error_text};
 use super::host_watch::RuleDigest;
-use super::inspect::Message;
+use super::message::{CheckMessage, Message, Reported};
 use super::planning::Task;
 use crate::check::health::cluster::ClusterBasis;
-use crate::check::report::HostReport;
 use crate::dashboard::event::AppEvent;
-use crate::dashboard::state::advice::Advice;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
 use crate::host::{Host, HostAccess, Network, presence_of};
 use crate::log::Finding;
-use crate::ops::check::{Bans, CheckObserver, Checked, Depth, check};
+use crate::ops::check::{CheckObserver, Checked, Depth, check};
 use crate::ops::clock::now;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
-use crate::plan::RecoveryPlan;
 use crate::plan::preflight::StartupFacts;
 
 /// How often the thread reports its progress, and looks whether it was cancelled.
@@ -32,30 +29,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the program waits for a cancelled check when it exits. A read from a failing disk may never return.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// What the thread reports.
-pub(crate) enum CheckMessage {
-    Progress(Vec<AppEvent>),
-    /// What later runs of the rules are compared with, and the number of files that a run lists.
-    Digest(Box<RuleDigest>, usize),
-    Report(Reported),
-    /// The other brokers have answered, after the check had stopped waiting for them.
-    LateAnswer(Arc<Host>),
-    /// The broker started or stopped, so the result is void.
-    PresenceChanged,
-    Failed(String),
-}
-
-/// A partial or complete report, with what the forms need to open its step.
-pub(crate) struct Reported {
-    pub(crate) report: Arc<HostReport>,
-    pub(crate) advice: Option<Arc<Advice>>,
-    pub(crate) offered: Option<Box<Offered>>,
-    pub(crate) plan: Option<Arc<RecoveryPlan>>,
-    pub(crate) bans: Option<Bans>,
-    /// It is `None` if the cluster gave no answer.
-    pub(crate) basis: Option<ClusterBasis>,
-}
 
 /// The handle of the thread. Dropping it cancels the check.
 pub(crate) struct RunningCheck {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::inspect::{Message, Opened, with_current_time};
+use super::inspect::{Opened, with_current_time};
+use super::message::Message;
 use super::request::is_beside_broker;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::free_space::state::FreeFacts;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
-use super::inspect::Message;
+use super::message::Message;
 use crate::cluster::MetadataImage;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::panes::replicas::state::stored::StoredReplicas;

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::error_text;
-use super::inspect::{Message, spawn_event, with_current_time};
+use super::inspect::with_current_time;
+use super::message::{Message, spawn_event};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::notice::Level;
 use crate::host::Host;

@@ -2,21 +2,18 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::advice::Offered;
-use super::check::CheckMessage;
-use super::host_watch::{Modified, RuleDigest, reread};
+use super::host_watch::{Modified, reread};
 use super::log_view;
+use super::message::Message;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::service::state::ServiceEvent;
-
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::world::KilledJob;
-use crate::engine::{JobId, JobState, JobSummary};
+use crate::engine::{JobState, JobSummary};
 use crate::host::presence::wait_for_job_exit;
 use crate::host::{Candidate, Host, HostAccess};
 use crate::log::Severity;
@@ -28,44 +25,6 @@ use crate::ops::service::control;
 use crate::ops::startup::background::{broker_process, launched_at};
 use crate::ops::startup::lifecycle::locking_krescue;
 use crate::ops::{Context, OpError, broker};
-use crate::present::facts::LogDirFacts;
-
-/// What a thread reports to the event loop.
-pub(crate) enum Message {
-    /// An event for the state.
-    Event(AppEvent),
-    /// News from the inspection with this number.
-    Inspection(u64, Box<Message>),
-    /// The inspection has reported everything.
-    InspectionEnded,
-    /// The broker was inspected.
-    Inspected(Arc<Host>),
-    /// The inspection began with this configuration and these files.
-    Began(Box<Candidate>, Modified),
-    /// The log dirs were listed, unless none can be used. The check can follow.
-    Listed(Arc<Host>, Vec<LogDirFacts>),
-    /// The rules ran again, in this time. There is no result unless the broker is stopped.
-    RulesPolled(Option<Box<RuleDigest>>, Duration),
-    /// A message from the check with this number.
-    Check(u64, CheckMessage),
-    /// The step that leads on from the newest refusal.
-    Offered(Option<Box<Offered>>),
-    /// The broker was inspected for a requested scan, or that failed.
-    ReadyToScan(Result<Arc<Host>, String>),
-    /// The result of a poll. The presence is polled only once a log dir could be inspected.
-    Presence(Option<broker::Presence>, Modified),
-    /// A job is running on these log dirs.
-    JobRuns(JobId),
-}
-
-/// Makes an event in a thread of its own, and sends it.
-pub(crate) fn spawn_event(messages: &UnboundedSender<Message>, make: impl FnOnce() -> AppEvent + Send + 'static) {
-    let messages = messages.clone();
-    std::thread::spawn(move || {
-        // Sending fails only after the dashboard has closed.
-        let _ = messages.send(Message::Event(make()));
-    });
-}
 
 /// The dashboard's inspection, for a thread that reads more about the broker.
 pub(crate) struct Opened {
@@ -76,7 +35,7 @@ pub(crate) struct Opened {
 
 impl Opened {
     /// Returns the inspection through which a pane reads the log dirs.
-    pub(super) fn for_pane(&self, context: &Context) -> Host {
+    pub(crate) fn for_pane(&self, context: &Context) -> Host {
         let host = self.host.at(context, HostAccess::FILES);
         if self.shares_snapshot { host } else { host.refreshed() }
     }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::inspect::{Message, spawn_event, with_current_time};
+use super::inspect::with_current_time;
+use super::message::{Message, spawn_event};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan, TemporaryChange};
 use crate::dashboard::state::notice::Level;

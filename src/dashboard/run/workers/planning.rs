@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::{Offered, error_text, refused};
-use super::inspect::{Message, Opened};
+use super::inspect::Opened;
+use super::message::Message;
 use super::request::{arguments, cleanup_request, partition_of, request_of, rescue_request};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::submission::{FormResult, Submission};

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::inspect::Message;
+use super::message::Message;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::notice::Level;
 use crate::present::recording::Recorded;

@@ -90,7 +90,7 @@ pub(super) fn is_beside_broker(host: &Host, request: &CleanupRequest) -> bool {
         && dirs_of_volume(host, request.on.as_deref()).is_ok_and(|dirs| check_dirs_offline(host, &dirs).is_ok())
 }
 
-pub(super) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
+pub(crate) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
     DirName::parse(&dir.name).partition().cloned()
 }
 
@@ -100,7 +100,7 @@ pub(super) fn arguments(context: &Context, host: &Host, request: &Request) -> Ve
 }
 
 /// Returns the options of a command that selects the open broker.
-pub(super) fn naming_the_broker(context: &Context, host: &Host) -> Context {
+pub(crate) fn naming_the_broker(context: &Context, host: &Host) -> Context {
     let mut context = context.clone();
     if let Some(path) = host.candidate.broker.path.clone() {
         context.settings.config = Some(Sourced::new(path, Source::Flag { name: "--config" }));

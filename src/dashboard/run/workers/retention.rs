@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::inspect::{Message, Opened, spawn_event};
+use super::inspect::Opened;
 use super::live::with_cluster;
+use super::message::{Message, spawn_event};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::host::{Host, Presence};

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::inspect::{Message, spawn_event};
 use super::live::active_changes;
+use super::message::{Message, spawn_event};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::notice::Level;
 use crate::engine::{PlanBackup, PlanStore, list_backups};

@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::inspect::{Message, Opened, spawn_event, with_current_time};
+use super::inspect::{Opened, with_current_time};
+use super::message::{Message, spawn_event};
 use super::outside;
 use crate::dashboard::event::AppEvent;
-use crate::dashboard::run::Dashboard;
 use crate::disk::RealStorage;
 use crate::engine::log_files;
 use crate::ops::Context;
@@ -74,31 +74,33 @@ pub(crate) fn read_volumes(
     });
 }
 
-impl Dashboard {
-    /// Lists the files of a partition dir, or of a directory outside the log dirs, in a thread.
-    pub(crate) fn list_files(&self, dir: PathBuf, name: String) {
-        let walked = self.state.world.volumes.iter();
-        let rows = walked.flat_map(|facts| &facts.report.rows);
-        let dirs: Vec<PathBuf> = rows.map(|row| row.facts.dir.clone()).collect();
-        spawn_event(&self.messages, move || {
-            let files = if is_outside_dir(name.as_ref()) {
-                let real: Vec<_> = dirs.iter().filter_map(|it| it.canonicalize().ok()).collect();
-                outside::list(name.as_ref(), &real).map_err(|error| error.to_string())
-            } else {
-                log_files(&RealStorage, &dir, &name)
-            };
-            AppEvent::Files { dir, name, files }
-        });
-    }
+fn walked_dirs(volumes: Option<&VolumesFacts>) -> Vec<PathBuf> {
+    volumes.iter().flat_map(|facts| &facts.report.rows).map(|row| row.facts.dir.clone()).collect()
+}
 
-    /// Measures the free space of all log dirs in a thread.
-    pub(crate) fn sample_volumes(&self) {
-        let walked = self.state.world.volumes.iter();
-        let rows = walked.flat_map(|facts| &facts.report.rows);
-        let dirs: Vec<PathBuf> = rows.map(|row| row.facts.dir.clone()).collect();
-        let at = with_current_time(&self.context).now;
-        spawn_event(&self.messages, move || measure(dirs.into_iter(), at));
-    }
+/// Lists the files of a partition dir, or of a directory outside the log dirs, in a thread.
+pub(crate) fn list_files(
+    volumes: Option<&VolumesFacts>,
+    dir: PathBuf,
+    name: String,
+    messages: &UnboundedSender<Message>,
+) {
+    let dirs = walked_dirs(volumes);
+    spawn_event(messages, move || {
+        let files = if is_outside_dir(name.as_ref()) {
+            let real: Vec<_> = dirs.iter().filter_map(|it| it.canonicalize().ok()).collect();
+            outside::list(name.as_ref(), &real).map_err(|error| error.to_string())
+        } else {
+            log_files(&RealStorage, &dir, &name)
+        };
+        AppEvent::Files { dir, name, files }
+    });
+}
+
+/// Measures the free space of all log dirs in a thread.
+pub(crate) fn sample_volumes(context: &Context, volumes: Option<&VolumesFacts>, messages: &UnboundedSender<Message>) {
+    let (dirs, at) = (walked_dirs(volumes), with_current_time(context).now);
+    spawn_event(messages, move || measure(dirs.into_iter(), at));
 }
 
 fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> AppEvent {

@@ -3,13 +3,14 @@
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
-use super::advice::error_text;
-use super::inspect::{spawn_event, with_current_time};
-use super::planning::Task;
-use super::request::{naming_the_broker, partition_of};
+use super::workers::advice::error_text;
+use super::workers::inspect::with_current_time;
+use super::workers::message::spawn_event;
+use super::workers::planning::Task;
+use super::workers::request::{naming_the_broker, partition_of};
+use super::{Dashboard, terminal};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::query::{Answer, Question, Report};
-use crate::dashboard::run::{Dashboard, terminal};
 use crate::dashboard::state::logs::partition_dir::PartitionDir;
 use crate::dashboard::state::notice::Level;
 use crate::engine::CommitReach;

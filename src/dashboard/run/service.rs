@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use super::advice::error_text;
-use super::inspect::{spawn_event, with_current_time};
+use super::Dashboard;
+use super::workers::advice::error_text;
+use super::workers::inspect::with_current_time;
+use super::workers::message::spawn_event;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::service::state::{ServiceEvent, StopCheck};
-use crate::dashboard::run::Dashboard;
 use crate::host::{Candidate, Host, HostAccess};
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::control;

@@ -1,0 +1,80 @@
+//! What the threads send to the event loop.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::advice::Offered;
+use super::host_watch::{Modified, RuleDigest};
+use crate::check::health::cluster::ClusterBasis;
+use crate::check::report::HostReport;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::advice::Advice;
+use crate::engine::JobId;
+use crate::host::{Candidate, Host};
+use crate::ops::broker;
+use crate::ops::check::Bans;
+use crate::plan::RecoveryPlan;
+use crate::present::facts::LogDirFacts;
+
+/// What a thread reports to the event loop.
+pub(crate) enum Message {
+    /// An event for the state.
+    Event(AppEvent),
+    /// News from the inspection with this number.
+    Inspection(u64, Box<Message>),
+    /// The inspection has reported everything.
+    InspectionEnded,
+    /// The broker was inspected.
+    Inspected(Arc<Host>),
+    /// The inspection began with this configuration and these files.
+    Began(Box<Candidate>, Modified),
+    /// The log dirs were listed, unless none can be used. The check can follow.
+    Listed(Arc<Host>, Vec<LogDirFacts>),
+    /// The rules ran again, in this time. There is no result unless the broker is stopped.
+    RulesPolled(Option<Box<RuleDigest>>, Duration),
+    /// A message from the check with this number.
+    Check(u64, CheckMessage),
+    /// The step that leads on from the newest refusal.
+    Offered(Option<Box<Offered>>),
+    /// The broker was inspected for a requested scan, or that failed.
+    ReadyToScan(Result<Arc<Host>, String>),
+    /// The result of a poll. The presence is polled only once a log dir could be inspected.
+    Presence(Option<broker::Presence>, Modified),
+    /// A job is running on these log dirs.
+    JobRuns(JobId),
+}
+
+/// What the check reports.
+pub(crate) enum CheckMessage {
+    Progress(Vec<AppEvent>),
+    /// What later runs of the rules are compared with, and the number of files that a run lists.
+    Digest(Box<RuleDigest>, usize),
+    Report(Reported),
+    /// The other brokers have answered, after the check had stopped waiting for them.
+    LateAnswer(Arc<Host>),
+    /// The broker started or stopped, so the result is void.
+    PresenceChanged,
+    Failed(String),
+}
+
+/// A partial or complete report, with what the forms need to open its step.
+pub(crate) struct Reported {
+    pub(crate) report: Arc<HostReport>,
+    pub(crate) advice: Option<Arc<Advice>>,
+    pub(crate) offered: Option<Box<Offered>>,
+    pub(crate) plan: Option<Arc<RecoveryPlan>>,
+    pub(crate) bans: Option<Bans>,
+    /// It is `None` if the cluster gave no answer.
+    pub(crate) basis: Option<ClusterBasis>,
+}
+
+/// Makes an event in a thread of its own, and sends it.
+pub(crate) fn spawn_event(messages: &UnboundedSender<Message>, make: impl FnOnce() -> AppEvent + Send + 'static) {
+    let messages = messages.clone();
+    std::thread::spawn(move || {
+        // Sending fails only after the dashboard has closed.
+        let _ = messages.send(Message::Event(make()));
+    });
+}
