@@ -337,6 +337,7 @@ fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
     assert!(timed.iter().any(|screen| screen.contains("Slowest: ")));
     for screen in timed {
         assert_eq!(screen.matches(" left").count(), 1, "{screen}");
+        assert!(!screen.to_lowercase().contains("not scanned"), "{screen}");
     }
 }
 

@@ -65,10 +65,10 @@ impl Logs {
         self.results.requested = None;
     }
 
-    /// Restores the rows that a scan did not finish.
+    /// Restores the rows that a scan did not finish. Those that a startup has taken over keep its progress.
     pub(crate) fn restore_unfinished(&mut self) {
         for (id, pending) in std::mem::take(&mut self.results.pending) {
-            if let Some(row) = self.row_mut(id) {
+            if let Some(row) = self.row_mut(id).filter(|row| row.boot.is_none()) {
                 row.state = pending.state;
             }
         }
