@@ -231,9 +231,9 @@ fn simulate(days: &[f64]) -> [(&'static str, Score); 4] {
         let case = std::iter::repeat_with(|| Case::new(event, days, &mut random)).flatten().next().unwrap();
         let seen = case.inspect();
         let describe = |(elapsed, it): &(f64, Pressure)| {
-            let (size, cause) = (case.capacity / GIB, it.fastest().map(|it| &it.cause));
+            let (size, fastest) = (case.capacity / GIB, it.fastest().map(|it| &it.cause));
             format!(
-                "seed {seed}, {event:?} of {:.0} s on {size:.0} GiB, after {elapsed:.0} s: {:?} by {cause:?}",
+                "seed {seed}, {event:?} of {:.0} s on {size:.0} GiB, after {elapsed:.0} s: {:?} by {fastest:?}",
                 case.seconds, it.forecast.outlook
             )
         };
