@@ -1,10 +1,13 @@
 //! The segment map of the crashed broker. Kafka truncates payments-1 at offset 333, and deletes the segments 405 and 525.
 
+use std::path::Path;
+
 use crossterm::event::KeyCode;
 
 use super::fixtures::Host;
 use super::session::look;
 use crate::dashboard::screen::root::{Charset, Root};
+use crate::plan::loss::Cause;
 
 /// Opens a partition on a screen without colors and symbols.
 fn open(host: Host, partition: &str) -> Host {
@@ -83,4 +86,50 @@ fn zeros_after_an_older_segment_are_damage_in_that_segment() {
     });
     let strip = strip(&mut open(host, "notifications-0"));
     assert!(strip[0] == "-" && strip[1].starts_with("-!") && strip[2].starts_with('x'), "{strip:?}");
+}
+
+/// Calls `damage` with the dir of notifications-0, whose segments begin at 0, 252 and 464.
+fn with_recovery_point(offset: u64, damage: impl Fn(&Path)) -> Host {
+    let host = Host::new(|dir| {
+        if dir.join("notifications-0").exists() {
+            damage(&dir.join("notifications-0"));
+            std::fs::write(dir.join("recovery-point-offset-checkpoint"), format!("0\n1\nnotifications 0 {offset}\n"))
+                .unwrap();
+        }
+    });
+    open(host, "notifications-0")
+}
+
+#[test]
+fn a_missing_segment_is_damage_at_the_end_of_the_one_before_it() {
+    for recovery_point in [0, 464] {
+        let strip = strip(&mut with_recovery_point(recovery_point, |dir| {
+            for suffix in ["log", "index", "timeindex", "snapshot"] {
+                std::fs::remove_file(dir.join(format!("00000000000000000252.{suffix}"))).unwrap();
+            }
+        }));
+        assert!(strip.len() == 2 && strip[0].starts_with("-!") && !strip[1].contains('!'), "{strip:?}");
+    }
+}
+
+/// Kafka scans a flushed segment that has no index, truncates it at the damage, and keeps the later segments.
+#[test]
+fn the_rebuild_of_an_index_cuts_only_to_the_end_of_its_segment() {
+    let first = std::cell::Cell::new(0);
+    let mut host = with_recovery_point(464, |dir| {
+        let segment = dir.join("00000000000000000000.log");
+        let (mut bytes, mut at) = (std::fs::read(&segment).unwrap(), 0);
+        while at < bytes.len() / 2 {
+            at += 12 + u32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize;
+        }
+        first.set(i64::from_be_bytes(bytes[at..at + 8].try_into().unwrap()));
+        bytes[at + 62..at + 68].fill(0xaa);
+        std::fs::write(&segment, bytes).unwrap();
+        std::fs::remove_file(segment.with_extension("index")).unwrap();
+    });
+    assert_eq!(strip(&mut host), ["-!x", "-", "-x"]);
+    let loss = host.session.state.world.logs.start_loss().unwrap();
+    let cuts = loss.of_cause(Cause::StartupRecovery).filter(|it| it.partition == "notifications-0");
+    let ranges: Vec<_> = cuts.map(|it| (it.first_offset.unwrap().0, it.last_offset.unwrap().0)).collect();
+    assert_eq!(ranges, [(first.get(), 251)]);
 }

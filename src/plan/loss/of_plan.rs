@@ -5,7 +5,7 @@ use super::{
     Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail, signs_of_lost_writes,
     span,
 };
-use crate::format::file_name::DirName;
+use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
 use crate::plan::{LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Truncation, Verdict};
@@ -99,8 +99,8 @@ impl<'a> LogLosses<'a> {
                     return set_aside(self.log, &self.holders, ask.lost_bytes, end);
                 }
                 OnLoss::Leave => return self.damaged(|_| true).collect(),
-                OnLoss::CutHere => self.segment_cuts(),
-                OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => self.tail(Some(ask)).into_iter().collect(),
+                OnLoss::CutHere => self.segment_cuts(Cause::Plan),
+                OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => self.recovery(Some(ask)),
             },
             Verdict::Truncate(cut) => self.truncation(cut).into_iter().collect(),
             Verdict::Delete(deletion) => self.deletion(deletion).into_iter().collect(),
@@ -115,7 +115,7 @@ impl<'a> LogLosses<'a> {
                 });
                 dropped.chain(self.tail(None)).collect()
             }
-            Verdict::Nothing | Verdict::Recover => self.tail(None).into_iter().collect(),
+            Verdict::Nothing | Verdict::Recover => self.recovery(None),
             Verdict::Skipped { .. } => self.recorded_cut().into_iter().collect(),
             _ => Vec::new(),
         };
@@ -164,6 +164,34 @@ impl<'a> LogLosses<'a> {
         self.log.findings.iter().filter(|it| it.is_cut())
     }
 
+    /// Returns what Kafka's recovery removes. When it rebuilds the index of an old segment, it truncates only that segment.
+    fn recovery(&self, ask: Option<&LossDecision>) -> Vec<LossEntry> {
+        let deletes_all = self.cuts().any(|it| it.code == FindingCode::LogStartBeyondEnd);
+        if !deletes_all
+            && ask.is_none_or(LossDecision::can_cut_here)
+            && self.cuts().any(|it| self.inner_range(it).is_some())
+        {
+            return self.segment_cuts(self.cause_of_cut());
+        }
+        self.tail(ask).into_iter().collect()
+    }
+
+    fn cause_of_cut(&self) -> Cause {
+        if self.outlook == Outlook::AfterPlan && self.log.verdict.is_applied() {
+            Cause::Plan
+        } else {
+            Cause::StartupRecovery
+        }
+    }
+
+    /// Returns the offsets from `cut` to the next segment, if the log goes on there.
+    fn inner_range(&self, cut: &Finding) -> Option<(Offset, Offset)> {
+        let (first, log_end) = (cut.offset?, self.log.log_end_offset?);
+        let PartitionFile::Segment { offset: base, .. } = PartitionFile::parse(cut.file.as_ref()?) else { return None };
+        let next = self.log.segments.iter().map(|it| it.base_offset).find(|it| *it > base)?;
+        (first < log_end && next <= log_end).then_some((first, next))
+    }
+
     /// Returns the offsets after the log end offset: those that recovery removes, and those that are not on disk.
     fn tail(&self, ask: Option<&LossDecision>) -> Option<LossEntry> {
         let log = self.log;
@@ -205,8 +233,7 @@ impl<'a> LogLosses<'a> {
         };
         let cause = match state {
             RecordState::Incomplete | RecordState::Missing => Cause::AlreadyLost,
-            _ if self.outlook == Outlook::AfterPlan && log.verdict.is_applied() => Cause::Plan,
-            _ => Cause::StartupRecovery,
+            _ => self.cause_of_cut(),
         };
         let entry = LossEntry {
             valid_records: valid,
@@ -266,18 +293,17 @@ impl<'a> LogLosses<'a> {
         Some(first.plus(i64::try_from(records).ok()?)).filter(|end| *end > last.base_offset.max(first))
     }
 
-    /// Returns the ends of the segments that [`OnLoss::CutHere`] truncates.
-    fn segment_cuts(&self) -> Vec<LossEntry> {
+    /// Returns the ends of the segments that are truncated in the middle of the log, and then the end of the log.
+    fn segment_cuts(&self, cause: Cause) -> Vec<LossEntry> {
         let log = self.log;
-        let next_base = |at| log.segments.iter().map(|it| it.base_offset).find(|base| *base > at);
-        let cuts = self.cuts().filter_map(|cut| Some((cut.offset?, cut)));
-        let (inner, last): (Vec<_>, Vec<_>) = cuts.partition(|(at, _)| next_base(*at).is_some());
-        let inner = inner.into_iter().filter_map(|(first, cut)| {
+        let inner = self.cuts().filter_map(|cut| {
+            // Junk after a segment's last batch holds no offsets.
+            let (first, end) = self.inner_range(cut).filter(|(first, end)| first < end)?;
             let state = match cut.lost_records {
                 Some(1..) => RecordState::Valid,
                 _ => RecordState::Damaged,
             };
-            let entry = self.range(first, next_base(first)?, Cause::Plan, state);
+            let entry = self.range(first, end, cause, state);
             Some(LossEntry {
                 valid_records: cut.lost_records,
                 bytes: cut.lost_bytes,
@@ -285,9 +311,10 @@ impl<'a> LogLosses<'a> {
             })
         });
         let is_short = log.log_end_offset.is_some() && log.log_end_offset < log.high_watermark;
-        let last = last.into_iter().map(|(_, cut)| cut);
+        let last = self.cuts().filter(|cut| self.inner_range(cut).is_none());
         let valid = last.clone().filter_map(|it| it.lost_records).sum();
-        let tail = (is_short || last.len() > 0).then(|| self.cut_from(log.log_end_offset, Some(valid), last));
+        let tail =
+            (is_short || last.clone().next().is_some()).then(|| self.cut_from(log.log_end_offset, Some(valid), last));
         inner.chain(tail).collect()
     }
 

@@ -136,14 +136,11 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
             }));
             for gap in &log.gaps.gaps {
                 let file = segment_file_name(gap.after, FileKind::Log);
-                problems.push(
-                    // These records are already lost. Startup loses nothing more.
-                    Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, gap.message())
-                        .severity(crate::log::Severity::Warning)
-                        .dir(&dir.path)
-                        .partition(&log.dir_name)
-                        .file(file),
-                );
+                // These records are already lost. Startup loses nothing more.
+                let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, gap.message())
+                    .severity(crate::log::Severity::Warning);
+                problem.finding.offset = Some(gap.from);
+                problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(file));
             }
             if let Some(cause) = &log.unreadable {
                 let at_boot = offline(facts, &dir.path);

@@ -185,7 +185,7 @@ fn the_size_of_a_partition_includes_its_torn_tail_and_says_so() {
     let row = line_with(&session.screen(120, 32), "› orders ");
     assert!(row.contains("orders 765 MiB"), "{row}");
     session.type_keys("\n");
-    assert_shows(&mut session, "765 MiB in 8 segments (Kafka trims 5.00 MiB)");
+    assert_shows(&mut session, "765 MiB in 8 segments (5.00 MiB torn)");
 }
 
 #[test]

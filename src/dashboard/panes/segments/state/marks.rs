@@ -61,7 +61,7 @@ impl SegmentMark {
         Some(Self { kind, first, end, is_loss })
     }
 
-    fn of_finding(finding: &Finding, row: &LogRow, log_dir: PathBuf) -> Option<Self> {
+    fn of_finding(finding: &Finding, others: &[Finding], log_dir: PathBuf) -> Option<Self> {
         let (first, last) = match (finding.damage, finding.code) {
             (Some(damage), _) => (damage.first_offset, damage.last_offset),
             (_, FindingCode::SegmentMissing) => (finding.offset?, None),
@@ -69,7 +69,7 @@ impl SegmentMark {
             (_, FindingCode::SegmentDropped) => return None,
             // A crash leaves such a tail in the last segment of a healthy log. In an earlier one, it costs the later segments.
             (_, FindingCode::TornTail | FindingCode::ZeroTail) => {
-                row.findings.iter().find(|other| other.code == FindingCode::SegmentDropped)?;
+                others.iter().find(|other| other.code == FindingCode::SegmentDropped)?;
                 // The offset after the last batch may be the first one of the next segment.
                 let has_batches = finding.position?.0 > 0;
                 (finding.offset?.plus(-i64::from(has_batches)), None)
@@ -137,7 +137,7 @@ impl SegmentMarks {
     pub(crate) fn new(logs: &Logs, start: Option<&LossAccount>, plan: &OpenPlan<'_>) -> Self {
         let mut all = BTreeMap::<String, Vec<SegmentMark>>::new();
         let mut add = |name: &str, mark: Option<SegmentMark>| {
-            if let Some(mark) = mark {
+            if let Some(mark) = mark.filter(|mark| all.get(name).is_none_or(|known| !known.contains(mark))) {
                 all.entry(name.to_owned()).or_default().push(mark);
             }
         };
@@ -161,7 +161,18 @@ impl SegmentMarks {
         for row in logs.rows().filter(|row| has_current_findings(row)) {
             let Some(dir) = logs.dir_of(row) else { continue };
             for finding in row.findings.iter().filter(|finding| row.boot.is_none() || finding.survives_startup()) {
-                add(&row.dir_name, SegmentMark::of_finding(finding, row, dir.path.clone()));
+                add(&row.dir_name, SegmentMark::of_finding(finding, &row.findings, dir.path.clone()));
+            }
+        }
+        // A scan sees no gap between the segments that it does not read. The rules find those.
+        for gap in logs
+            .report()
+            .iter()
+            .flat_map(|report| &report.problems)
+            .filter(|it| it.finding.code == FindingCode::SegmentMissing)
+        {
+            if let (Some(name), Some(dir), Some(_)) = (&gap.partition, &gap.dir, &gap.finding.file) {
+                add(name, SegmentMark::of_finding(&gap.finding, &[], dir.clone()));
             }
         }
         Self(all)

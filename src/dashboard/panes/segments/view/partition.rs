@@ -122,7 +122,7 @@ impl<'a> PartitionView<'a> {
         let size = text::bytes(all.bytes.saturating_add(torn));
         let size = match torn {
             0 => format!("{size} in {segments}"),
-            _ => format!("{size} in {segments} (Kafka trims {})", text::bytes(torn)),
+            _ => format!("{size} in {segments} ({} torn)", text::bytes(torn)),
         };
         let (read, now) = (self.facts.at, self.state.now);
         let size = if now.0.saturating_sub(read.0) > FRESH_MS {
