@@ -25,6 +25,8 @@ pub(crate) enum ProcessPhase {
     #[default]
     Running,
     Stopping,
+    /// Kafka is shutting down, because its startup has failed.
+    Failing,
     /// A job of the krescue with this process id changes the log dirs.
     OtherKrescue(u32),
 }
@@ -112,9 +114,10 @@ impl HealthFacts<'_> {
         self.phase == ProcessPhase::Running && self.startup.is_none()
     }
 
-    /// The check of a startup can take longer than the startup.
-    pub(super) fn is_unchecked_startup(&self) -> bool {
-        self.check.is_none() && (self.phase == ProcessPhase::Launching || self.starting().is_some())
+    /// Checks whether a startup has failed, or its check has not ended. That can take longer than the startup.
+    pub(super) fn is_startup_in_doubt(&self) -> bool {
+        self.phase == ProcessPhase::Failing
+            || self.check.is_none() && (self.phase == ProcessPhase::Launching || self.starting().is_some())
     }
 
     /// Returns why the cluster does not use this broker.
@@ -149,7 +152,7 @@ impl Known<'_> {
         let lacks_space =
             |it: &Problem| it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine;
         let is_unserved =
-            self.state(dir) == DirState::Offline || self.facts.absence().is_some() || self.facts.is_unchecked_startup();
+            self.state(dir) == DirState::Offline || self.facts.absence().is_some() || self.facts.is_startup_in_doubt();
         let least = dir.pressure.as_ref().filter(|_| is_unserved).map_or(0, |it| freed_threshold(it.space.total));
         dir.free.filter(|free| *free < least || self.reports(dir, lacks_space).unwrap_or_else(|| is_exhausted(*free)))
     }

@@ -39,7 +39,7 @@ type Rule = fn(Known<'_>) -> Option<HealthCause>;
 /// The rules, worst first. The first that applies gives the verdict, so a cause comes before its symptoms.
 const RULES: &[(Area, Rule)] = &[
     (Area::Process, forbidden_startup),
-    (Area::Process, |known| full_volume(known).filter(|_| known.facts.is_unchecked_startup())),
+    (Area::Process, |known| full_volume(known).filter(|_| known.facts.is_startup_in_doubt())),
     (Area::Process, doomed_recovery),
     (Area::Process, cannot_register),
     (Area::Process, awaits_quorum),
@@ -163,7 +163,7 @@ fn not_serving(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     Some(match facts.phase {
         ProcessPhase::Running => HealthCause::Starting(StartupProgress::of(facts.starting()?.report)),
         ProcessPhase::Launching => HealthCause::Launching,
-        ProcessPhase::Stopping => HealthCause::Stopping,
+        ProcessPhase::Stopping | ProcessPhase::Failing => HealthCause::Stopping,
         ProcessPhase::OtherKrescue(pid) => HealthCause::OtherKrescue(pid),
     })
 }

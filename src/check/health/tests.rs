@@ -103,7 +103,7 @@ fn the_preflight_rules_overrule_the_measured_space() {
 }
 
 #[test]
-fn a_full_volume_outranks_an_unchecked_startup_a_fenced_broker_and_an_offline_dir() {
+fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_offline_dir() {
     let passed = StartupCheck { hazards: vec![], is_clean: true, stop_command: None, pid: None, lost_quorum: None };
     for (free, check, label) in
         [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
@@ -114,6 +114,11 @@ fn a_full_volume_outranks_an_unchecked_startup_a_fenced_broker_and_an_offline_di
             DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(free), pressure };
         let facts = HealthFacts { phase: ProcessPhase::Launching, check, dirs: vec![dir], ..HealthFacts::default() };
         assert_eq!(judge_process(&facts, None).label, label);
+        let during = |phase| {
+            judge_process(&HealthFacts { phase, check, dirs: facts.dirs.clone(), ..HealthFacts::default() }, None).label
+        };
+        assert_eq!(during(ProcessPhase::Failing), if free == 1 << 20 { Label::DiskFull } else { Label::Stopping });
+        assert_eq!(during(ProcessPhase::Stopping), Label::Stopping);
         let fenced = ClusterHealth { membership: Membership::Fenced, ..lagging() };
         for (answer, state) in [(fenced, DirState::Online), (lagging(), DirState::Offline)] {
             let dirs = vec![DirSample { state, ..facts.dirs[0].clone() }];

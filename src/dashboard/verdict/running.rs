@@ -16,6 +16,7 @@ use crate::dashboard::state::lifecycle::Phase;
 use crate::dashboard::state::world::World;
 use crate::dashboard::state::{State, Subject};
 use crate::observe::CatchUp;
+use crate::observe::server_log::BootEnd;
 use crate::present::admin::report::readable_description;
 use crate::present::facts::Presence;
 use crate::present::health::{cause_step, health_sentences, statement};
@@ -86,7 +87,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     };
     let verdict = verdict.with_urgency(health.urgency);
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
-    if let Some(Phase::Stopping(at)) = phase(state) {
+    if let Some(Phase::Stopping(at)) = phase(state).filter(|_| health.label == Label::Stopping) {
         let (time, ago) = (clock(at, &state.setup.zone), recent_age(at, state.now));
         let slow = (state.now.0 - at.0 > SLOW_STOP_MS).then_some(Urgency::Work);
         let verdict = verdict.with_urgency(slow.unwrap_or(health.urgency));
@@ -106,6 +107,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
     let (world, phase) = (state.shown(), phase(state));
     let is_current = |it: &&Boot| phase.is_none() && (it.is_up() || it.goes_on());
     let boot = world.boot.as_ref().filter(is_current);
+    let has_died = |it: &Boot| matches!(it.report.end, Some(BootEnd::Died { .. }));
     // No broker answers while the only one is starting.
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
     let lost = world.cluster.lost.as_ref().filter(|_| !world.logs.is_before_startup(asked_at));
@@ -127,6 +129,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
     HealthFacts {
         phase: match phase {
             Some(Phase::Launching(_)) => ProcessPhase::Launching,
+            Some(Phase::Stopping(_)) if world.boot.as_ref().is_some_and(has_died) => ProcessPhase::Failing,
             Some(Phase::Stopping(_)) => ProcessPhase::Stopping,
             Some(Phase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
             Some(Phase::Running) | None => ProcessPhase::Running,
