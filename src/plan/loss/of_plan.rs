@@ -184,7 +184,7 @@ impl<'a> LogLosses<'a> {
         }
     }
 
-    /// Returns the offsets from `cut` to the next segment, if the log goes on there.
+    /// Returns the offsets from `cut` to the next segment, if the log continues there.
     fn inner_range(&self, cut: &Finding) -> Option<(Offset, Offset)> {
         let (first, log_end) = (cut.offset?, self.log.log_end_offset?);
         let PartitionFile::Segment { offset: base, .. } = PartitionFile::parse(cut.file.as_ref()?) else { return None };
