@@ -35,7 +35,10 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ef
     let is_down = broker.presence == Presence::Down;
     let was_down = state.world.presence().map(|it| *it == Presence::Down);
     // A quick restart can fall between two polls.
-    let has_restarted = matches!((state.world.presence(), &broker.presence), (Some(Presence::Running { pid: Some(old) }), Presence::Running { pid: Some(new) }) if old != new);
+    let has_restarted = matches!(
+        (state.world.presence(), &broker.presence),
+        (Some(Presence::Running { pid: Some(old) }), Presence::Running { pid: Some(new) }) if old != new
+    );
     if has_restarted || was_down.is_some_and(|was_down| was_down != is_down) {
         state.world.logs.on_presence_changed();
         let text = match broker.presence {
