@@ -2,8 +2,8 @@
 //!
 //! If other brokers answer, the step before the cleanup sets `retention.bytes` on the flooding topic. It sets a quota
 //! instead if the volume would be full before Kafka's retention frees anything. It sets neither if files that are not
-//! Kafka's filled the volume. For a day after the cleanup, `status` proposes a `retention.bytes` for the flooding
-//! topic.
+//! Kafka's filled the volume, or if the cleanup moves the flood to a volume with room. For a day after the cleanup,
+//! `status` proposes a `retention.bytes` for the flooding topic.
 
 use std::collections::BTreeMap;
 

@@ -48,6 +48,12 @@ impl Freeing {
         let emptied = emptied.filter(|it| it.segments.iter().any(|it| !it.past_retention)).count();
         Self { dir: dir.to_owned(), target, choices, selection, inflow: list.others.inflow.clone(), emptied }
     }
+
+    /// Checks whether a partition of a topic that fills the volume is moved away, so that the forecast no longer holds.
+    fn moves_growth(&self) -> bool {
+        let mut moved = self.selection.marked().filter(|it| it.is_move()).filter_map(Way::partition);
+        moved.any(|(_, it)| self.inflow.topic() == Some(&it.topic) || self.inflow.growers.contains(&it.topic))
+    }
 }
 
 impl Advisor<'_> {
@@ -146,7 +152,10 @@ impl Advisor<'_> {
         if active > used / 2 || gain < needed && active >= needed - gain {
             return ControlFlow::Break(self.find_repair(FindingCode::NoSpace));
         }
+        // The check after such a move decides whether any volume still needs a limit or a quota.
+        let is_relieved = !loses && gain >= needed && freeing.moves_growth();
         if more > 0
+            && !is_relieved
             && list.is_filled_by_producers()
             && let Some(step) = self.cause_first(&freeing.inflow, Some(gain).filter(|it| *it >= needed), loses)
         {

@@ -10,6 +10,7 @@ use crate::cluster::MetadataImage;
 use crate::host::Host;
 
 use crate::ops::cluster::connection::{live_client_with, runtime};
+use crate::ops::cluster::leader_copies::log_sizes;
 use crate::ops::{Context, clock};
 use crate::plan::volumes::{Cause, Replication, Trace};
 use crate::terms::{Timestamp, TopicPartition};
@@ -116,13 +117,12 @@ pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Ho
 /// Adds the answer of each leader to `sizes`. Its records are taken to be equally large.
 async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: &mut LeaderSizes) {
     for (&leader, partitions) in wanted {
-        let (now, dirs) = (clock::now(), client.log_dirs_with(leader, Some(partitions)).await.unwrap_or_default());
-        let logs = dirs.into_iter().flat_map(|it| it.replicas).filter(|it| !it.is_future);
-        let mut logs: Vec<_> = logs.filter(|it| partitions.contains(&it.partition)).collect();
-        sizes.extend(logs.iter().map(|it| (it.partition.clone(), vec![(now, it.bytes)])));
-        logs.sort_unstable_by_key(|it| std::cmp::Reverse(it.bytes));
+        let (now, logs) = (clock::now(), log_sizes(client, leader, partitions).await.unwrap_or_default());
+        let mut logs: Vec<_> = logs.into_iter().filter(|it| partitions.contains(&it.0)).collect();
+        sizes.extend(logs.iter().map(|(partition, bytes)| (partition.clone(), vec![(now, *bytes)])));
+        logs.sort_unstable_by_key(|it| std::cmp::Reverse(it.1));
         logs.truncate(MAX_REPLICAS);
-        let largest: Vec<_> = logs.iter().map(|it| it.partition.clone()).collect();
+        let largest: Vec<_> = logs.iter().map(|it| it.0.clone()).collect();
         let times: Vec<Timestamp> = windows.iter().map(|seconds| Timestamp(now.0 - seconds * 1000)).collect();
         let mut answers = Vec::new();
         for spec in [OffsetSpec::LocalLogStart, OffsetSpec::LogEnd]
@@ -131,18 +131,17 @@ async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: 
         {
             answers.push(client.offsets(leader, spec, &largest).await.unwrap_or_default());
         }
-        for log in logs {
-            let offsets: Option<Vec<_>> =
-                answers.iter().map(|it| it.get(&log.partition)?.as_ref().ok().copied()).collect();
+        for (partition, bytes) in logs {
+            let offsets: Option<Vec<_>> = answers.iter().map(|it| it.get(&partition)?.as_ref().ok().copied()).collect();
             let Some([Some(start), Some(end), since @ ..]) = offsets.as_deref() else { continue };
             let count = |to: i64| u128::from(to.min(end.0).max(start.0).abs_diff(start.0));
-            let size = |to: i64| u64::try_from(u128::from(log.bytes) * count(to) / count(end.0).max(1)).unwrap_or(0);
+            let size = |to: i64| u64::try_from(u128::from(bytes) * count(to) / count(end.0).max(1)).unwrap_or(0);
             let earlier = times.iter().zip(since).map(|(at, offset)| (*at, size(offset.unwrap_or(*end).0)));
-            let mut all: Vec<_> = earlier.chain([(now, log.bytes)]).collect();
+            let mut all: Vec<_> = earlier.chain([(now, bytes)]).collect();
             // A window that is longer than the log says nothing about the time before it.
             let outside = all.iter().take_while(|it| it.1 == 0).count();
             all.drain(..outside.min(windows.len() - 1));
-            sizes.insert(log.partition, all);
+            sizes.insert(partition, all);
         }
     }
 }

@@ -16,6 +16,10 @@ use crate::support::volumes::remount_tmpfs;
 
 /// Returns a broker whose volumes were filled by topic `t`, with a segment of 112 KiB every two minutes.
 fn flooded() -> Scripted {
+    flooded_every(120)
+}
+
+fn flooded_every(seconds: u64) -> Scripted {
     let cluster = Scripted::start();
     cluster.script().settings = vec![("cleanup.policy", "delete"), ("segment.bytes", "115100")];
     cluster.script().ends = [40_000; 2];
@@ -33,7 +37,10 @@ fn flooded() -> Scripted {
         }
         for at in 0..40_i64 {
             let path = tree.path(&format!("{dir}/t-{number}")).join(file_name(at * 1000, "log"));
-            set_produced(&path, SystemTime::from(jiff::Timestamp::now()) - Duration::from_secs(at.abs_diff(39) * 120));
+            set_produced(
+                &path,
+                SystemTime::from(jiff::Timestamp::now()) - Duration::from_secs(at.abs_diff(39) * seconds),
+            );
         }
     }
     copy_tree(&tree.path("metadata"), &tree.path("d1/__cluster_metadata-0"));
@@ -124,6 +131,42 @@ fn no_partition_is_moved_to_a_volume_that_is_filling() {
         remount_tmpfs(&cluster.tree.path("d2"), size);
         let listed = cluster.run("cleanup --free 1MiB --on d1 --also moves --lossless --json").out;
         assert_eq!(listed.contains("move:t-0"), has_move, "{listed}");
+    }
+}
+
+#[test]
+fn no_record_is_deleted_for_a_flood_that_can_move_to_a_roomy_volume() {
+    if !inside() {
+        return;
+    }
+    let cluster = flooded_every(2);
+    remount_tmpfs(&cluster.tree.path("d2"), "size=2g");
+    let step = verdict(&cluster);
+    assert_eq!(step["next_code"], "no_space", "{step}");
+    follow(&cluster, &step);
+    assert!(cluster.tree.path("d2/t-0").join(file_name(0, "log")).exists(), "{step}");
+    let after = verdict(&cluster);
+    assert!(after["verdict"] != "do_not_start" && next_command(&after).is_none(), "{after}");
+}
+
+#[test]
+fn the_catch_up_leaves_out_segments_that_the_leader_is_about_to_remove() {
+    if !inside() {
+        return;
+    }
+    let cluster = flooded();
+    cluster.script().log_start = 50_000;
+    cluster.script().ends = [60_000; 2];
+    // The leader has 10 segments after its start. In the last case it has nothing to remove, so they are 6 times as large.
+    for (oldest, later_bytes, fetched) in [(-1, None, 1.10), (50_000, Some(10 * 115_100), 1.10), (50_000, None, 6.59)] {
+        cluster.script().replica_bytes = 60 * 115_100;
+        cluster.script().later_bytes = later_bytes;
+        cluster.script().first_since = Some(oldest);
+        let out = cluster.run("preflight --json").out;
+        let before = out.split_once(" MiB free to start and to catch up").unwrap().0;
+        let needed: f64 = before.rsplit_once(' ').unwrap().1.parse().unwrap();
+        // The startup itself takes less than 0.1 MiB.
+        assert!((fetched..fetched + 0.1).contains(&needed), "{oldest} {later_bytes:?}: {out}");
     }
 }
 

@@ -112,6 +112,8 @@ pub(crate) struct Script {
     /// The answer to a search by timestamp, instead of the log end offset.
     pub(crate) first_since: Option<i64>,
     pub(crate) replica_bytes: i64,
+    /// What retention leaves of them after the next report of the sizes.
+    pub(crate) later_bytes: Option<i64>,
     /// The topic's own `retention.ms`.
     pub(crate) retention: Option<&'static str>,
     /// The topic's other settings.
@@ -168,6 +170,7 @@ impl Scripted {
             log_start: 0,
             first_since: None,
             replica_bytes: 500_000,
+            later_bytes: None,
             retention: None,
             settings: Vec::new(),
             quota: None,
@@ -435,6 +438,7 @@ impl Script {
 
     fn log_dirs(&mut self, id: i32) -> Vec<u8> {
         let bytes = self.replica_bytes;
+        self.replica_bytes = self.later_bytes.take().unwrap_or(bytes);
         let replica = |lag, future| of_t(fields![int(0), long(bytes), long(lag), [future]]);
         let (first, second) = if self.changes.is_empty() || self.space.is_some() {
             (replica(0, 0), list([]))
