@@ -154,4 +154,5 @@ pub(crate) fn is_before_serving(state: &State) -> bool {
     world.presence() == Some(&Presence::Down)
         || world.booting().is_some()
         || matches!(running::phase(state), Some(Phase::Launching(_)))
+        || running::has_failed_to_start(world)
 }

@@ -29,19 +29,34 @@ const ANSWER_MS: i64 = 15_000;
 /// A shutdown that takes longer than this many ms needs attention.
 const SLOW_STOP_MS: i64 = 300_000;
 
+/// Returns the phase that was last reported for the process that holds the log dirs now.
+fn reported_phase(world: &World) -> Option<Phase> {
+    let seen = world.logs.lifecycle()?;
+    (world.presence() == Some(&Presence::Running { pid: seen.pid })).then_some(seen.phase)
+}
+
+/// Checks whether the startup of that process has failed. The process then lives for some more seconds.
+pub(super) fn has_failed_to_start(world: &World) -> bool {
+    let failed = world.boot.as_ref().filter(|it| matches!(it.report.end, Some(BootEnd::Died { .. })));
+    failed.is_some_and(|boot| match reported_phase(world) {
+        Some(Phase::Launching(at)) => boot.seen >= at,
+        Some(Phase::Stopping(_)) => true,
+        Some(Phase::Running | Phase::OtherKrescue(_)) | None => false,
+    })
+}
+
 /// Returns the phase of the process that holds the log dirs now.
 pub(super) fn phase(state: &State) -> Option<Phase> {
     let world = state.shown();
-    let seen = world.logs.lifecycle()?;
-    let is_current = world.presence() == Some(&Presence::Running { pid: seen.pid });
-    let is_over = match seen.phase {
+    let phase = reported_phase(world)?;
+    let is_over = match phase {
         Phase::Launching(at) => {
             state.now.0 - at.0 > MAX_LAUNCH_MS || world.boot.as_ref().is_some_and(|it| it.seen >= at)
         }
         Phase::Running => true,
         Phase::Stopping(_) | Phase::OtherKrescue(_) => false,
     };
-    (is_current && !is_over).then_some(seen.phase)
+    (!is_over).then_some(phase)
 }
 
 /// Returns the sums, unless the cluster has stopped answering or the broker was still starting when it answered.
@@ -107,7 +122,6 @@ fn samples(state: &State) -> HealthFacts<'_> {
     let (world, phase) = (state.shown(), phase(state));
     let is_current = |it: &&Boot| phase.is_none() && (it.is_up() || it.goes_on());
     let boot = world.boot.as_ref().filter(is_current);
-    let has_died = |it: &Boot| matches!(it.report.end, Some(BootEnd::Died { .. }));
     // No broker answers while the only one is starting.
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
     let lost = world.cluster.lost.as_ref().filter(|_| !world.logs.is_before_startup(asked_at));
@@ -129,7 +143,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
     HealthFacts {
         phase: match phase {
             Some(Phase::Launching(_)) => ProcessPhase::Launching,
-            Some(Phase::Stopping(_)) if world.boot.as_ref().is_some_and(has_died) => ProcessPhase::Failing,
+            Some(Phase::Stopping(_)) if has_failed_to_start(world) => ProcessPhase::Failing,
             Some(Phase::Stopping(_)) => ProcessPhase::Stopping,
             Some(Phase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
             Some(Phase::Running) | None => ProcessPhase::Running,

@@ -282,10 +282,14 @@ fn the_standard_input_is_watched_to_its_end() {
 }
 
 /// Writes a line of a broker's log with the present time.
-pub(crate) fn say(mut log: &fs::File, text: &str) {
+pub(crate) fn say(log: &fs::File, text: &str) {
+    say_as(log, "INFO", text);
+}
+
+pub(crate) fn say_as(mut log: &fs::File, level: &str, text: &str) {
     let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
     let now = now.strftime("%Y-%m-%d %H:%M:%S,%3f");
-    writeln!(log, "[{now}] INFO {text}").unwrap();
+    writeln!(log, "[{now}] {level} {text}").unwrap();
 }
 
 pub(crate) const BEGUN: [&str; 3] = [

@@ -5,7 +5,7 @@ use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::path::Path;
 
 use crate::cli::preflight_stop::{broker, install_unit};
-use crate::cli::watch::{BEGUN, STARTED, say};
+use crate::cli::watch::{BEGUN, STARTED, say, say_as};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::namespace::{inside_with, mount_tmpfs, needs_root};
 use crate::support::program::{program, run};
@@ -142,6 +142,21 @@ fn a_stop_shows_what_preflight_prints_and_notices_a_broker_that_stays() {
 
 #[test]
 fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
+    stops_a_forbidden_startup(|_, _| {});
+}
+
+#[test]
+fn a_startup_that_fails_during_the_question_needs_no_other_confirmation() {
+    stops_a_forbidden_startup(|terminal, log| {
+        say_as(log, "ERROR", "Exiting Kafka due to fatal exception during startup. (kafka.Kafka$)");
+        say(log, "[BrokerServer id=1] shutting down (kafka.server.BrokerServer)");
+        let screen = terminal.see("STOPPING");
+        assert!(screen.contains("serves no clients"), "{screen}");
+    });
+}
+
+/// `meanwhile` gets the server log, between the question and its answer.
+fn stops_a_forbidden_startup(meanwhile: impl FnOnce(&mut Terminal, &fs::File)) {
     let Some(host) = Host::with_unit() else {
         return;
     };
@@ -159,6 +174,7 @@ fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
     assert!(!screen.contains("DO NOT STOP") && !screen.contains("what a stop would do"), "{screen}");
     terminal.type_keys("w");
     assert_eq!(confirmation_phrase(&mut terminal), None);
+    meanwhile(&mut terminal, &log);
     terminal.type_keys("y");
     terminal.wait_for("stop", |_| calls() == "systemctl,stop,kafka.service\n");
 }
