@@ -94,6 +94,9 @@ impl Dashboard {
         self.changes.schedule_rules(took);
         if rules.is_some() && rules != self.changes.rules.as_ref() {
             self.inspect_changed_host(MIN_INTERVAL);
+        } else if self.state.world.logs.is_kafka_freeing_space() {
+            // Nothing on this host shows when the leaders have removed their segments.
+            self.inspect_changed_host(MIN_INTERVAL_RUNNING);
         }
     }
 

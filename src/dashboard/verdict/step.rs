@@ -21,6 +21,8 @@ impl HostVerdict {
     }
 }
 
+const WAIT_FOR_SPACE: &str = "wait. Kafka is freeing space. F lists more ways.";
+
 /// The words after `Next:`, and the key that takes the step.
 type Words = (String, Option<char>);
 
@@ -62,6 +64,7 @@ fn words(state: &State, step: &NextStep) -> Words {
         StepKind::Outside(_) if step.has_code(NextStep::OTHER_FILES) => {
             press('F', "to move or delete files that are not Kafka's.")
         }
+        StepKind::Outside(_) if step.has_code(NextStep::FREEING_SPACE) => (WAIT_FOR_SPACE.to_owned(), None),
         StepKind::Outside(text) => service_step(state, step).unwrap_or_else(|| (text.clone(), None)),
         // These steps need the host.
         StepKind::Plain(_) if is_replay => (WATCH_REPLAY.to_owned(), None),
@@ -139,7 +142,7 @@ fn settle_setting(state: &State) -> Words {
 fn free_served_volume(state: &State) -> Words {
     let logs = &state.shown().logs;
     if logs.is_kafka_freeing_space() {
-        return ("wait. Kafka is freeing space. F lists more ways.".to_owned(), None);
+        return (WAIT_FOR_SPACE.to_owned(), None);
     }
     let plan = logs.advice().and_then(|it| it.opens());
     plan.map_or_else(|| press('F', "to free space."), |step| words(state, step))

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::deletable::Deletable;
 use super::lost_metadata::SegmentQuery;
-use super::space::{followers, space_needs, unknown_catch_up};
+use super::space::{Followers, followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
 use super::ways::{WayFinder, add_deleted_by_leader};
 use crate::disk::{ReadRateLimiter, Snapshot};
@@ -95,6 +95,7 @@ pub(crate) struct CleanupInspection {
     pub(crate) selection: Selection,
     /// The space on each volume to be freed.
     pub(super) needs: Vec<SpaceNeed>,
+    followers: Followers,
     /// Sentences about what was left out or counts as data loss.
     pub(crate) warnings: Vec<String>,
     /// Whether the retention of a requested topic is unknown.
@@ -211,6 +212,7 @@ impl CleanupInspection {
             groups: GroupCommits::skipped(),
             selection: Selection::default(),
             needs: own_needs,
+            followers,
             warnings: deletable.notes,
             uploaded: deletable.uploaded,
             unnamed: deletable.unnamed,
@@ -330,6 +332,14 @@ impl CleanupInspection {
     pub(crate) fn active_bytes(&self, log_dirs: &[PathBuf]) -> u64 {
         let logs = self.logs.iter().filter(|it| can_shorten(it, log_dirs));
         logs.filter_map(|it| it.facts.segments.last()).map(|it| it.freed).sum()
+    }
+
+    /// Returns the catch-ups in `log_dirs` that are too high until their leaders have removed deleted segments.
+    pub(crate) fn overstated_catch_ups(&self, log_dirs: &[PathBuf]) -> Vec<(u64, &TopicPartition)> {
+        // The first segment of a compacted log can stay empty for good.
+        let logs = self.logs.iter().filter(|it| can_shorten(it, log_dirs));
+        let followers = logs.filter_map(|it| self.followers.get_key_value(&it.facts.topic_partition));
+        followers.filter(|(_, it)| it.leader.counts_deleted).map(|(partition, it)| (it.catch_up, partition)).collect()
     }
 
     /// Returns a sentence about space that a link, a snapshot or a process keeps in use, if there is any.

@@ -39,7 +39,7 @@ pub(crate) async fn leader_copies(
         asked.spawn(async move {
             let deadline = Instant::now() + TIMEOUT;
             let mut copies = timeout_at(deadline, ask(&client, leader, ends)).await.ok()??;
-            // Without an answer, the catch-up may be overestimated.
+            // Without an answer, the sizes count as they are.
             let _ = timeout_at(deadline, find_deleted(&client, leader, &mut copies)).await;
             Some(copies)
         });

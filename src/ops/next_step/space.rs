@@ -146,6 +146,10 @@ impl Advisor<'_> {
         }
         let freeing = Freeing::new(dir, list, proposal.target, proposal.choices);
         let (gain, loses) = (freeing.selection.gain, !freeing.choices.is_lossless);
+        let is_harmless = !loses && gain >= needed;
+        if !is_harmless && let Some(step) = self.wait_for_leaders(read, part, needed) {
+            return ControlFlow::Break(step);
+        }
         // Only its batches show where an active segment ends.
         let active = if loses && self.host.skips_batches() { read.active_bytes(&part.log_dirs) } else { 0 };
         let used = freeing.inflow.total.saturating_sub(freeing.inflow.free);
@@ -153,7 +157,7 @@ impl Advisor<'_> {
             return ControlFlow::Break(self.find_repair(FindingCode::NoSpace));
         }
         // The check after such a move decides whether any volume still needs a limit or a quota.
-        let is_relieved = !loses && gain >= needed && freeing.moves_growth();
+        let is_relieved = is_harmless && freeing.moves_growth();
         if more > 0
             && !is_relieved
             && list.is_filled_by_producers()
@@ -179,6 +183,20 @@ impl Advisor<'_> {
             return ControlFlow::Break(NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into());
         }
         ControlFlow::Continue(freeing)
+    }
+
+    /// Returns the step that waits, if most of the `needed` bytes may be for records that the leaders have deleted.
+    fn wait_for_leaders(&self, read: &CleanupInspection, part: &VolumePart, needed: u64) -> Option<Proposal> {
+        let overstated = read.overstated_catch_ups(&part.log_dirs);
+        let is_most = overstated.iter().map(|it| it.0).sum::<u64>() > needed / 2;
+        let (_, partition) = overstated.into_iter().max().filter(|_| is_most)?;
+        let cleanup = self.cleanup_request(&part.goal.dir, CleanupAsk::Free(needed), Choices::default());
+        let text = format!(
+            "Wait for Kafka's next retention check (every 5 minutes by default), then check again. Until then, the \
+             space for the catch-up includes records of {partition} that its leader has deleted. To free space now: {}",
+            cleanup.command_line(&self.context)
+        );
+        Some(NextStep::outside(Some(NextStep::FREEING_SPACE), text).into())
     }
 
     /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.

@@ -1,7 +1,5 @@
 //! Compares a replica with its leader's copy: which segments the leader has deleted, and how much the replica will fetch.
 
-use std::ops::Range;
-
 use super::freeable::{freed, log_of};
 use super::{FreeableLog, FreeableSegment};
 use crate::plan::preflight::SegmentFacts;
@@ -19,7 +17,8 @@ pub(crate) struct LeaderCopy {
     pub(crate) log_end: Offset,
     /// The size of its segments.
     pub(crate) bytes: u64,
-    /// Whether `bytes` includes segments below the start, which Kafka had not removed yet.
+    /// Whether `bytes` includes segments below the start, so that the catch-up is only an upper bound. The number of
+    /// records gives no better estimate, because the remaining ones can be far larger than the deleted ones.
     pub(crate) counts_deleted: bool,
 }
 
@@ -30,7 +29,7 @@ impl LeaderCopy {
     /// fetch.
     pub(crate) fn catch_up(&self, segments: &[SegmentFacts], flushed: Offset) -> u64 {
         let has_records = segments.iter().any(|it| it.bytes > 0);
-        if has_records && flushed >= self.log_end {
+        if has_records && flushed >= self.log_end || self.local_start >= self.log_end {
             return 0;
         }
         let ends = segments.iter().skip(1).map(|it| it.base_offset);
@@ -38,39 +37,23 @@ impl LeaderCopy {
         let last = segments.last().map(|it| flushed.max(it.base_offset.plus(1)));
         let shared = segments.iter().zip(ends.chain(last));
         let shared = shared.filter(|(_, end)| *end > self.local_start);
-        let theirs = self.bytes_from_start_of(segments).unwrap_or(self.bytes);
-        let by_size = theirs.saturating_sub(shared.map(|(it, _)| it.bytes).sum());
-        self.without_deleted(segments).map_or(by_size, |it| it.min(by_size))
+        self.bytes_from_start_of(segments).unwrap_or(self.bytes).saturating_sub(shared.map(|(it, _)| it.bytes).sum())
     }
 
     /// Estimates the leader's bytes from the first of `segments` on, if it has older ones. A follower never fetches those.
     ///
     /// The size of a record is the leader's average or the follower's, whichever is larger.
     fn bytes_from_start_of(&self, segments: &[SegmentFacts]) -> Option<u64> {
+        let (active, closed) = segments.split_last()?;
         let start = segments.first()?.base_offset;
         if start <= self.local_start || start > self.log_end {
             return None;
         }
-        let theirs = self.bytes_from(start, self.bytes, self.local_start..self.log_end);
-        let (bytes, offsets) = closed(segments)?;
-        Some(theirs.max(self.bytes_from(start, bytes, offsets))?.min(self.bytes))
-    }
-
-    /// Estimates the catch-up by the number of records, if the leader's size includes deleted ones.
-    ///
-    /// The size of a record is the follower's average or that of the leader's further bytes, whichever is larger.
-    fn without_deleted(&self, segments: &[SegmentFacts]) -> Option<u64> {
-        let ((bytes, offsets), active) = (closed(segments).filter(|_| self.counts_deleted)?, segments.last()?);
-        let start = self.local_start.max(active.base_offset);
-        let theirs = self.bytes_from(start, self.bytes.saturating_sub(bytes), active.base_offset..self.log_end);
-        let shared = if start == active.base_offset { active.bytes } else { 0 };
-        Some(theirs.max(self.bytes_from(start, bytes, offsets))?.saturating_sub(shared))
-    }
-
-    /// Returns the size of the records from `start` to the log end, if they are like those `offsets` with their `bytes`.
-    fn bytes_from(&self, start: Offset, bytes: u64, offsets: Range<Offset>) -> Option<u64> {
-        let count = |it: Range<Offset>| u128::try_from(it.end.0.saturating_sub(it.start.0)).unwrap_or(0);
-        u64::try_from((u128::from(bytes) * count(start..self.log_end)).checked_div(count(offsets))?).ok()
+        let count = |from: Offset, to: Offset| u128::from(to.0.abs_diff(from.0));
+        let scaled = |bytes: u64, offsets: u128| (u128::from(bytes) * count(start, self.log_end)).checked_div(offsets);
+        let theirs = scaled(self.bytes, count(self.local_start, self.log_end));
+        let ours = scaled(closed.iter().map(|it| it.bytes).sum(), count(start, active.base_offset));
+        Some(u64::try_from(theirs.max(ours)?).ok()?.min(self.bytes))
     }
 
     /// Returns `known` with the segments that the leader has deleted marked as given up, or `None` if that adds none.
@@ -103,49 +86,26 @@ impl LeaderCopy {
     }
 }
 
-/// Returns the size and the offsets of all segments but the active one.
-fn closed(segments: &[SegmentFacts]) -> Option<(u64, Range<Offset>)> {
-    let (active, closed) = segments.split_last()?;
-    Some((closed.iter().map(|it| it.bytes).sum(), segments.first()?.base_offset..active.base_offset))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Returns three segments of 100 offsets and 1,000 bytes.
-    fn follower() -> [SegmentFacts; 3] {
-        [0, 100, 200].map(|base| SegmentFacts { base_offset: Offset(base), bytes: 1000, index: None, mtime_ns: 0 })
-    }
-
-    /// Returns a log with records of 10 bytes.
-    fn leader(start: i64, end: i64) -> LeaderCopy {
-        LeaderCopy {
-            leader: 2,
-            log_start: Offset(start),
-            local_start: Offset(start),
-            log_end: Offset(end),
-            bytes: (end - start).unsigned_abs() * 10,
-            counts_deleted: false,
-        }
-    }
-
-    #[test]
-    fn a_follower_fetches_no_deleted_record_that_is_still_on_the_leaders_disk() {
-        let fetched = |start, bytes| {
-            LeaderCopy { bytes, counts_deleted: true, ..leader(start, 500) }.catch_up(&follower(), Offset(300))
-        };
-        assert_eq!([200, 400, 500].map(|start| fetched(start, 5000)), [2000, 1000, 0]);
-        // The leader has removed only its first segment.
-        assert_eq!(fetched(400, 4000), 1000);
-        // The 200 new records have 100 bytes each.
-        assert_eq!(fetched(200, 23_000), 20_000);
-    }
-
     #[test]
     fn a_follower_fetches_what_the_leader_has_beyond_their_shared_segments() {
-        let segments = follower();
-        let fetched = |segments: &[SegmentFacts], start, end| leader(start, end).catch_up(segments, Offset(300));
+        // Three segments of 100 offsets and 1,000 bytes.
+        let segments =
+            [0, 100, 200].map(|base| SegmentFacts { base_offset: Offset(base), bytes: 1000, index: None, mtime_ns: 0 });
+        let fetched = |segments: &[SegmentFacts], start: i64, end: i64| {
+            let leader = LeaderCopy {
+                leader: 2,
+                log_start: Offset(start),
+                local_start: Offset(start),
+                log_end: Offset(end),
+                bytes: (end - start).unsigned_abs() * 10,
+                counts_deleted: false,
+            };
+            leader.catch_up(segments, Offset(300))
+        };
         assert_eq!(fetched(&segments, 0, 300), 0);
         assert_eq!(fetched(&segments, 0, 500), 2000);
         assert_eq!(fetched(&segments, 200, 500), 2000);

@@ -150,24 +150,31 @@ fn no_record_is_deleted_for_a_flood_that_can_move_to_a_roomy_volume() {
 }
 
 #[test]
-fn the_catch_up_leaves_out_segments_that_the_leader_is_about_to_remove() {
+fn no_record_is_deleted_to_make_room_for_segments_that_the_leader_is_about_to_remove() {
     if !inside() {
         return;
     }
     let cluster = flooded();
-    cluster.script().log_start = 50_000;
-    cluster.script().ends = [60_000; 2];
-    // The leader has 10 segments after its start. In the last case it has nothing to remove, so they are 6 times as large.
-    for (oldest, later_bytes, fetched) in [(-1, None, 1.10), (50_000, Some(10 * 115_100), 1.10), (50_000, None, 6.59)] {
-        cluster.script().replica_bytes = 60 * 115_100;
+    remount_tmpfs(&cluster.tree.path("d1"), "size=7m");
+    remount_tmpfs(&cluster.tree.path("d2"), "size=5m");
+    cluster.script().ends = [100_000; 2];
+    // The leader reports 11 MiB. Its search finds the `oldest` record only once the deleted segments are gone.
+    let step = |log_start, oldest, later_bytes| {
+        cluster.script().log_start = log_start;
+        cluster.script().replica_bytes = 100 * 115_100;
         cluster.script().later_bytes = later_bytes;
         cluster.script().first_since = Some(oldest);
-        let out = cluster.run("preflight --json").out;
-        let before = out.split_once(" MiB free to start and to catch up").unwrap().0;
-        let needed: f64 = before.rsplit_once(' ').unwrap().1.parse().unwrap();
-        // The startup itself takes less than 0.1 MiB.
-        assert!((fetched..fetched + 0.1).contains(&needed), "{oldest} {later_bytes:?}: {out}");
-    }
+        let result = cluster.run("preflight --json");
+        result
+            .out
+            .contains("will fill up before the replicas are in sync")
+            .then(|| result.summary()["next_code"].clone())
+    };
+    // The few remaining records may be large, so the warning stays.
+    assert_eq!(step(99_000, -1, None).unwrap(), "freeing_space");
+    assert_eq!(step(99_000, 99_000, Some(115_100)).unwrap(), "freeing_space");
+    assert_eq!(step(99_000, 99_000, None).unwrap(), "limit_topic");
+    assert_eq!(step(100_000, -1, None), None);
 }
 
 #[test]
