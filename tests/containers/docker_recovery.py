@@ -52,13 +52,13 @@ def full_volume(layout, restart):
     # A startup on a full volume can empty the metadata log. Like a broker that has run for an hour, this one also has a snapshot.
     wait_for("a snapshot", lambda: any(b"orders" in it.read_bytes() for it in broker.log_dir.glob("__cluster_metadata-0/*.checkpoint")))
 
-    def has_crashed():
-        if broker.inspect()["RestartCount"]:
+    def is_in_crash_loop():
+        if broker.inspect()["RestartCount"] >= 3:
             return True
+        # A restart can free enough space for an idle broker to stay up.
         broker.oracle.produce("orders", 8000, may_fail=True, timeout=5)
 
-    wait_for("the records to fill the volume", has_crashed)
-    broker.wait_for_crash_loop()
+    wait_for("the records to fill the volume", is_in_crash_loop, timeout=400)
     assert "No space left on device" in run("docker", "logs", broker.container).text
 
     with Terminal("krescue") as terminal:
