@@ -9,7 +9,9 @@ use super::workers::host_watch::{Modified, RuleDigest};
 use super::workers::inspect::{Purpose, with_current_time};
 use super::workers::message::Message;
 use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::replicas::scope::local_broker;
 use crate::host::{Host, HostAccess, Network};
+use crate::log::FindingCode;
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INTERVAL: Duration = Duration::from_secs(3);
@@ -21,6 +23,8 @@ const MIN_RULES_PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_PER_RUN: u32 = 30;
 /// It is also this long for each file, which keeps the rules below 1% of a core.
 const PAUSE_PER_FILE: Duration = Duration::from_millis(2);
+/// A stopped broker is inspected again when its lag has grown by one part in this many of a volume's free space.
+const LAG_DIVISOR: u64 = 20;
 
 /// What the last inspection saw, and when to compare the host with it.
 #[derive(Debug, Default)]
@@ -35,6 +39,8 @@ pub(super) struct Changes {
     rules_pause: Duration,
     /// When a change last started an inspection.
     inspected_at: Option<Instant>,
+    /// The lowest lag of this broker since then, in bytes.
+    lag: u64,
 }
 
 impl Changes {
@@ -94,10 +100,24 @@ impl Dashboard {
         self.changes.schedule_rules(took);
         if rules.is_some() && rules != self.changes.rules.as_ref() {
             self.inspect_changed_host(MIN_INTERVAL);
-        } else if self.state.world.logs.is_kafka_freeing_space() {
-            // Nothing on this host shows when the leaders have removed their segments.
+        } else if self.state.world.logs.is_kafka_freeing_space() || self.has_fallen_behind() {
+            // The rules see nothing of what the leaders write or delete.
             self.inspect_changed_host(MIN_INTERVAL_RUNNING);
         }
+    }
+
+    /// Checks whether the leaders have written so much that a catch-up which was judged to fit may no longer do so.
+    fn has_fallen_behind(&mut self) -> bool {
+        let (Some(lag), world) = (self.lag(), &self.state.world) else { return false };
+        self.changes.lag = self.changes.lag.min(lag);
+        let problems = world.logs.report().map(|it| &it.problems);
+        let mut spaces = world.volumes.iter().flat_map(|it| &it.report.rows).filter_map(|it| it.facts.space);
+        problems.is_some_and(|all| all.iter().all(|it| it.finding.code != FindingCode::NoSpace))
+            && spaces.any(|it| lag - self.changes.lag > it.free / LAG_DIVISOR)
+    }
+
+    fn lag(&self) -> Option<u64> {
+        local_broker(&self.state)?.lag.bytes
     }
 
     fn is_idle(&self) -> bool {
@@ -110,6 +130,7 @@ impl Dashboard {
         if is_allowed && self.is_idle() {
             tracing::debug!(target: "krescue", "Inspecting the broker again after a change.");
             self.changes.inspected_at = Some(Instant::now());
+            self.changes.lag = self.lag().unwrap_or(0);
             // A deleted topic can be saved only for a minute.
             self.changes.diagnosis.due = None;
             self.update(AppEvent::RecheckDue);

@@ -8,6 +8,7 @@ use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
 use crate::dashboard::state::{State, Subject};
 use crate::plan::ClusterRequest;
 use crate::plan::preflight::ProblemKind;
+use crate::present::facts::Presence;
 use crate::present::findings::code_name;
 use crate::present::health::cause_step;
 use crate::present::next_step::stop_now;
@@ -20,8 +21,6 @@ impl HostVerdict {
         self.with_words(text, key)
     }
 }
-
-const WAIT_FOR_SPACE: &str = "wait. Kafka is freeing space. F lists more ways.";
 
 /// The words after `Next:`, and the key that takes the step.
 type Words = (String, Option<char>);
@@ -64,7 +63,11 @@ fn words(state: &State, step: &NextStep) -> Words {
         StepKind::Outside(_) if step.has_code(NextStep::OTHER_FILES) => {
             press('F', "to move or delete files that are not Kafka's.")
         }
-        StepKind::Outside(_) if step.has_code(NextStep::FREEING_SPACE) => (WAIT_FOR_SPACE.to_owned(), None),
+        StepKind::Outside(_)
+            if step.has_code(NextStep::FREEING_SPACE) && state.shown().presence() == Some(&Presence::Down) =>
+        {
+            ("wait for the leader's next retention check, which lowers the need.".to_owned(), None)
+        }
         StepKind::Outside(text) => service_step(state, step).unwrap_or_else(|| (text.clone(), None)),
         // These steps need the host.
         StepKind::Plain(_) if is_replay => (WATCH_REPLAY.to_owned(), None),
@@ -142,7 +145,7 @@ fn settle_setting(state: &State) -> Words {
 fn free_served_volume(state: &State) -> Words {
     let logs = &state.shown().logs;
     if logs.is_kafka_freeing_space() {
-        return (WAIT_FOR_SPACE.to_owned(), None);
+        return ("wait. Kafka is freeing space. F lists more ways.".to_owned(), None);
     }
     let plan = logs.advice().and_then(|it| it.opens());
     plan.map_or_else(|| press('F', "to free space."), |step| words(state, step))

@@ -193,7 +193,8 @@ impl Advisor<'_> {
         let cleanup = self.cleanup_request(&part.goal.dir, CleanupAsk::Free(needed), Choices::default());
         let text = format!(
             "Wait for Kafka's next retention check (every 5 minutes by default), then check again. Until then, the \
-             space for the catch-up includes records of {partition} that its leader has deleted. To free space now: {}",
+             space for the catch-up includes records of {partition} that its leader has deleted. If you cannot wait, \
+             this plan can delete valid records: {}",
             cleanup.command_line(&self.context)
         );
         Some(NextStep::outside(Some(NextStep::FREEING_SPACE), text).into())

@@ -11,7 +11,7 @@ use crate::live::scripted::Scripted;
 use crate::support::apply::copy_tree;
 use crate::support::fixture::{file_name, set_produced};
 use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::run;
+use crate::support::program::{open_terminal, run};
 use crate::support::volumes::remount_tmpfs;
 
 /// Returns a broker whose volumes were filled by topic `t`, with a segment of 112 KiB every two minutes.
@@ -175,6 +175,25 @@ fn no_record_is_deleted_to_make_room_for_segments_that_the_leader_is_about_to_re
     assert_eq!(step(99_000, 99_000, Some(115_100)).unwrap(), "freeing_space");
     assert_eq!(step(99_000, 99_000, None).unwrap(), "limit_topic");
     assert_eq!(step(100_000, -1, None), None);
+}
+
+#[test]
+fn an_open_dashboard_notices_that_the_catch_up_no_longer_fits() {
+    if !inside() {
+        return;
+    }
+    let cluster = flooded_every(86_400);
+    for dir in ["d1", "d2"] {
+        remount_tmpfs(&cluster.tree.path(dir), "size=12m");
+    }
+    let config = cluster.tree.path("server.properties");
+    let words = ["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0"];
+    let mut terminal = open_terminal(&words, &cluster.tree.path("."), (160, 45));
+    let screen = terminal.see("start the broker");
+    assert!(!screen.contains("No space"), "{screen}");
+    cluster.script().replica_bytes = 400 * 115_100;
+    cluster.script().ends = [400_000; 2];
+    terminal.see("No space");
 }
 
 #[test]
