@@ -167,7 +167,7 @@ pub fn ended(end: &BootEnd) -> String {
             format!("{signal} ended the startup; the next startup repeats the whole recovery")
         }
         BootEnd::Killed => {
-            "the process ended without a message (killed, or out of memory); the next startup repeats the whole recovery"
+            "the process ended without a message, as if it was killed; the next startup repeats the whole recovery"
                 .to_owned()
         }
     }
