@@ -366,7 +366,7 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
 
     let (mut end, mut told) = (None, 0);
     // Calls count from 1: the first run is without a fault.
-    for at in std::iter::once(0).chain(sweep::slice(1.., 16)) {
+    for at in std::iter::once(0).chain(sweep::slice(1.., 4)) {
         let tmp = fast_tempdir();
         let home = &tmp.path().canonicalize().unwrap();
         copy_tree(&tree.path("d1"), &home.join("d1"));
@@ -392,5 +392,5 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
             break;
         }
     }
-    assert!(told > sweep::share(40, 16), "{told}");
+    assert!(told > sweep::share(40, 4), "{told}");
 }
