@@ -54,6 +54,14 @@ configure "${follower[@]}" controller.quorum.voters=1@127.0.0.1:9093 listeners=P
 start
 tool TopicCommand --create --topic copied --replica-assignment 1:2
 seq 20 | tool ConsoleProducer --topic copied --sync --request-required-acks all
+# The leader's dashboard records a hidden topic that has no replica on its own broker.
+tool TopicCommand --create --topic elsewhere --replica-assignment 2
+tool AclCommand --add --deny-principal User:ANONYMOUS --operation All --topic elsewhere >/dev/null
+{
+  eventually grep -q '"listed"' ../elsewhere.jsonl
+  printf 4v && eventually grep -q '"is_elsewhere"' ../elsewhere.jsonl
+  printf q
+} | (cd ../leader && record elsewhere.jsonl)
 crash $pid
 is_out_of_sync() { (cd ../leader && on_host replicas --json) | jq -se 'any(.topic == "copied" and .broker == 2 and .in_sync == false)'; }
 eventually is_out_of_sync

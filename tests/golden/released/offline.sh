@@ -44,6 +44,7 @@ with_link_and_hole() {
   undamaged && printf 'a torn batch' >>$active.log && truncate -s 256K $active.log
   printf 12345 >linked.timeindex && ln -sf "$PWD/linked.timeindex" $active.timeindex
 }
+of_another_user() { with_bad_checkpoint && chown -R 4242:4242 data1 data2; }
 with_second_dir() { copy_broker crashed data1/sessions-0 data2/invoices-0; }
 with_heap_dump_and_backup() {
   undamaged && on_host truncate orders-1 --to-offset 100 --apply --yes-to-all >/dev/null
@@ -125,6 +126,7 @@ scenario recover-salvage crashed recover --decide payments-1=salvage
 scenario recover-link-and-hole with_link_and_hole recover
 scenario truncate undamaged "truncate orders-1 --to-offset 100"
 scenario mend-checkpoint with_bad_checkpoint "preflight --fix"
+scenario broker-user of_another_user "preflight --fix"
 scenario mend-index with_bad_index "verify --fix"
 no_undo=1 scenario move-replica undamaged "move orders-1 --to ./data2"
 no_undo=1 scenario balance undamaged balance
@@ -228,3 +230,4 @@ no_undo=1 scenario cleanup-stale-files with_stale_files "cleanup --stale-files"
 no_undo=1 scenario cleanup-retention with_old_segments "cleanup --past-retention" --quarantine none
 no_undo=1 scenario cleanup-free with_heap_dump_and_backup "cleanup --free 2MiB --on ./data1" \
   --select file:/srv/HOST/data1/java_pid1.hprof --also backups --quarantine none
+no_undo=1 scenario cleanup-active-segment undamaged "cleanup --free 1GiB --on ./data1" --from-topic orders --quarantine none

@@ -166,3 +166,35 @@ fn a_removed_container_is_started_through_its_unit_only_if_it_gets_the_same_data
         assert_eq!(ran.out.contains("systemctl start broker.service"), is_started, "{ran:#?}");
     }
 }
+
+fn remembered_by(commit: &str) -> String {
+    format!("{}/tests/golden/released/{commit}/last-container.json", env!("CARGO_MANIFEST_DIR"))
+}
+
+#[test]
+fn a_container_that_a_release_has_remembered_is_started_through_its_unit() {
+    let remembered = std::fs::read_to_string(remembered_by("b715774f")).unwrap();
+    let Some(host) = Host::enter() else { return };
+    host.unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker rm broker"))
+        .log_dirs(VOLUME)
+        .write("/state/last-broker.json", &remembered);
+    let ran = host.krescue(ROOT, &["--state-dir", "/state", "preflight", "--json"]);
+    assert_eq!(ran.kind("run")[0]["log_dirs"][0], format!("{VOLUME}/data1"));
+    assert!(ran.out.contains("systemctl start broker.service"), "{ran:#?}");
+}
+
+#[test]
+#[ignore = "writes the fixture of the commit KRESCUE_COMMIT with its program KRESCUE_PROGRAM"]
+fn writes_the_state_dirs_of_a_release() {
+    let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|it| std::env::var(it).unwrap());
+    // Neither path exists on the empty host.
+    let program = std::fs::read(program).unwrap();
+    let mut fixture = std::fs::File::create(remembered_by(&commit)).unwrap();
+    let Some(host) = Host::enter() else { return };
+    std::fs::write("/released", program).unwrap();
+    host.mode("/released", 0o755).unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker rm broker"));
+    let broker = start(&host);
+    describe(&host, ("c", "broker"), broker.id(), "named", false);
+    std::process::Command::new("/released").args(["--state-dir", "/state", "status"]).env_clear().output().unwrap();
+    std::io::copy(&mut std::fs::File::open("/state/last-broker.json").unwrap(), &mut fixture).unwrap();
+}

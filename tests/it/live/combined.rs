@@ -7,11 +7,11 @@ use super::settings::Settings;
 use crate::support::program::RunOutput;
 
 const POLICY_VIOLATION: i16 = 44;
-const SHORTEN: &str = "retention a b c --set retention.ms=6d b:retention.ms=60h";
-const RESTORE: &str = "retention a b c --restore";
+pub(super) const SHORTEN: &str = "retention a b c --set retention.ms=6d b:retention.ms=60h";
+pub(super) const RESTORE: &str = "retention a b c --restore";
 const ENFORCED: &str = "now enforce";
 
-fn with_quotas(quotas: &[(&str, f64)]) -> Scripted {
+pub(super) fn with_quotas(quotas: &[(&str, f64)]) -> Scripted {
     let cluster = Scripted::start();
     cluster.script().replicas = vec![2, 3];
     cluster.script().several = Some(Settings {
@@ -21,7 +21,7 @@ fn with_quotas(quotas: &[(&str, f64)]) -> Scripted {
     cluster
 }
 
-fn hours(cluster: &Scripted) -> Vec<u64> {
+pub(super) fn hours(cluster: &Scripted) -> Vec<u64> {
     cluster
         .script()
         .several
@@ -33,7 +33,7 @@ fn hours(cluster: &Scripted) -> Vec<u64> {
         .collect()
 }
 
-fn quotas(cluster: &Scripted) -> Value {
+pub(super) fn quotas(cluster: &Scripted) -> Value {
     json!(cluster.script().several.as_ref().unwrap().quotas)
 }
 

@@ -8,12 +8,14 @@ use std::{env, fs};
 use krescue::engine::LiveStore;
 use serde_json::{Value, json};
 
+use super::combined::{RESTORE, SHORTEN, hours, quotas, with_quotas};
 use super::groups::with_groups;
 use super::leaders::{control, leaderless, remote};
 use super::scripted::Scripted;
+use crate::released::scenarios::assert_includes;
 use crate::support::program::RunOutput;
 
-const RELEASES: [&str; 2] = ["753c681c", "fc862af5"];
+const RELEASES: [&str; 3] = ["753c681c", "fc862af5", "b715774f"];
 const STATE_DIR: &str = "state/krescue";
 
 const RESET: &str = "groups --reset";
@@ -23,6 +25,29 @@ const ELECT_BROKER: &str = "elect --broker 2";
 const RESET_PARTITION: &str = "groups t-0 --group billing --reset";
 const KEEP_CONFIGS: &str = "retention t --keep";
 const KEEP_QUOTA: &str = "quota --keep";
+const KEEP_TOPICS: &str = "retention a b c --keep";
+const LOWER_QUOTAS: &str = "quota --producer-rate 100";
+
+fn with_three_topics() -> Scripted {
+    with_quotas(&[("user", 900.0)])
+}
+
+/// Returns the cluster of [`with_three_topics`] after [`SHORTEN`] and [`LOWER_QUOTAS`].
+fn with_lower_limits() -> Scripted {
+    let cluster = with_quotas(&[("user", 100.0), ("client-id", 100.0)]);
+    let retention = [("a", "518400000"), ("b", "216000000"), ("c", "518400000")];
+    cluster.script().several.as_mut().unwrap().topics =
+        retention.map(|(topic, ms)| (topic.to_owned(), ms.to_owned())).into();
+    cluster
+}
+
+/// Returns a cluster that still has the retention and the quota that the release has set.
+fn with_temporary_limits() -> Scripted {
+    let cluster = with_groups(100);
+    cluster.script().retention = Some("3600000");
+    cluster.script().quota = Some(1_048_576_f64.to_be_bytes());
+    cluster
+}
 
 fn without_leader() -> Scripted {
     let cluster = leaderless([50, 100]);
@@ -178,16 +203,60 @@ fn the_reset_of_a_named_partition_is_applied() {
 #[test]
 fn a_temporary_change_is_kept() {
     for (name, command) in [("keep-configs", KEEP_CONFIGS), ("keep-quota", KEEP_QUOTA)] {
-        for cluster in restored_since("fc862af5", name, || with_groups(100)) {
+        for cluster in restored_since("fc862af5", name, with_temporary_limits) {
             let store = LiveStore::new(&cluster.tree.path(STATE_DIR));
             assert_eq!(store.active_changes().len(), 1);
-            // The cluster still has what the release has set.
-            cluster.script().retention = Some("3600000");
-            cluster.script().quota = Some(1_048_576_f64.to_be_bytes());
             apply(&cluster, "cluster-plans", command);
             assert!(store.active_changes().is_empty());
             assert!(cluster.script().changes.is_empty());
         }
+    }
+}
+
+#[test]
+fn a_plan_for_several_topics_is_applied_with_its_loss_account_and_its_estimates() {
+    for cluster in restored_since("b715774f", "topics", with_three_topics) {
+        let dir = cluster.tree.path(&format!("{STATE_DIR}/live/combined-plans"));
+        let file = fs::read_dir(dir).unwrap().next().unwrap().unwrap().path();
+        // The hash covers the plan, but not the two values after it.
+        let (_, loss, retained): (Value, Value, [Value; 3]) = serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
+        let ran = try_apply(&cluster, "combined-plans", SHORTEN).exits(0);
+        assert_eq!(hours(&cluster), [144, 60, 144]);
+        assert_includes(&ran.summary()["loss_account"], &loss);
+        for (at, stored) in retained.iter().enumerate() {
+            assert_includes(&ran.lines()[0]["topics"][at]["retained"], stored);
+        }
+    }
+}
+
+#[test]
+fn several_topics_are_restored_or_kept_together() {
+    for (name, command, expected) in
+        [("restore-topics", RESTORE, [168; 3]), ("keep-topics", KEEP_TOPICS, [144, 60, 144])]
+    {
+        for cluster in restored_since("b715774f", name, with_lower_limits) {
+            let store = LiveStore::new(&cluster.tree.path(STATE_DIR));
+            assert_eq!(store.active_changes().len(), 3);
+            apply(&cluster, if command == RESTORE { "combined-plans" } else { "cluster-plans" }, command);
+            assert_eq!(hours(&cluster), expected);
+            assert!(store.active_changes().is_empty());
+        }
+    }
+}
+
+#[test]
+fn a_plan_for_several_quota_levels_is_applied() {
+    for cluster in restored_since("b715774f", "quotas", with_three_topics) {
+        apply(&cluster, "combined-plans", LOWER_QUOTAS);
+        assert_eq!(quotas(&cluster), json!({"user": 100.0, "client-id": 100.0}));
+    }
+}
+
+#[test]
+fn every_saved_quota_level_is_restored() {
+    for cluster in restored_since("b715774f", "lowered-quotas", with_lower_limits) {
+        remote(&cluster, "quota --restore --apply --yes-to-all").exits(0);
+        assert_eq!(quotas(&cluster), json!({"user": 900.0}));
     }
 }
 
@@ -201,7 +270,8 @@ fn writes_the_state_dirs_of_a_release() {
         command.env_clear().env("KRESCUE_STATE_DIR", state_dir).args(["--bootstrap", &cluster.address()]);
         command.args(line.split(' ')).stdout(Stdio::null()).spawn().unwrap()
     };
-    let [elect, reset] = ["elect", RESET].map(|it| format!("{it} --apply --yes-to-all"));
+    let [elect, reset, shorten, lower] =
+        ["elect", RESET, SHORTEN, LOWER_QUOTAS].map(|it| format!("{it} --apply --yes-to-all"));
     for (cluster, name, line, exit) in [
         (without_leader(), "elect", "elect", 3),
         (with_groups(100), "reset", RESET, 3),
@@ -214,9 +284,16 @@ fn writes_the_state_dirs_of_a_release() {
         (with_hidden_transactions(), "unchecked", &elect, 0),
         (with_groups(100), "reset-partition", RESET_PARTITION, 3),
         (with_groups(100), "keep-configs", "retention t --set retention.ms=1h --apply --yes-to-all", 0),
-        (with_groups(100), "keep-configs", KEEP_CONFIGS, 3),
+        (with_temporary_limits(), "keep-configs", KEEP_CONFIGS, 3),
         (with_groups(100), "keep-quota", "quota --producer-rate 1MiB/s --apply --yes-to-all", 0),
-        (with_groups(100), "keep-quota", KEEP_QUOTA, 3),
+        (with_temporary_limits(), "keep-quota", KEEP_QUOTA, 3),
+        (with_three_topics(), "topics", SHORTEN, 3),
+        (with_three_topics(), "restore-topics", &shorten, 0),
+        (with_lower_limits(), "restore-topics", RESTORE, 3),
+        (with_three_topics(), "keep-topics", &shorten, 0),
+        (with_lower_limits(), "keep-topics", KEEP_TOPICS, 3),
+        (with_three_topics(), "quotas", LOWER_QUOTAS, 3),
+        (with_three_topics(), "lowered-quotas", &lower, 0),
     ] {
         assert_eq!(start(&cluster, name, line).wait().unwrap().code(), Some(exit), "{line}");
     }

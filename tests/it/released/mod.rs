@@ -8,7 +8,7 @@ mod pins;
 
 mod api;
 mod archive;
-mod scenarios;
+pub(crate) mod scenarios;
 mod stored;
 mod surface;
 mod unnamed;

@@ -1,51 +1,55 @@
-//! The public items of `krescue::app` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::app` at commit `b715774f`. Generated: do not edit.
 
 use jiff::tz::{TimeZone};
-use krescue::app::{Action, Effect, Event, Level, PaneId, PlanRequest, Scope, State};
+use krescue::app::{Action, Effect, Event, Level, PaneId, PlanRequest, Scope, State, Verified};
+use krescue::app::act::{Act, ActItem};
 use krescue::app::action::{FormKind};
+use krescue::app::boot_words::{Told};
 use krescue::app::cluster_volumes::{ClusterVolumesView};
 use krescue::app::command::{CommandHelp};
+use krescue::app::confirm::{Phrase, PlanSummary};
+use krescue::app::crash_loop::{Basis, Forecast, ForecastInput, Kill};
+use krescue::app::effect::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat, Shorten};
 use krescue::app::event::{BytesView, CheckEvent, Field, RuleResults};
-use krescue::app::operation::{MenuItem, Operation};
+use krescue::app::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts, PartitionFacts, Presence, Supervisor};
+use krescue::app::live_words::{OutcomeKind};
+use krescue::app::mirror_act::{FailoverAct, FailoverWish};
 use krescue::app::plan_text::{PlanLine, Tone};
+use krescue::app::recording::{Fact, Header, Recorded};
+use krescue::app::replica_words::{Advice};
 use krescue::app::session::{Mode, Session};
-use krescue::app::situation::{Situation};
-use krescue::app::state::{Boot, BootRow, BrokerActivity, Choice, ClusterView, CommandLine, Detail, DetailItem, DirRow,
-    Direction, EventClock, FilesOfLog, Filter, FinishedJob, Focus, FreeDialog, FreeStage, Frozen, HandOverChoice,
-    HostKey, HostRow, Judged, KilledJob, LiveDialog, LiveWork, LogColumn, LogId, LogKey, LogRow, LogTable, Logs,
-    MapCell, MapScale, MirrorColumn, MirrorPage, MirrorRow, MirrorSort, MirrorView, Notice, OneTimeEvents, Overlay,
-    Pending, Place, PlanDialog, Prompt, ReplicaColumn, ReplicaScope, ReplicaTable, RetentionFacts, SegmentKey,
-    SegmentsView, Setup, ShownPlan, StartupProblem, StoredReplicas, Subject, TemporaryChange, UsageItem, UsageKey, View,
-    VolumeColumn, VolumeSort, VolumeUpdate, VolumesView, WhatIfEdit, WhatIfExtent, WhatIfField, Work, WorkKind, World};
+use krescue::app::situation::{Situation, Urgency};
+use krescue::app::state::{Beside, BootRow, BootTold, Choice, ClusterFacts, ClusterSums, ClusterView, CommandLine,
+    Detail, DetailItem, DirRow, Direction, Ended, EventClock, FilesOfLog, Filter, Focus, FreeCandidates, FreeDialog,
+    FreeLine, FreeOffer, FreePiece, FreeStage, Freeing, Frozen, HandOverChoice, HostKey, HostRow, Judged, KeptChange,
+    KeptLeftover, KilledJob, LiveDialog, LiveWork, LogColumn, LogId, LogKey, LogRow, LogTable, Logs, MapCell, MapScale,
+    MirrorColumn, MirrorFlow, MirrorPage, MirrorRead, MirrorRow, MirrorSort, MirrorView, MirrorWorld, Notice, Once,
+    Overlay, Pending, Place, PlanDialog, Prompt, ReplicaColumn, ReplicaForecast, ReplicaScope, ReplicaTable,
+    RetentionFacts, SegmentKey, SegmentsView, Setup, ShownPlan, StoredReplicas, Subject, UsageItem, UsageKey, View,
+    VolumeColumn, VolumeSort, VolumeUpdate, VolumesFacts, VolumesView, WhatIfEdit, WhatIfExtent, WhatIfField, Work,
+    WorkKind, World};
 use krescue::app::state::forms::{AdminCheck, BrokerResults, CleanupSelection, ClusterChange, ClusterReview, DialogsView,
     Form, FormAnswer, FormReply, FormRequest, PartitionDir, Query, QueryAnswer, Rescue};
-use krescue::cluster::{MetadataImage, SettingsTable};
+use krescue::client::{Quorum};
+use krescue::cluster::{CleanupPolicy, EffectiveSetting, LogConfigValue, MetadataImage, NodeMetadata, SettingsTable};
 use krescue::engine::{DirProgress, JobEvent, JobOutcome, LogState, Progress};
-use krescue::log::{Finding, Severity, Usage, UsageKind};
-use krescue::mirror::{FlowName};
-use krescue::observe::{BootReport, DirReport, History, WorkReport};
-use krescue::observe::cluster::{BrokerVolume, HiddenTopics};
-use krescue::observe::server_log::{BootProblem};
-use krescue::plan::{AdminRequest, Class, HandOver, LivePlan, LossDecision, OnLoss, PartitionPlan, PlanKind,
-    RecoveryPlan, StopState, TruncationTarget, Verdict};
+use krescue::log::{Finding, FindingCode, Severity, Usage, UsageKind};
+use krescue::mirror::{Facts, FailoverPosition, Flow, FlowName, FlowState, FlowStatus, Lint, VersionSource};
+use krescue::observe::{BootReport, CatchUp, DirReport, FirstPass, History, KernelKill, Span, WorkReport};
+use krescue::observe::cluster::{BrokerVolume, Cause, HiddenTopics, ReplicaRow};
+use krescue::observe::server_log::{BootEnd, BootPhase, BootProblem};
+use krescue::plan::{AdminRequest, AskReason, BrokerFreed, Class, FileOwner, FreedSoFar, GroupBelow, HandOver, LivePlan,
+    LossDecision, Mend, OnLoss, PartitionPlan, PlanAct, RecoveryPlan, Step, StopState, TruncationForecast,
+    TruncationTarget, Verdict};
+use krescue::plan::cleanup::{Alternative, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, Leftover};
 use krescue::plan::preflight::{Problem};
-use krescue::plan::retention::{FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, RetentionVerdict,
-    StaleSegmentKind, TopicRetention, WhatIf, WhatIfScope};
+use krescue::plan::retention::{FactSources, HostRetention, LeftoverKind, LeftoverSegment, LogRetention, RetainedLog,
+    RetentionReason, RetentionTotals, RetentionVerdict, SegmentFacts, TopicRetention, WhatIf, WhatIfScope};
 use krescue::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
-use krescue::present::admin::freeing::{Freeing};
-use krescue::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};
-use krescue::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
-use krescue::present::confirm::{Phrase, PlanSummary};
-use krescue::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts, Presence};
-use krescue::present::mirror::{MirrorRead, MirrorState};
-use krescue::present::mirror::failover::{ChecklistRequest, FailoverRequest};
-use krescue::present::recording::{Fact, Verified};
-use krescue::present::replicas::facts::{ClusterFacts};
-use krescue::present::startup::crash_loop::{Forecast};
-use krescue::present::startup::status::{TroubleText};
-use krescue::present::urgency::{Urgency};
-use krescue::present::volumes::{VolumesFacts};
+use krescue::present::mirror::failover::{ChecklistRequest};
 use krescue::terms::{KafkaVersion, Offset, Position, Timestamp, TopicPartition};
+use serde::{Serialize};
+use serde::de::{DeserializeOwned};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::{Debug};
 use std::hash::{Hash};
@@ -129,7 +133,7 @@ variants!(Action { Nothing, ShowPane { 0: PaneId }, BesidePane { 0: isize }, Mov
     Direction }, FreeSpace { target: Option<u64>, dir: Option<PathBuf> }, SortMirror { 0: MirrorSort }, NextScope,
     ClusterVolumes, TurnOrder, SetFilter { 0: String }, SetScale { 0: MapScale }, OpenWhatIf, OpenSettings, ShowFreed,
     OpenFilter, OpenCommand, OpenHelp, OpenActs, OpenLines, Refresh, Failover, Freeze, SaveScreen, Record { 0:
-    Option<PathBuf> }, Quit, Edit { 0: InputRequest }, Complete { 0: isize }, Choose { 0: char }, Do { 0: Operation },
+    Option<PathBuf> }, Quit, Edit { 0: InputRequest }, Complete { 0: isize }, Choose { 0: char }, Do { 0: Act },
     SetHandOver { 0: HandOver }, OpenForm { 0: FormKind } });
 alias!(krescue::app::action::Action = Action);
 implements!(Action: Auto + Clone + Debug + Eq + PartialEq);
@@ -137,7 +141,7 @@ implements!(Action: Auto + Clone + Debug + Eq + PartialEq);
 variants!(Effect { OpenBroker { 0: usize }, List, ReadRetention, ReadVolumes, SampleVolumes, ListFiles { dir: PathBuf,
     name: String }, OfferFree { dir: PathBuf, target: u64 }, Plan { 0: PlanRequest }, ListKept, Preflight, CancelPlan,
     Apply { plan: String }, StopJob { job: String }, ReadBytes { log: LogId, file: PathBuf, position: Position },
-    WatchCluster { 0: bool }, AskCluster, PlanLive { 0: AdminRequest }, PlanFailover { 0: FailoverRequest }, ApplyLive {
+    WatchCluster { 0: bool }, AskCluster, PlanLive { 0: AdminRequest }, PlanFailover { 0: FailoverWish }, ApplyLive {
     hash: String }, ReadMirror, ReadForm { 0: FormRequest }, SaveScreen, Record { file: Option<PathBuf>, known:
     Vec<Fact> }, DrainInput, Log { target: krescue::app::effect::Target, level: Level, text: String }, Quit });
 alias!(krescue::app::effect::Effect = Effect);
@@ -155,9 +159,8 @@ variants!(Event { Action { action: Action, at: Timestamp }, Tick { 0: Timestamp 
     0: Vec<BackupFacts> }, Cluster { 0: Box<ClusterFacts> }, ClusterLost { cause: String, at: Timestamp }, HiddenTopics
     { 0: HiddenTopics }, LivePlanned { plan: Arc<LivePlan>, hash: String, line: String }, LivePlanFailed { 0: String },
     LiveEnded { hash: String, result: Result<Vec<String>, String> }, Freed { 0: Box<Freeing> }, InForce { 0:
-    Vec<TemporaryChange> }, Mirror { 0: MirrorRead }, FormRead { 0: Box<FormReply> }, StoredReplicas { 0:
-    Arc<StoredReplicas> }, VolumeUpdate { 0: Box<VolumeUpdate> }, Check { 0: CheckEvent }, Notice { level: Level, text:
-    String } });
+    Vec<KeptChange> }, Mirror { 0: MirrorRead }, FormRead { 0: Box<FormReply> }, StoredReplicas { 0: Arc<StoredReplicas>
+    }, VolumeUpdate { 0: Box<VolumeUpdate> }, Check { 0: CheckEvent }, Notice { level: Level, text: String } });
 alias!(krescue::app::event::Event = Event);
 implements!(Event: Auto + Clone + Debug);
 
@@ -193,10 +196,109 @@ signature!(State::refresh => fn(&mut State));
 signature!(State::selected_log => for<'this> fn(&'this State) -> Option<&'this LogRow>);
 signature!(State::shown => for<'this> fn(&'this State) -> &'this World);
 
+fields!(Verified { logs: u64, bytes: u64, bad: u64 });
+alias!(krescue::app::event::Verified = Verified);
+alias!(krescue::present::recording::Verified = Verified);
+implements!(Verified: Auto + Clone + Copy + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
+
+variants!(Act { Scan, Verify { 0: krescue::app::act::Target }, Preflight, Mend, RepairMetadata, Recover { 0:
+    krescue::app::act::Target }, Decide { 0: LogId, 1: OnLoss }, Leave { 0: LogId }, AskTruncate { 0: LogId }, Truncate
+    { 0: LogId, 1: TruncationTarget }, AskFree, CleanUp { 0: CleanupAsk }, Balance, ListKept, Undo { 0: String }, Live {
+    0: AdminRequest }, Failover { 0: FailoverWish }, AskLive { 0: String }, ShowPlan, Stop, Arm, Disarm, ReadOnly });
+alias!(krescue::app::act::Operation = Act);
+alias!(krescue::app::operation::Operation = Act);
+implements!(Act: Auto + Clone + Debug + Eq + PartialEq);
+
+fields!(ActItem { letter: char, act: Act, text: String, class: &'static str, refused: Option<String> });
+alias!(krescue::app::act::MenuItem = ActItem);
+alias!(krescue::app::operation::MenuItem = ActItem);
+implements!(ActItem: Auto + Clone + Debug + Eq + PartialEq);
+
+variants!(krescue::app::act::Target { All, Dir { 0: usize }, Marked, Log { 0: LogId } });
+alias!(krescue::app::operation::Target = krescue::app::act::Target);
+implements!(krescue::app::act::Target: Auto + Clone + Debug + Eq + PartialEq);
+
+signature!(krescue::app::act::cleanup_refusal => fn(&State) -> Option<String>);
+signature!(krescue::app::operation::cleanup_refusal => fn(&State) -> Option<String>);
+
+signature!(krescue::app::act::menu => fn(&State) -> Vec<ActItem>);
+signature!(krescue::app::operation::menu => fn(&State) -> Vec<ActItem>);
+
+signature!(krescue::app::act::refusal => fn(&State, &Act) -> Option<String>);
+signature!(krescue::app::operation::refusal => fn(&State, &Act) -> Option<String>);
+
+signature!(krescue::app::act::scope => fn(&State, &krescue::app::act::Target) -> Scope);
+signature!(krescue::app::operation::scope => fn(&State, &krescue::app::act::Target) -> Scope);
+
+signature!(krescue::app::act::selected_volume => fn(&State) -> Option<PathBuf>);
+signature!(krescue::app::operation::selected_volume => fn(&State) -> Option<PathBuf>);
+
+signature!(krescue::app::act::tried => fn(&State, Copies) -> Option<Shorten>);
+signature!(krescue::app::operation::tried => fn(&State, Copies) -> Option<Shorten>);
+
 variants!(FormKind { Recover, Truncate, Retention, FreeSpace, Undo, AcceptLoss, Evacuate, Elect, ElectAll; _ });
 implements!(FormKind: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
+signature!(krescue::app::boot_remedy::after => fn(&krescue::observe::server_log::Boot) -> Option<&'static str>);
+signature!(krescue::present::startup::remedy::after => fn(&krescue::observe::server_log::Boot) -> Option<&'static str>);
+
+signature!(krescue::app::boot_remedy::remedy => fn(&str) -> Option<&'static str>);
+signature!(krescue::present::startup::remedy::remedy => fn(&str) -> Option<&'static str>);
+
+fields!(Told { code: &'static str, dir: Option<String>, partition: Option<String>, text: String, next: &'static str });
+alias!(krescue::app::boot_words::TroubleText = Told);
+alias!(krescue::present::startup::status::TroubleText = Told);
+implements!(Told: Auto + Clone + Debug + Eq + PartialEq);
+signature!(Told::of => fn(&BootProblem) -> Told);
+
+signature!(krescue::app::boot_words::catch_up => fn(&CatchUp, Timestamp) -> String);
+signature!(krescue::present::startup::status::catch_up => fn(&CatchUp, Timestamp) -> String);
+
+signature!(krescue::app::boot_words::end => fn(Span, Timestamp, &TimeZone) -> String);
+signature!(krescue::present::startup::status::end => fn(Span, Timestamp, &TimeZone) -> String);
+
+signature!(krescue::app::boot_words::ended => fn(&BootEnd) -> String);
+signature!(krescue::present::startup::status::ended => fn(&BootEnd) -> String);
+
+signature!(krescue::app::boot_words::ended_by => fn(&BootEnd, Option<&KernelKill>) -> String);
+signature!(krescue::present::startup::status::ended_by => fn(&BootEnd, Option<&KernelKill>) -> String);
+
+signature!(krescue::app::boot_words::first_pass => fn(&FirstPass) -> Option<String>);
+signature!(krescue::present::startup::status::first_pass => fn(&FirstPass) -> Option<String>);
+
+signature!(krescue::app::boot_words::phase => fn(BootPhase) -> &'static str);
+signature!(krescue::present::startup::status::phase => fn(BootPhase) -> &'static str);
+
+signature!(krescue::app::boot_words::sentence => fn(&BootReport, &TimeZone) -> String);
+signature!(krescue::present::startup::status::sentence => fn(&BootReport, &TimeZone) -> String);
+
+signature!(krescue::app::boot_words::situation => fn(&BootReport, &TimeZone) -> String);
+signature!(krescue::present::startup::status::situation => fn(&BootReport, &TimeZone) -> String);
+
+signature!(krescue::app::boot_words::source_state => fn(&BootReport) -> Vec<(&'static str, &'static str, Option<&str>,
+    u64)>);
+signature!(krescue::present::startup::status::source_state => fn(&BootReport) -> Vec<(&'static str, &'static str,
+    Option<&str>, u64)>);
+
+signature!(krescue::app::boot_words::sources => fn(&BootReport, Timestamp) -> String);
+signature!(krescue::present::startup::status::sources => fn(&BootReport, Timestamp) -> String);
+
+signature!(krescue::app::boot_words::spread => fn(Span) -> String);
+signature!(krescue::present::startup::status::spread => fn(Span) -> String);
+
+signature!(krescue::app::boot_words::stale => fn(&BootReport) -> Option<String>);
+signature!(krescue::present::startup::status::stale => fn(&BootReport) -> Option<String>);
+
+constant!(krescue::app::cluster_volumes::CAVEAT => &'static str);
+constant!(krescue::present::volumes::CAVEAT => &'static str);
+
 implements!(ClusterVolumesView: Auto + Clone + Debug + Default);
+
+constant!(krescue::app::cluster_volumes::TITLES => [&'static str; 8]);
+constant!(krescue::present::volumes::TITLES => [&'static str; 8]);
+
+signature!(krescue::app::cluster_volumes::cells => fn(&BrokerVolume) -> [String; 8]);
+signature!(krescue::present::volumes::cells => fn(&BrokerVolume) -> [String; 8]);
 
 signature!(krescue::app::cluster_volumes::is_in_front => fn(&State) -> bool);
 
@@ -212,6 +314,88 @@ signature!(krescue::app::command::complete => fn(&str, &State) -> Vec<String>);
 signature!(krescue::app::command::find_log => fn(&str, &State) -> Option<LogId>);
 
 signature!(krescue::app::command::parse => fn(&str, &State) -> Result<Action, String>);
+
+variants!(Phrase { Yes, Exactly { 0: String } });
+alias!(krescue::present::confirm::Phrase = Phrase);
+implements!(Phrase: Auto + Clone + Debug + Eq + PartialEq);
+signature!(Phrase::accepts => fn(&Phrase, &str) -> bool);
+signature!(Phrase::of => fn(&RecoveryPlan, &str) -> Phrase);
+
+fields!(PlanSummary { changed: u64, cut_logs: u64, cut_bytes: u64, removed_segments: u64, written_files: u64,
+    quarantine_bytes: u64, freed_bytes: u64, moved_bytes: u64, unchanged: u64, asks: u64, ask_bytes: u64, lost_bytes:
+    u64, lost_records: Option<u64>, refused: u64, unreadable: u64, boot_reads: u64 });
+alias!(krescue::present::confirm::PlanSummary = PlanSummary);
+implements!(PlanSummary: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
+signature!(PlanSummary::left => fn(&PlanSummary) -> u64);
+signature!(PlanSummary::of => fn(&RecoveryPlan) -> PlanSummary);
+
+signature!(krescue::app::confirm::class_word => fn(Option<Class>) -> &'static str);
+signature!(krescue::present::confirm::class_word => fn(Option<Class>) -> &'static str);
+
+signature!(krescue::app::confirm::class_words => fn(Option<Class>) -> &'static str);
+signature!(krescue::present::confirm::class_words => fn(Option<Class>) -> &'static str);
+
+variants!(Basis { Measured, BrokerPace, UsualDisk });
+alias!(krescue::present::startup::crash_loop::Basis = Basis);
+implements!(Basis: Auto + Clone + Copy + Debug + Eq + PartialEq);
+
+fields!(Forecast { crash_loop: Option<String>, killed: Option<Kill>, limit: Option<Kill>, advice: Option<String> });
+alias!(krescue::app::crash_loop::Foresight = Forecast);
+alias!(krescue::present::startup::crash_loop::Forecast = Forecast);
+implements!(Forecast: Auto + Clone + Debug + Default + Eq + PartialEq);
+
+fields!(where['a] ForecastInput<'a> { history: &'a History, began: Option<Timestamp>, now: Timestamp, left:
+    Option<Span>, offline: Option<(u64, Basis)> });
+alias!(where['a] krescue::app::crash_loop::Prospect<'a> = ForecastInput<'a>);
+alias!(where['a] krescue::present::startup::crash_loop::ForecastInput<'a> = ForecastInput<'a>);
+compiles!(trait Pinned: Auto + Clone + Copy + Debug {} impl<'a> Pinned for ForecastInput<'a> {});
+
+fields!(Kill { at: Timestamp, who: String, raise: String });
+alias!(krescue::present::startup::crash_loop::Kill = Kill);
+implements!(Kill: Auto + Clone + Debug + Eq + PartialEq);
+
+signature!(krescue::app::crash_loop::forecast => fn(&ForecastInput<'_>) -> Forecast);
+signature!(krescue::app::crash_loop::foresee => fn(&ForecastInput<'_>) -> Forecast);
+signature!(krescue::present::startup::crash_loop::forecast => fn(&ForecastInput<'_>) -> Forecast);
+
+signature!(krescue::app::crash_loop::forecast_report => fn(&BootReport, &History, Option<u64>) -> Forecast);
+signature!(krescue::app::crash_loop::foresee_report => fn(&BootReport, &History, Option<u64>) -> Forecast);
+signature!(krescue::present::startup::crash_loop::forecast_report => fn(&BootReport, &History, Option<u64>) ->
+    Forecast);
+
+signature!(krescue::app::crash_loop::while_down => fn(&History) -> Option<String>);
+signature!(krescue::present::startup::crash_loop::while_down => fn(&History) -> Option<String>);
+
+variants!(CleanupAsk { Leftovers, Strays, PastRetention { 0: Vec<String> }, Shorten { 0: Shorten }, Free { 0: u64 },
+    Marked { 0: Vec<FreeChoice> } });
+alias!(krescue::app::free_words::request::CleanupAsk = CleanupAsk);
+alias!(krescue::present::cleanup::request::CleanupAsk = CleanupAsk);
+implements!(CleanupAsk: Auto + Clone + Debug + Eq + PartialEq);
+
+fields!(CleanupRequest { ask: CleanupAsk, on: Option<PathBuf>, copies: Copies });
+alias!(krescue::app::free_words::request::CleanupRequest = CleanupRequest);
+alias!(krescue::present::cleanup::request::CleanupRequest = CleanupRequest);
+implements!(CleanupRequest: Auto + Clone + Debug + Eq + PartialEq);
+
+variants!(Copies { Kept, None });
+alias!(krescue::app::free_words::request::Copies = Copies);
+alias!(krescue::present::cleanup::request::Copies = Copies);
+implements!(Copies: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
+
+fields!(FreeChoice { log_dir: PathBuf, dir_name: String, what: FreeWhat });
+alias!(krescue::app::free_words::request::FreeChoice = FreeChoice);
+alias!(krescue::present::cleanup::request::FreeChoice = FreeChoice);
+implements!(FreeChoice: Auto + Clone + Debug + Eq + PartialEq);
+
+variants!(FreeWhat { Leftover { 0: UsageKind }, Segments { 0: usize } });
+alias!(krescue::app::free_words::request::FreeWhat = FreeWhat);
+alias!(krescue::present::cleanup::request::FreeWhat = FreeWhat);
+implements!(FreeWhat: Auto + Clone + Copy + Debug + Eq + PartialEq);
+
+fields!(Shorten { names: Vec<String>, limits: WhatIf, copies: Copies });
+alias!(krescue::app::free_words::request::Shorten = Shorten);
+alias!(krescue::present::cleanup::request::Shorten = Shorten);
+implements!(Shorten: Auto + Clone + Debug + Eq + PartialEq);
 
 variants!(krescue::app::effect::Target { Krescue, Finding, Job, Audit });
 implements!(krescue::app::effect::Target: Auto + Clone + Copy + Debug + Eq + PartialEq);
@@ -231,43 +415,157 @@ implements!(Field: Auto + Clone + Debug + Eq + PartialEq);
 fields!(RuleResults { problems: Vec<Problem>, is_broker_user: bool });
 implements!(RuleResults: Auto + Clone + Debug + Default + Eq + PartialEq);
 
+fields!(BackupFacts { plan: String, at: Timestamp, who: String, partitions: Vec<String>, bytes: u64, why_not:
+    Option<String> });
+alias!(krescue::app::facts::KeptFacts = BackupFacts);
+alias!(krescue::present::facts::BackupFacts = BackupFacts);
+implements!(BackupFacts: Auto + Clone + Debug + Eq + PartialEq);
+
+fields!(BrokerChoice { label: String, source: String, log_dirs: Vec<PathBuf> });
+alias!(krescue::present::facts::BrokerChoice = BrokerChoice);
+implements!(BrokerChoice: Auto + Clone + Debug + Default + Eq + PartialEq);
+
+fields!(BrokerFacts { node_id: Option<i32>, cluster_id: Option<String>, version: KafkaVersion, version_source: String,
+    config: Option<PathBuf>, presence: Presence, supervisor: Option<Supervisor>, flags: Vec<String>, metadata:
+    Vec<String>, act_refused: Option<String>, at: Timestamp });
+alias!(krescue::present::facts::BrokerFacts = BrokerFacts);
+implements!(BrokerFacts: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
+fields!(LogDirFacts { path: PathBuf, stop: Option<StopState>, why: String, findings: Vec<Finding>, partitions:
+    Vec<PartitionFacts> });
+alias!(krescue::present::facts::LogDirFacts = LogDirFacts);
+implements!(LogDirFacts: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
+fields!(PartitionFacts { dir_name: String, segments: u64, bytes: u64, boot_reads: Option<u64>, findings: Vec<Finding>
+    });
+alias!(krescue::present::facts::PartitionFacts = PartitionFacts);
+implements!(PartitionFacts: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
+
+variants!(Presence { Unknown { why: String }, Down, Running { pid: Option<u32> } });
+alias!(krescue::present::facts::Presence = Presence);
+implements!(Presence: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+signature!(Presence::refuses => fn(&Presence) -> Option<String>);
+signature!(Presence::refusal => fn(&Presence) -> Option<String>);
+
+fields!(Supervisor { name: String, hold: String, release: String });
+alias!(krescue::present::facts::Supervisor = Supervisor);
+implements!(Supervisor: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
+
+signature!(krescue::app::free_words::at_boot => fn(&FreeLine) -> String);
+signature!(krescue::app::free_words::startup_effect => fn(&FreeLine) -> String);
+signature!(krescue::present::cleanup::startup_effect => fn(&FreeLine) -> String);
+
+signature!(krescue::app::free_words::boot_needs => fn(&FreeOffer) -> String);
+signature!(krescue::app::free_words::startup_needs => fn(&FreeOffer) -> String);
+signature!(krescue::present::cleanup::startup_needs => fn(&FreeOffer) -> String);
+
+signature!(krescue::app::free_words::command_arguments => fn(&CleanupRequest, u64) -> Vec<String>);
+signature!(krescue::app::free_words::command_words => fn(&CleanupRequest, u64) -> Vec<String>);
+signature!(krescue::present::cleanup::command_arguments => fn(&CleanupRequest, u64) -> Vec<String>);
+
+signature!(krescue::app::free_words::groups => fn(&FreeLine) -> Option<String>);
+signature!(krescue::present::cleanup::groups => fn(&FreeLine) -> Option<String>);
+
+signature!(krescue::app::free_words::letter => fn(Class) -> &'static str);
+signature!(krescue::present::cleanup::letter => fn(Class) -> &'static str);
+
+signature!(krescue::app::free_words::loses => fn(&FreeLine) -> String);
+signature!(krescue::present::cleanup::loses => fn(&FreeLine) -> String);
+
+signature!(krescue::app::free_words::parse_target => fn(&str) -> Result<u64, String>);
+signature!(krescue::present::cleanup::parse_target => fn(&str) -> Result<u64, String>);
+
+signature!(krescue::app::free_words::short_dir => fn(&str) -> String);
+signature!(krescue::present::cleanup::short_dir => fn(&str) -> String);
+
+signature!(krescue::app::free_words::size => fn(u64) -> String);
+signature!(krescue::present::cleanup::size => fn(u64) -> String);
+
+signature!(krescue::app::free_words::way => fn(&Alternative) -> (String, String));
+signature!(krescue::present::cleanup::way => fn(&Alternative) -> (String, String));
+
+signature!(krescue::app::killers::kill_risks => fn(&History) -> Vec<String>);
+signature!(krescue::app::killers::killers => fn(&History) -> Vec<String>);
+signature!(krescue::present::startup::kill_risks::kill_risks => fn(&History) -> Vec<String>);
+
+signature!(krescue::app::lines::hand_over_word => fn(HandOver) -> &'static str);
+signature!(krescue::present::command_line::hand_over_word => fn(HandOver) -> &'static str);
+
 signature!(krescue::app::lines::lines => fn(&State) -> Vec<String>);
 
-fields!(MenuItem { letter: char, act: Operation, text: String, class: &'static str, refused: Option<String> });
-alias!(krescue::app::act::ActItem = MenuItem);
-alias!(krescue::app::act::MenuItem = MenuItem);
-implements!(MenuItem: Auto + Clone + Debug + Eq + PartialEq);
+signature!(krescue::app::lines::quote => fn(&str) -> String);
+signature!(krescue::present::command_line::quote => fn(&str) -> String);
 
-variants!(Operation { Scan, Verify { 0: krescue::app::operation::Target }, Preflight, Mend, RepairMetadata, Recover { 0:
-    krescue::app::operation::Target }, Decide { 0: LogId, 1: OnLoss }, Leave { 0: LogId }, AskTruncate { 0: LogId },
-    Truncate { 0: LogId, 1: TruncationTarget }, AskFree, CleanUp { 0: CleanupAsk }, Balance, ListKept, Undo { 0: String
-    }, Live { 0: AdminRequest }, Failover { 0: FailoverRequest }, AskLive { 0: String }, ShowPlan, Stop, Arm, Disarm,
-    ReadOnly });
-alias!(krescue::app::act::Act = Operation);
-alias!(krescue::app::act::Operation = Operation);
-implements!(Operation: Auto + Clone + Debug + Eq + PartialEq);
+signature!(krescue::app::lines::short_hash => fn(&str) -> &str);
+signature!(krescue::present::command_line::short_hash => fn(&str) -> &str);
 
-variants!(krescue::app::operation::Target { All, Dir { 0: usize }, Marked, Log { 0: LogId } });
-alias!(krescue::app::act::Target = krescue::app::operation::Target);
-implements!(krescue::app::operation::Target: Auto + Clone + Debug + Eq + PartialEq);
+signature!(krescue::app::lines::truncation_option => fn(TruncationTarget) -> String);
+signature!(krescue::present::command_line::truncation_option => fn(TruncationTarget) -> String);
 
-signature!(krescue::app::operation::cleanup_refusal => fn(&State) -> Option<String>);
-signature!(krescue::app::act::cleanup_refusal => fn(&State) -> Option<String>);
+variants!(OutcomeKind { Act, Done, Freed, Stays, Next });
+alias!(krescue::app::live_words::Told = OutcomeKind);
+alias!(krescue::present::admin::OutcomeKind = OutcomeKind);
+implements!(OutcomeKind: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
-signature!(krescue::app::operation::menu => fn(&State) -> Vec<MenuItem>);
-signature!(krescue::app::act::menu => fn(&State) -> Vec<MenuItem>);
+signature!(krescue::app::live_words::class_text => fn(&LivePlan) -> &'static str);
+signature!(krescue::app::live_words::class_words => fn(&LivePlan) -> &'static str);
+signature!(krescue::present::admin::class_text => fn(&LivePlan) -> &'static str);
 
-signature!(krescue::app::operation::refusal => fn(&State, &Operation) -> Option<String>);
-signature!(krescue::app::act::refusal => fn(&State, &Operation) -> Option<String>);
+signature!(krescue::app::live_words::freed_line => fn(&BrokerFreed, Option<u64>) -> String);
+signature!(krescue::present::admin::freed_line => fn(&BrokerFreed, Option<u64>) -> String);
 
-signature!(krescue::app::operation::scope => fn(&State, &krescue::app::operation::Target) -> Scope);
-signature!(krescue::app::act::scope => fn(&State, &krescue::app::operation::Target) -> Scope);
+signature!(krescue::app::live_words::freed_so_far => fn(&Freeing, Timestamp) -> String);
+signature!(krescue::present::admin::freed_so_far => fn(&Freeing, Timestamp) -> String);
 
-signature!(krescue::app::operation::selected_volume => fn(&State) -> Option<PathBuf>);
-signature!(krescue::app::act::selected_volume => fn(&State) -> Option<PathBuf>);
+signature!(krescue::app::live_words::loss => fn(&LivePlan) -> String);
+signature!(krescue::present::admin::loss => fn(&LivePlan) -> String);
 
-signature!(krescue::app::operation::tried => fn(&State, Copies) -> Option<Shorten>);
-signature!(krescue::app::act::tried => fn(&State, Copies) -> Option<Shorten>);
+signature!(krescue::app::live_words::loss_phrase => fn(&LivePlan) -> String);
+signature!(krescue::present::admin::loss_phrase => fn(&LivePlan) -> String);
+
+signature!(krescue::app::live_words::next_check_countdown => fn(Timestamp, Option<u64>, Timestamp) -> String);
+signature!(krescue::app::live_words::next_pass_in => fn(Timestamp, Option<u64>, Timestamp) -> String);
+signature!(krescue::present::admin::next_check_countdown => fn(Timestamp, Option<u64>, Timestamp) -> String);
+
+signature!(krescue::app::live_words::next_check_text => fn(Option<u64>) -> String);
+signature!(krescue::app::live_words::next_pass => fn(Option<u64>) -> String);
+signature!(krescue::present::admin::next_check_text => fn(Option<u64>) -> String);
+
+signature!(krescue::app::live_words::outcome_lines => fn(&LivePlan, &[String], Option<&Freeing>, Timestamp) ->
+    Vec<(OutcomeKind, &'static str, String)>);
+signature!(krescue::present::admin::outcome_lines => fn(&LivePlan, &[String], Option<&Freeing>, Timestamp) ->
+    Vec<(OutcomeKind, &'static str, String)>);
+
+signature!(krescue::app::live_words::plan_lines => fn(&str, &LivePlan) -> Vec<String>);
+signature!(krescue::present::admin::plan_lines => fn(&str, &LivePlan) -> Vec<String>);
+
+signature!(krescue::app::live_words::read_back => fn(&[i32], &[i32]) -> Vec<String>);
+signature!(krescue::present::admin::read_back => fn(&[i32], &[i32]) -> Vec<String>);
+
+signature!(krescue::app::live_words::reminder => fn(&LivePlan, Timestamp, Timestamp) -> String);
+signature!(krescue::present::admin::reminder => fn(&LivePlan, Timestamp, Timestamp) -> String);
+
+signature!(krescue::app::live_words::restore_arguments => fn(&LivePlan) -> String);
+signature!(krescue::app::live_words::restore_words => fn(&LivePlan) -> String);
+signature!(krescue::present::admin::restore_arguments => fn(&LivePlan) -> String);
+
+signature!(krescue::app::live_words::what_if_arguments => fn(&LivePlan) -> Option<String>);
+signature!(krescue::app::live_words::what_if_words => fn(&LivePlan) -> Option<String>);
+signature!(krescue::present::admin::what_if_arguments => fn(&LivePlan) -> Option<String>);
+
+signature!(krescue::app::metadata_words::features => fn(&BTreeMap<String, i16>) -> String);
+signature!(krescue::present::metadata::features => fn(&BTreeMap<String, i16>) -> String);
+
+signature!(krescue::app::metadata_words::lines => fn(&NodeMetadata) -> Vec<String>);
+signature!(krescue::present::metadata::lines => fn(&NodeMetadata) -> Vec<String>);
+
+variants!(FailoverAct { Set { 0: Vec<String> }, Restore });
+alias!(krescue::present::mirror::failover::FailoverAction = FailoverAct);
+implements!(FailoverAct: Auto + Clone + Debug + Eq + PartialEq);
+
+fields!(FailoverWish { flow: FlowName, act: FailoverAct });
+alias!(krescue::present::mirror::failover::FailoverRequest = FailoverWish);
+implements!(FailoverWish: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(PlanLine { label: &'static str, text: String, tone: Tone });
 implements!(PlanLine: Auto + Clone + Debug + Eq + PartialEq);
@@ -277,6 +575,26 @@ implements!(Tone: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 signature!(krescue::app::plan_text::plan_lines => fn(&State, &ShownPlan) -> Vec<PlanLine>);
 
+variants!(Fact { Broker { 0: Box<BrokerFacts> }, Listed { 0: Vec<LogDirFacts> }, Boot { 0: Box<BootReport> }, PastBoots
+    { 0: Box<History> }, Volumes { 0: Box<VolumesFacts> }, Found { log_dir: PathBuf, dir_name: Option<String>, finding:
+    Box<Finding> }, Verified { 0: Verified }, Cluster { 0: Box<ClusterFacts> }, ClusterLost { cause: String },
+    HiddenTopics { 0: HiddenTopics } });
+alias!(krescue::present::recording::Fact = Fact);
+implements!(Fact: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
+signature!(Fact::of => fn(&Event) -> Option<Fact>);
+
+fields!(Header { krescue: String, host: String, at: Timestamp; .. });
+alias!(krescue::present::recording::Header = Header);
+implements!(Header: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+signature!(Header::new => fn(&str, Timestamp) -> Header);
+signature!(Header::parse => fn(&str) -> Result<Header, String>);
+
+fields!(Recorded { at: Timestamp, fact: Fact });
+alias!(krescue::present::recording::Recorded = Recorded);
+implements!(Recorded: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
+signature!(Recorded::into_event => fn(Recorded) -> Event);
+signature!(Recorded::parse => fn(&str) -> Result<Option<Recorded>, String>);
+
 signature!(krescue::app::recording::known => fn(&World) -> Vec<Fact>);
 
 signature!(krescue::app::recovery_pane::row_finding => fn(&LogRow) -> String);
@@ -284,6 +602,119 @@ signature!(krescue::app::words::row_finding => fn(&LogRow) -> String);
 
 signature!(krescue::app::recovery_pane::row_offsets => fn(&LogRow, Option<&PartitionPlan>) -> String);
 signature!(krescue::app::words::row_offsets => fn(&LogRow, Option<&PartitionPlan>) -> String);
+
+variants!(Advice { Says, Next });
+alias!(krescue::present::replicas::Advice = Advice);
+implements!(Advice: Auto + Clone + Copy + Debug + Eq + PartialEq);
+
+signature!(krescue::app::replica_words::advice => fn(&ReplicaRow, Option<&ReplicaForecast>) -> Vec<(String, Advice)>);
+signature!(krescue::present::replicas::advice => fn(&ReplicaRow, Option<&ReplicaForecast>) -> Vec<(String, Advice)>);
+
+signature!(krescue::app::replica_words::bytes_rate => fn(&ReplicaRow) -> String);
+signature!(krescue::present::replicas::bytes_rate => fn(&ReplicaRow) -> String);
+
+signature!(krescue::app::replica_words::cause => fn(&Cause) -> String);
+signature!(krescue::present::replicas::cause => fn(&Cause) -> String);
+
+signature!(krescue::app::replica_words::cluster_line => fn(&ClusterFacts) -> Option<String>);
+signature!(krescue::present::replicas::cluster_line => fn(&ClusterFacts) -> Option<String>);
+
+compiles!(fn pin<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
+    krescue::app::replica_words::cut_sentence(forecasts) });
+compiles!(fn pin<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
+    krescue::app::replica_words::truncation_summary(forecasts) });
+compiles!(fn pin<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
+    krescue::present::replicas::truncation_summary(forecasts) });
+
+signature!(krescue::app::replica_words::ids => fn(&[i32]) -> String);
+signature!(krescue::present::replicas::ids => fn(&[i32]) -> String);
+
+signature!(krescue::app::replica_words::in_sync_in => fn(&ReplicaRow) -> String);
+signature!(krescue::present::replicas::in_sync_in => fn(&ReplicaRow) -> String);
+
+signature!(krescue::app::replica_words::lag_bytes => fn(&ReplicaRow) -> String);
+signature!(krescue::present::replicas::lag_bytes => fn(&ReplicaRow) -> String);
+
+signature!(krescue::app::replica_words::lag_records => fn(&ReplicaRow) -> String);
+signature!(krescue::present::replicas::lag_records => fn(&ReplicaRow) -> String);
+
+signature!(krescue::app::replica_words::lag_time => fn(&ReplicaRow) -> String);
+signature!(krescue::present::replicas::lag_time => fn(&ReplicaRow) -> String);
+
+signature!(krescue::app::replica_words::missing_fact => fn(&ReplicaRow) -> Option<&'static str>);
+signature!(krescue::present::replicas::missing_fact => fn(&ReplicaRow) -> Option<&'static str>);
+
+signature!(krescue::app::replica_words::move_left => fn(i64, Option<u64>) -> String);
+signature!(krescue::present::replicas::move_left => fn(i64, Option<u64>) -> String);
+
+signature!(krescue::app::replica_words::next => fn(&Cause) -> &'static str);
+signature!(krescue::app::replica_words::remedy => fn(&Cause) -> &'static str);
+signature!(krescue::present::replicas::remedy => fn(&Cause) -> &'static str);
+
+signature!(krescue::app::replica_words::note => fn(&ReplicaRow, Option<&ReplicaForecast>) -> String);
+signature!(krescue::present::replicas::note => fn(&ReplicaRow, Option<&ReplicaForecast>) -> String);
+
+signature!(krescue::app::replica_words::quorum => fn(&Quorum) -> String);
+signature!(krescue::present::replicas::quorum => fn(&Quorum) -> String);
+
+signature!(krescue::app::replica_words::sentence => fn(&ReplicaRow, Timestamp) -> String);
+signature!(krescue::present::replicas::sentence => fn(&ReplicaRow, Timestamp) -> String);
+
+signature!(krescue::app::replica_words::state => fn(&ClusterFacts) -> String);
+signature!(krescue::present::replicas::state => fn(&ClusterFacts) -> String);
+
+signature!(krescue::app::replica_words::state_text => fn(&ClusterSums) -> String);
+signature!(krescue::app::replica_words::state_words => fn(&ClusterSums) -> String);
+signature!(krescue::present::replicas::state_text => fn(&ClusterSums) -> String);
+
+signature!(krescue::app::replica_words::title => fn(&ClusterFacts, &str, Timestamp) -> String);
+signature!(krescue::present::replicas::title => fn(&ClusterFacts, &str, Timestamp) -> String);
+
+signature!(krescue::app::replica_words::truncation_note => fn(&ReplicaForecast) -> Option<String>);
+signature!(krescue::app::replica_words::will_cut => fn(&ReplicaForecast) -> Option<String>);
+signature!(krescue::present::replicas::truncation_note => fn(&ReplicaForecast) -> Option<String>);
+
+signature!(krescue::app::retention_words::backlog => fn(&RetainedLog, &LogRetention) -> Option<String>);
+signature!(krescue::present::retention::backlog => fn(&RetainedLog, &LogRetention) -> Option<String>);
+
+signature!(krescue::app::retention_words::budget => fn(&RetainedLog) -> Option<String>);
+signature!(krescue::present::retention::budget => fn(&RetainedLog) -> Option<String>);
+
+signature!(krescue::app::retention_words::day => fn(Timestamp) -> String);
+signature!(krescue::present::retention::day => fn(Timestamp) -> String);
+
+signature!(krescue::app::retention_words::largest => fn(&SegmentFacts) -> String);
+signature!(krescue::present::retention::largest => fn(&SegmentFacts) -> String);
+
+signature!(krescue::app::retention_words::leftover => fn(&RetainedLog, &LeftoverSegment, Timestamp, bool) -> String);
+signature!(krescue::present::retention::leftover => fn(&RetainedLog, &LeftoverSegment, Timestamp, bool) -> String);
+
+signature!(krescue::app::retention_words::limits => fn(&RetainedLog) -> String);
+signature!(krescue::present::retention::limits => fn(&RetainedLog) -> String);
+
+signature!(krescue::app::retention_words::policy => fn(CleanupPolicy) -> &'static str);
+signature!(krescue::present::retention::policy => fn(CleanupPolicy) -> &'static str);
+
+signature!(krescue::app::retention_words::reason => fn(RetentionReason) -> &'static str);
+signature!(krescue::present::retention::reason => fn(RetentionReason) -> &'static str);
+
+signature!(krescue::app::retention_words::segment => fn(&RetainedLog, &LogRetention, usize, Timestamp) -> String);
+signature!(krescue::present::retention::segment => fn(&RetainedLog, &LogRetention, usize, Timestamp) -> String);
+
+signature!(krescue::app::retention_words::setting => fn(&EffectiveSetting) -> String);
+signature!(krescue::present::retention::setting => fn(&EffectiveSetting) -> String);
+
+compiles!(fn pin<T>(value: &LogConfigValue<T>) -> String { krescue::app::retention_words::source::<T>(value) });
+compiles!(fn pin<T>(value: &LogConfigValue<T>) -> String { krescue::present::retention::source::<T>(value) });
+
+signature!(krescue::app::retention_words::sources => fn(&RetainedLog, &FactSources, Timestamp) -> String);
+signature!(krescue::present::retention::sources => fn(&RetainedLog, &FactSources, Timestamp) -> String);
+
+signature!(krescue::app::retention_words::verdict => fn(RetentionVerdict) -> &'static str);
+signature!(krescue::present::retention::verdict => fn(RetentionVerdict) -> &'static str);
+
+signature!(krescue::app::retention_words::why => fn(&TopicRetention) -> String);
+signature!(krescue::present::retention::why => fn(&TopicRetention) -> String);
 
 constant!(krescue::app::session::ARMED_IDLE_MS => i64);
 
@@ -305,31 +736,59 @@ fields!(Situation { urgency: Urgency, text: String, offer: &'static str });
 implements!(Situation: Auto + Clone + Debug + Eq + PartialEq);
 signature!(Situation::of => fn(&State) -> Situation);
 
-fields!(Boot { report: BootReport, seen: Timestamp, troubles: Vec<StartupProblem>, history: History, once: OneTimeEvents
-    });
-implements!(Boot: Auto + Clone + Debug + PartialEq);
-signature!(Boot::dir => for<'this> fn(&'this Boot, &DirRow) -> Option<&'this DirReport>);
-signature!(Boot::foresight => fn(&Boot, Option<u64>) -> Forecast);
-signature!(Boot::goes_on => fn(&Boot) -> bool);
-signature!(Boot::has_logs_to_load => fn(&Boot) -> bool);
-signature!(Boot::is_up => fn(&Boot) -> bool);
-signature!(Boot::losses => fn(&Boot) -> u64);
-signature!(Boot::whole => fn(&Boot) -> BootReport);
-compiles!(fn pin<'this>(this: &'this Boot) -> impl Iterator<Item = (&'this DirReport, &'this WorkReport)> {
-    Boot::works(this) });
+variants!(Urgency { Fine, Busy, Work, Danger });
+alias!(krescue::present::urgency::Urgency = Urgency);
+implements!(Urgency: Auto + Clone + Copy + Debug + Eq + Ord + PartialEq + PartialOrd);
+
+signature!(krescue::app::situation::do_not_start => fn(&mut [(&str, &LossDecision)]) -> Option<String>);
+signature!(krescue::present::start_verdict::do_not_start => fn(&mut [(&str, &LossDecision)]) -> Option<String>);
+
+variants!(Beside { Nobody, LiveBroker });
+alias!(krescue::app::state::BrokerActivity = Beside);
+implements!(Beside: Auto + Clone + Copy + Debug + Eq + PartialEq);
+
+fields!(krescue::app::state::Boot { report: BootReport, seen: Timestamp, troubles: Vec<BootTold>, history: History,
+    once: Once });
+implements!(krescue::app::state::Boot: Auto + Clone + Debug + PartialEq);
+signature!(krescue::app::state::Boot::dir => for<'this> fn(&'this krescue::app::state::Boot, &DirRow) -> Option<&'this
+    DirReport>);
+signature!(krescue::app::state::Boot::foresight => fn(&krescue::app::state::Boot, Option<u64>) -> Forecast);
+signature!(krescue::app::state::Boot::goes_on => fn(&krescue::app::state::Boot) -> bool);
+signature!(krescue::app::state::Boot::has_logs_to_load => fn(&krescue::app::state::Boot) -> bool);
+signature!(krescue::app::state::Boot::is_up => fn(&krescue::app::state::Boot) -> bool);
+signature!(krescue::app::state::Boot::losses => fn(&krescue::app::state::Boot) -> u64);
+signature!(krescue::app::state::Boot::whole => fn(&krescue::app::state::Boot) -> BootReport);
+compiles!(fn pin<'this>(this: &'this krescue::app::state::Boot) -> impl Iterator<Item = (&'this DirReport, &'this
+    WorkReport)> { krescue::app::state::Boot::works(this) });
 
 fields!(BootRow { segments: Option<u64>, bytes: Option<u64>, word: Option<&'static str>, worst: Option<(Severity,
     String)> });
 implements!(BootRow: Auto + Clone + Debug + Default + Eq + PartialEq);
-signature!(BootRow::tell => fn(&mut BootRow, Severity, &TroubleText));
-signature!(BootRow::record_event => fn(&mut BootRow, Severity, &TroubleText));
+signature!(BootRow::tell => fn(&mut BootRow, Severity, &Told));
+signature!(BootRow::record_event => fn(&mut BootRow, Severity, &Told));
 
-variants!(BrokerActivity { Nobody, LiveBroker });
-alias!(krescue::app::state::Beside = BrokerActivity);
-implements!(BrokerActivity: Auto + Clone + Copy + Debug + Eq + PartialEq);
+fields!(BootTold { log: Option<LogId>, severity: Severity, told: Told });
+alias!(krescue::app::state::StartupProblem = BootTold);
+implements!(BootTold: Auto + Clone + Debug + Eq + PartialEq);
 
 variants!(Choice { Open, Leave });
 implements!(Choice: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
+
+fields!(ClusterFacts { at: Timestamp, took_ms: u64, requests: u64, found_by: String, node_id: Option<i32>, brokers:
+    Vec<(i32, Option<String>)>, rows: Vec<ReplicaRow>, forecasts: BTreeMap<TopicPartition, ReplicaForecast>, quorum:
+    Option<Quorum>, features: BTreeMap<String, i16>, volumes: Vec<BrokerVolume> });
+alias!(krescue::app::replica_words::facts::ClusterFacts = ClusterFacts);
+alias!(krescue::present::replicas::facts::ClusterFacts = ClusterFacts);
+implements!(ClusterFacts: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
+signature!(ClusterFacts::forecast => for<'this> fn(&'this ClusterFacts, &ReplicaRow) -> Option<&'this ReplicaForecast>);
+signature!(ClusterFacts::sums => fn(&ClusterFacts) -> ClusterSums);
+signature!(ClusterFacts::without_volumes => fn(&ClusterFacts) -> Vec<i32>);
+
+fields!(ClusterSums { partitions: u64, out_of_sync: u64, under_min_isr: u64, without_leader: u64, only_here: u64,
+    in_sync_in: Option<u64> });
+alias!(krescue::app::replica_words::facts::ClusterTotals = ClusterSums);
+alias!(krescue::present::replicas::facts::ClusterTotals = ClusterSums);
+implements!(ClusterSums: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
 
 fields!(ClusterView { facts: Option<ClusterFacts>, lost: Option<(Timestamp, String)>, hidden: HiddenTopics });
 implements!(ClusterView: Auto + Clone + Debug + Default + PartialEq);
@@ -354,6 +813,11 @@ variants!(Direction { Natural, Turned });
 implements!(Direction: Auto + Clone + Copy + Debug + Eq + PartialEq);
 signature!(Direction::turned => fn(Direction) -> Direction);
 
+fields!(Ended { job: String, outcome: JobOutcome, did: Option<PlanSummary>, hand_over: Option<HandOver>, quarantine:
+    Option<PathBuf>, at: Timestamp });
+alias!(krescue::app::state::FinishedJob = Ended);
+implements!(Ended: Auto + Clone + Debug + PartialEq);
+
 implements!(EventClock: Auto + Clone + Debug + Default);
 signature!(EventClock::observe => fn(&mut EventClock, Timestamp, Timestamp));
 signature!(EventClock::shown_at => fn(&EventClock, Timestamp) -> Timestamp);
@@ -368,13 +832,15 @@ compiles!(fn pin<'a>(this: &Filter, texts: impl Iterator<Item = &'a str>) -> boo
 signature!(Filter::new => fn(&str) -> Filter);
 signature!(Filter::text => for<'this> fn(&'this Filter) -> &'this str);
 
-fields!(FinishedJob { job: String, outcome: JobOutcome, did: Option<PlanSummary>, hand_over: Option<HandOver>,
-    quarantine: Option<PathBuf>, at: Timestamp });
-alias!(krescue::app::state::Ended = FinishedJob);
-implements!(FinishedJob: Auto + Clone + Debug + PartialEq);
-
 implements!(Focus: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
 signature!(Focus::pane => fn(Focus) -> PaneId);
+
+fields!(FreeCandidates { dir: PathBuf, leftovers: Vec<Leftover>, logs: Vec<FreeableLog>, uploaded:
+    BTreeSet<TopicPartition>, groups: GroupCommits, elsewhere: BTreeMap<TopicPartition, String>, quarantine:
+    Option<PathBuf>; .. });
+alias!(krescue::app::free_words::offer::CleanupCandidates = FreeCandidates);
+alias!(krescue::present::cleanup::offer::CleanupCandidates = FreeCandidates);
+implements!(FreeCandidates: Auto + Clone + Debug + Default);
 
 fields!(FreeDialog { dir: PathBuf, input: Input, stage: FreeStage, lines: Vec<FreeLine>, cursor: usize, is_changed:
     bool, copies: Copies, error: Option<String>; .. });
@@ -389,8 +855,40 @@ compiles!(fn pin(this: &mut FreeDialog, is_wanted: impl Fn(&FreeLine) -> bool) {
 signature!(FreeDialog::request => fn(&FreeDialog) -> CleanupRequest);
 signature!(FreeDialog::toggle => fn(&mut FreeDialog));
 
+fields!(FreeLine { log_dir: PathBuf, dir_name: String, cost: DeletionCost, pieces: Vec<FreePiece>, marked: usize,
+    log_start: Option<Offset>, elsewhere: Option<String>, groups: Option<Vec<GroupBelow>>, groups_unasked: bool });
+alias!(krescue::app::free_words::offer::FreeLine = FreeLine);
+alias!(krescue::present::cleanup::offer::FreeLine = FreeLine);
+implements!(FreeLine: Auto + Clone + Debug + Eq + PartialEq);
+signature!(FreeLine::freed => fn(&FreeLine) -> u64);
+signature!(FreeLine::groups_below => fn(&FreeLine) -> Option<Vec<GroupBelow>>);
+signature!(FreeLine::lost => fn(&FreeLine) -> u64);
+signature!(FreeLine::next_start => fn(&FreeLine) -> Option<Offset>);
+signature!(FreeLine::whole => fn(&FreeLine) -> u64);
+signature!(FreeLine::whole_line => fn(&FreeLine) -> FreeLine);
+
+fields!(FreeOffer { dir: PathBuf, target: u64, space: Option<SpaceFacts>, costless: Vec<Finding>, lines: Vec<FreeLine>,
+    ways: Vec<Alternative>, kept: Vec<KeptLeftover>, boot_free: u64, boot_reads: u64, boot_rate: u64, copies_here: bool,
+    notes: Vec<String>, at: Timestamp });
+alias!(krescue::app::free_words::offer::FreeOffer = FreeOffer);
+alias!(krescue::present::cleanup::offer::FreeOffer = FreeOffer);
+implements!(FreeOffer: Auto + Clone + Debug + PartialEq);
+signature!(FreeOffer::boot_seconds => fn(&FreeOffer) -> u64);
+
+fields!(FreePiece { freed: u64, bytes: u64, next_offset: Option<Offset> });
+alias!(krescue::app::free_words::offer::FreePiece = FreePiece);
+alias!(krescue::present::cleanup::offer::FreePiece = FreePiece);
+implements!(FreePiece: Auto + Clone + Copy + Debug + Eq + PartialEq);
+
 variants!(FreeStage { Asking, Looking, Ranked { 0: Arc<FreeOffer> } });
 implements!(FreeStage: Auto + Clone + Debug + PartialEq);
+
+fields!(Freeing { hash: String, plan: Arc<LivePlan>, done: Vec<String>, so_far: FreedSoFar, stays: Option<Vec<String>>
+    });
+alias!(krescue::app::live_words::freeing::Freeing = Freeing);
+alias!(krescue::present::admin::freeing::Freeing = Freeing);
+implements!(Freeing: Auto + Clone + Debug + Eq + PartialEq);
+signature!(Freeing::is_of => fn(&Freeing, &str) -> bool);
 
 fields!(Frozen { world: World, since: Timestamp });
 implements!(Frozen: Auto + Clone + Debug);
@@ -409,7 +907,17 @@ implements!(HostRow: Auto + Clone + Debug + Eq + PartialEq);
 fields!(Judged { logs: Vec<LogRetention>, topics: Vec<TopicRetention>, totals: RetentionTotals, followed: u64 });
 implements!(Judged: Auto + Clone + Debug + Default);
 
-fields!(KilledJob { job: String, act: Option<PlanKind>, plan: String, undoes: Option<String>, at: Timestamp });
+fields!(KeptChange { plan: LivePlan, since: Timestamp });
+alias!(krescue::app::state::TemporaryChange = KeptChange);
+implements!(KeptChange: Auto + Clone + Debug + Eq + PartialEq);
+signature!(KeptChange::topic => for<'this> fn(&'this KeptChange) -> Option<&'this String>);
+
+fields!(KeptLeftover { dir_name: String, allocated: u64, why: String });
+alias!(krescue::app::free_words::offer::KeptLeftover = KeptLeftover);
+alias!(krescue::present::cleanup::offer::KeptLeftover = KeptLeftover);
+implements!(KeptLeftover: Auto + Clone + Debug + Eq + PartialEq);
+
+fields!(KilledJob { job: String, act: Option<PlanAct>, plan: String, undoes: Option<String>, at: Timestamp });
 implements!(KilledJob: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(LiveDialog { hash: String, plan: Arc<LivePlan>, lines: Arc<[String]>, scroll: usize, prompt: Option<Prompt>,
@@ -493,9 +1001,23 @@ signature!(MirrorColumn::descends => fn(MirrorColumn) -> bool);
 signature!(MirrorColumn::parse => fn(&MirrorPage, &str) -> Option<MirrorColumn>);
 signature!(MirrorColumn::title => fn(MirrorColumn) -> &'static str);
 
+fields!(MirrorFlow { name: FlowName, state: FlowState, version: (KafkaVersion, VersionSource), status: FlowStatus,
+    positions: Vec<FailoverPosition> });
+alias!(krescue::present::mirror::MirrorFlow = MirrorFlow);
+implements!(MirrorFlow: Auto + Clone + Debug);
+signature!(MirrorFlow::partition_words => fn(&MirrorFlow, &str, i32, Timestamp) -> String);
+signature!(MirrorFlow::position_words => fn(&MirrorFlow, &str, &str, i32) -> String);
+signature!(MirrorFlow::state_words => fn(&MirrorFlow) -> &'static str);
+signature!(MirrorFlow::partition_text => fn(&MirrorFlow, &str, i32, Timestamp) -> String);
+signature!(MirrorFlow::position_text => fn(&MirrorFlow, &str, &str, i32) -> String);
+signature!(MirrorFlow::state_text => fn(&MirrorFlow) -> &'static str);
+
 variants!(MirrorPage { Flows, Partitions { 0: FlowName }, Groups { 0: FlowName, 1: Option<String> } });
 implements!(MirrorPage: Auto + Clone + Debug + Default + Eq + PartialEq);
 signature!(MirrorPage::columns => fn(&MirrorPage) -> &'static [MirrorColumn]);
+
+alias!(krescue::app::state::MirrorRead = Result<Arc<MirrorWorld>, String>);
+alias!(krescue::present::mirror::MirrorRead = Result<Arc<MirrorWorld>, String>);
 
 variants!(MirrorRow { Flow { 0: FlowName }, Lint { 0: &'static str, 1: Option<FlowName>, 2: Option<String> }, Partition
     { 0: String, 1: i32 }, Group { 0: String, 1: String, 2: i32 } });
@@ -506,12 +1028,12 @@ implements!(MirrorSort: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 fields!(MirrorView { page: MirrorPage, filter: Filter, reading: bool; .. });
 implements!(MirrorView: Auto + Clone + Debug + Default + PartialEq);
-signature!(MirrorView::active_flow => fn(&MirrorView, &MirrorState) -> Result<FlowName, String>);
+signature!(MirrorView::active_flow => fn(&MirrorView, &MirrorWorld) -> Result<FlowName, String>);
 signature!(MirrorView::back => fn(&mut MirrorView) -> bool);
 signature!(MirrorView::cursor => fn(&MirrorView) -> Option<usize>);
 signature!(MirrorView::enter => fn(&mut MirrorView));
-signature!(MirrorView::failover => fn(&mut MirrorView, &MirrorState) -> Result<(), String>);
-signature!(MirrorView::move_by => fn(&mut MirrorView, &MirrorState, isize));
+signature!(MirrorView::failover => fn(&mut MirrorView, &MirrorWorld) -> Result<(), String>);
+signature!(MirrorView::move_by => fn(&mut MirrorView, &MirrorWorld, isize));
 signature!(MirrorView::order => for<'this> fn(&'this MirrorView) -> &'this [usize]);
 signature!(MirrorView::refresh => fn(&mut MirrorView, Option<&MirrorRead>));
 signature!(MirrorView::selected => for<'this> fn(&'this MirrorView) -> Option<&'this MirrorRow>);
@@ -521,24 +1043,32 @@ signature!(MirrorView::sort_by => fn(&mut MirrorView, MirrorSort));
 signature!(MirrorView::touch => fn(&mut MirrorView));
 signature!(MirrorView::turn => fn(&mut MirrorView));
 
+fields!(MirrorWorld { flows: Vec<MirrorFlow>, lints: Vec<Lint>, silent: usize, sources: Vec<String>, words: Vec<String>,
+    living: Vec<String>, read_at: Option<Timestamp>, clock: Option<Timestamp> });
+alias!(krescue::present::mirror::MirrorState = MirrorWorld);
+implements!(MirrorWorld: Auto + Clone + Debug + Default);
+signature!(MirrorWorld::flow => for<'this> fn(&'this MirrorWorld, &FlowName) -> Option<&'this MirrorFlow>);
+signature!(MirrorWorld::lint_counts => fn(&MirrorWorld) -> (usize, usize));
+signature!(MirrorWorld::new => fn(&Facts, &[Flow], Option<KafkaVersion>) -> MirrorWorld);
+
 constant!(krescue::app::state::NOTICE_MS => i64);
 
 fields!(Notice { level: Level, text: String, at: Timestamp });
 implements!(Notice: Auto + Clone + Debug + Eq + PartialEq);
 
-fields!(OneTimeEvents { finished: Vec<(usize, String)>, troubles: Vec<BootProblem> });
-alias!(krescue::app::state::Once = OneTimeEvents);
-implements!(OneTimeEvents: Auto + Clone + Debug + Default + Eq + PartialEq);
+fields!(Once { finished: Vec<(usize, String)>, troubles: Vec<BootProblem> });
+alias!(krescue::app::state::OneTimeEvents = Once);
+implements!(Once: Auto + Clone + Debug + Default + Eq + PartialEq);
 
 variants!(Overlay { Chooser { cursor: usize }, Help { input: Input, scroll: usize }, Command { 0: CommandLine }, Filter
-    { input: Input, before: Filter }, Acts { items: Vec<MenuItem>, cursor: usize, refused: Option<String> }, Kept {
+    { input: Input, before: Filter }, Acts { items: Vec<ActItem>, cursor: usize, refused: Option<String> }, Kept {
     items: Vec<BackupFacts>, cursor: usize, refused: Option<String> }, Plan { 0: PlanDialog }, FreeSpace { 0: FreeDialog
     }, Live { 0: LiveDialog }, WhatIf, Form { 0: Box<Form> }, Quit, Lines { title: String, lines: Vec<String>, scroll:
     usize } });
 implements!(Overlay: Auto + Clone + Debug);
 
-constant!(krescue::app::state::PROMPT_GUARD_MS => i64);
 constant!(krescue::app::state::PROMPT_DEAF_MS => i64);
+constant!(krescue::app::state::PROMPT_GUARD_MS => i64);
 
 variants!(Pending { Nothing, ShowPlan, ShowKept, Quit });
 implements!(Pending: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
@@ -562,6 +1092,11 @@ signature!(ReplicaColumn::descends => fn(ReplicaColumn) -> bool);
 signature!(ReplicaColumn::parse => fn(&str) -> Option<ReplicaColumn>);
 signature!(ReplicaColumn::title => fn(ReplicaColumn) -> &'static str);
 
+fields!(ReplicaForecast { forecast: TruncationForecast, is_recovered: bool });
+alias!(krescue::app::replica_words::facts::ReplicaForecast = ReplicaForecast);
+alias!(krescue::present::replicas::facts::ReplicaForecast = ReplicaForecast);
+implements!(ReplicaForecast: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
 alias!(krescue::app::state::ReplicaKey = (TopicPartition, i32));
 
 variants!(ReplicaScope { Cluster, Following, Leading });
@@ -581,7 +1116,7 @@ fields!(RetentionFacts { host: HostRetention, settings_source: String, settings:
     FactSources, notes: Vec<String>, at: Timestamp });
 implements!(RetentionFacts: Auto + Clone + Debug + PartialEq);
 
-variants!(SegmentKey { Segment { 0: Offset }, Leftover { 0: Option<Offset>, 1: StaleSegmentKind } });
+variants!(SegmentKey { Segment { 0: Offset }, Leftover { 0: Option<Offset>, 1: LeftoverKind } });
 implements!(SegmentKey: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 fields!(SegmentsView { open: Option<LogKey>, unfolded: Option<String>, host_selected: Option<HostKey>, selected:
@@ -605,25 +1140,16 @@ fields!(Setup { host: String, zone: TimeZone, forbidden: Option<String>, armed: 
 implements!(Setup: Auto + Clone + Debug);
 
 fields!(ShownPlan { plan: Arc<RecoveryPlan>, sum: PlanSummary, hash: String, request: PlanRequest, made: Timestamp,
-    unstored: Option<String>, beside: BrokerActivity, applied: bool });
+    unstored: Option<String>, beside: Beside, applied: bool });
 implements!(ShownPlan: Auto + Clone + Debug);
 signature!(ShownPlan::changes_nothing => fn(&ShownPlan) -> bool);
 signature!(ShownPlan::fate => fn(&ShownPlan) -> &'static str);
-
-fields!(StartupProblem { log: Option<LogId>, severity: Severity, told: TroubleText });
-alias!(krescue::app::state::BootTold = StartupProblem);
-implements!(StartupProblem: Auto + Clone + Debug + Eq + PartialEq);
 
 implements!(StoredReplicas: Auto + Clone + Debug + PartialEq);
 signature!(StoredReplicas::new => fn(&MetadataImage, Option<i32>) -> StoredReplicas);
 
 variants!(Subject { Host, Recording });
 implements!(Subject: Auto + Clone + Copy + Debug + Eq + PartialEq);
-
-fields!(TemporaryChange { plan: LivePlan, since: Timestamp });
-alias!(krescue::app::state::KeptChange = TemporaryChange);
-implements!(TemporaryChange: Auto + Clone + Debug + Eq + PartialEq);
-signature!(TemporaryChange::topic => for<'this> fn(&'this TemporaryChange) -> Option<&'this String>);
 
 fields!(UsageItem { key: UsageKey, usage: Usage, logs: u64, segments: u64, written_at: Option<Timestamp>, note:
     Option<String> });
@@ -656,9 +1182,13 @@ fields!(VolumeSort { column: VolumeColumn, direction: Direction });
 implements!(VolumeSort: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 variants!(VolumeUpdate { Stored { 0: Vec<UsedSample> }, Space { at: Timestamp, dirs: BTreeMap<PathBuf, SpaceFacts> },
-    Reclaimable { 0: BTreeMap<PathBuf, u64> }, Candidates { 0: Arc<CleanupCandidates> }, Alternatives { 0:
-    Box<FreeOffer> }, BackupSpace { 0: u64 }; _ });
+    Reclaimable { 0: BTreeMap<PathBuf, u64> }, Candidates { 0: Arc<FreeCandidates> }, Alternatives { 0: Box<FreeOffer>
+    }, BackupSpace { 0: u64 }; _ });
 implements!(VolumeUpdate: Auto + Clone + Debug);
+
+fields!(VolumesFacts { report: VolumeReport, dirs_done: u64, dirs_total: u64, at: Timestamp });
+alias!(krescue::present::volumes::VolumesFacts = VolumesFacts);
+implements!(VolumesFacts: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
 
 fields!(VolumesView { open: Option<PathBuf>, path: Vec<UsageKey>, of_dirs: VolumeSort, of_items: VolumeSort, filter:
     Filter, is_reading: bool, error: Option<String>, files: Option<FilesOfLog>; .. });
@@ -714,12 +1244,13 @@ variants!(WorkKind { Scan, Verify, Preflight, Apply { job: String, plan: String 
 implements!(WorkKind: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(World { choices: Vec<BrokerChoice>, broker: Option<BrokerFacts>, logs: Logs, listed: Option<Timestamp>,
-    list_error: Option<String>, plan: Option<ShownPlan>, work: Option<Work>, ended: Option<FinishedJob>, killed:
-    Option<KilledJob>, retention: Option<Arc<RetentionFacts>>, volumes: Option<Arc<VolumesFacts>>, boot: Option<Boot>,
-    past_boots: Option<History>, cluster: ClusterView, live_work: Option<LiveWork>, in_force: Vec<TemporaryChange>,
-    freeing: Vec<Freeing>, mirror: Option<MirrorRead>, measured_rate: Option<u64>, health: _ });
+    list_error: Option<String>, plan: Option<ShownPlan>, work: Option<Work>, ended: Option<Ended>, killed:
+    Option<KilledJob>, retention: Option<Arc<RetentionFacts>>, volumes: Option<Arc<VolumesFacts>>, boot:
+    Option<krescue::app::state::Boot>, past_boots: Option<History>, cluster: ClusterView, live_work: Option<LiveWork>,
+    in_force: Vec<KeptChange>, freeing: Vec<Freeing>, mirror: Option<MirrorRead>, measured_rate: Option<u64>, health: _
+    });
 implements!(World: Auto + Clone + Debug + Default);
-signature!(World::booting => for<'this> fn(&'this World) -> Option<&'this Boot>);
+signature!(World::booting => for<'this> fn(&'this World) -> Option<&'this krescue::app::state::Boot>);
 signature!(World::failed_boots => for<'this> fn(&'this World) -> Option<&'this History>);
 signature!(World::planned => for<'this> fn(&'this World, &LogRow) -> Option<&'this PartitionPlan>);
 signature!(World::presence => for<'this> fn(&'this World) -> Option<&'this Presence>);
@@ -766,6 +1297,16 @@ implements!(QueryAnswer: Auto + Clone + Debug);
 
 implements!(Rescue: Auto + Clone + Debug + Eq + PartialEq);
 
+compiles!(fn pin(leftovers: &[Leftover], logs: &[FreeableLog], input_2: (&CleanupPlan, &GroupCommits), elsewhere: impl
+    Fn(&TopicPartition) -> Option<String>) -> Vec<FreeLine> { krescue::app::state::free_lines(leftovers, logs, input_2,
+    elsewhere) });
+compiles!(fn pin(leftovers: &[Leftover], logs: &[FreeableLog], input_2: (&CleanupPlan, &GroupCommits), elsewhere: impl
+    Fn(&TopicPartition) -> Option<String>) -> Vec<FreeLine> { krescue::app::free_words::offer::free_lines(leftovers,
+    logs, input_2, elsewhere) });
+compiles!(fn pin(leftovers: &[Leftover], logs: &[FreeableLog], input_2: (&CleanupPlan, &GroupCommits), elsewhere: impl
+    Fn(&TopicPartition) -> Option<String>) -> Vec<FreeLine> { krescue::present::cleanup::offer::free_lines(leftovers,
+    logs, input_2, elsewhere) });
+
 signature!(krescue::app::state::is_log => fn(&str) -> bool);
 
 signature!(krescue::app::state::is_same_dir => fn(&DirRow, &str) -> bool);
@@ -781,6 +1322,45 @@ compiles!(fn pin(log: &RetainedLog) -> impl Iterator<Item = SegmentKey> + '_ { k
     });
 
 signature!(krescue::app::state::shortens => fn(&PartitionPlan) -> bool);
+
+constant!(krescue::app::text::UNKNOWN => &'static str);
+constant!(krescue::present::text::UNKNOWN => &'static str);
+
+signature!(krescue::app::text::age => fn(Timestamp, Timestamp) -> String);
+signature!(krescue::present::text::age => fn(Timestamp, Timestamp) -> String);
+
+signature!(krescue::app::text::bytes => fn(u64) -> String);
+signature!(krescue::present::text::bytes => fn(u64) -> String);
+
+signature!(krescue::app::text::bytes_of => fn(u64, u64) -> String);
+signature!(krescue::present::text::bytes_of => fn(u64, u64) -> String);
+
+signature!(krescue::app::text::clock => fn(Timestamp, &TimeZone) -> String);
+signature!(krescue::present::text::clock => fn(Timestamp, &TimeZone) -> String);
+
+signature!(krescue::app::text::count => fn(u64) -> String);
+signature!(krescue::present::text::count => fn(u64) -> String);
+
+signature!(krescue::app::text::date_time => fn(Timestamp, &TimeZone) -> String);
+signature!(krescue::present::text::date_time => fn(Timestamp, &TimeZone) -> String);
+
+signature!(krescue::app::text::duration => fn(u64) -> String);
+signature!(krescue::present::text::duration => fn(u64) -> String);
+
+signature!(krescue::app::text::offset => fn(Offset) -> String);
+signature!(krescue::present::text::offset => fn(Offset) -> String);
+
+signature!(krescue::app::text::percent => fn(u64, u64) -> Option<u64>);
+signature!(krescue::present::text::percent => fn(u64, u64) -> Option<u64>);
+
+signature!(krescue::app::text::plural => fn(u64, &str, &str) -> String);
+signature!(krescue::present::text::plural => fn(u64, &str, &str) -> String);
+
+signature!(krescue::app::text::rate => fn(u64) -> String);
+signature!(krescue::present::text::rate => fn(u64) -> String);
+
+signature!(krescue::app::text::until => fn(Timestamp, Timestamp) -> String);
+signature!(krescue::present::text::until => fn(Timestamp, Timestamp) -> String);
 
 signature!(krescue::app::update => fn(&mut State, Event) -> Vec<Effect>);
 
@@ -816,3 +1396,39 @@ signature!(krescue::app::volume_words::summary => fn(&World, usize) -> Vec<(Urge
 
 signature!(krescue::app::volume_pane::trouble => fn(&World) -> Option<(Urgency, String)>);
 signature!(krescue::app::volume_words::trouble => fn(&World) -> Option<(Urgency, String)>);
+
+signature!(krescue::app::volume_words::known => fn(Option<u64>) -> String);
+signature!(krescue::present::volumes::known => fn(Option<u64>) -> String);
+
+signature!(krescue::app::words::ask_reason => fn(AskReason) -> &'static str);
+signature!(krescue::present::recovery::ask_reason => fn(AskReason) -> &'static str);
+
+signature!(krescue::app::words::code => fn(FindingCode) -> String);
+signature!(krescue::present::recovery::code => fn(FindingCode) -> String);
+
+signature!(krescue::app::words::finding => fn(&Finding) -> String);
+signature!(krescue::present::recovery::finding => fn(&Finding) -> String);
+
+signature!(krescue::app::words::hand_over => fn(HandOver) -> &'static str);
+signature!(krescue::present::recovery::hand_over => fn(HandOver) -> &'static str);
+
+signature!(krescue::app::words::kept => fn(&Step) -> &'static str);
+signature!(krescue::present::recovery::kept => fn(&Step) -> &'static str);
+
+signature!(krescue::app::words::loss => fn(&LossDecision) -> String);
+signature!(krescue::present::recovery::loss => fn(&LossDecision) -> String);
+
+signature!(krescue::app::words::mend => fn(&Mend) -> String);
+signature!(krescue::present::recovery::mend => fn(&Mend) -> String);
+
+signature!(krescue::app::words::owner => fn(&str, &FileOwner) -> String);
+signature!(krescue::present::recovery::owner => fn(&str, &FileOwner) -> String);
+
+signature!(krescue::app::words::severity => fn(Severity) -> &'static str);
+signature!(krescue::present::recovery::severity => fn(Severity) -> &'static str);
+
+signature!(krescue::app::words::step => fn(&Step) -> String);
+signature!(krescue::present::recovery::step => fn(&Step) -> String);
+
+signature!(krescue::app::words::stop => fn(Option<StopState>) -> &'static str);
+signature!(krescue::present::recovery::stop => fn(Option<StopState>) -> &'static str);

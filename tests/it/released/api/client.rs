@@ -1,4 +1,4 @@
-//! The public items of `krescue::client` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::client` at commit `b715774f`. Generated: do not edit.
 
 use bytes::{Bytes};
 use kafka_protocol::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse, AlterPartitionReassignmentsRequest,
@@ -17,14 +17,15 @@ use kafka_protocol::messages::{AlterClientQuotasRequest, AlterClientQuotasRespon
     OffsetForLeaderEpochResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
-use krescue::client::{ActiveProducer, Address, Alter, Api, BrokerNode, Client, ClientConfig, ClientError,
-    ClusterMetadata, Committed, ConfigChange, ConfigEntry, ConfigOrigin, ConfigResource, Deleted, DirReplica, EpochEnd,
-    EpochRequest, Fetched, FrameError, FrameReader, KafkaError, ListedGroup, LogDirReport, Login, Mechanism,
-    MessageError, OffsetResult, OffsetSpec, PartitionMetadata, Pem, Quorum, QuorumReplica, Recipient, ResourceConfigs,
+use krescue::cli::{CliError};
+use krescue::client::{ActiveProducer, Address, Alter, AnsweredOffset, Api, BrokerNode, Client, ClientConfig,
+    ClientError, ClusterMetadata, Committed, ConfigChange, ConfigEntry, ConfigOrigin, ConfigResource, Deleted,
+    DirReplica, EpochEnd, EpochQuestion, Fetched, FrameError, FrameReader, KafkaError, ListedGroup, LogDirReport, Login,
+    Mechanism, MessageError, OffsetSpec, PartitionMetadata, Pem, Quorum, QuorumReplica, Recipient, ResourceConfigs,
     Sasl, Secret, Shape, TlsConfig, TopicAcl, Transport, Versions};
 use krescue::format::{FormatError};
 use krescue::format::properties::{Properties};
-use krescue::ops::{ErrorCode, OpError};
+use krescue::ops::{ErrorCode};
 use krescue::terms::{LeaderEpoch, Offset, ProducerId, Timestamp, TopicPartition, Uuid};
 use serde::{Serialize};
 use serde::de::{DeserializeOwned};
@@ -55,6 +56,9 @@ signature!(Address::parse_list => fn(&str) -> Result<Vec<Address>, String>);
 
 variants!(Alter { Validate, Commit });
 implements!(Alter: Auto + Clone + Copy + Debug + Eq + PartialEq);
+
+alias!(krescue::client::AnsweredOffset = Result<Option<Offset>, KafkaError>);
+alias!(krescue::client::OffsetResult = Result<Option<Offset>, KafkaError>);
 
 compiles!(struct Outside<T>(T); impl<T> Api for Outside<T> where Self: Message + Encodable + HeaderVersion + 'static, T:
     Message + Decodable + HeaderVersion { const KEY: i16 = crate::released::pins::never(); const NAME: &'static str =
@@ -111,7 +115,7 @@ compiles!(async fn pin(this: &Client, resource: &ConfigResource, changes: &[Conf
 compiles!(async fn pin(this: &Client, whom: Recipient, resources: &[ConfigResource], keys: &[&str]) ->
     Result<BTreeMap<ConfigResource, ResourceConfigs>, ClientError> { Client::configs(this, whom, resources, keys).await
     });
-compiles!(async fn pin(this: &Client, id: i32, questions: &[EpochRequest]) -> Result<BTreeMap<TopicPartition,
+compiles!(async fn pin(this: &Client, id: i32, questions: &[EpochQuestion]) -> Result<BTreeMap<TopicPartition,
     Result<EpochEnd, KafkaError>>, ClientError> { Client::epoch_ends(this, id, questions).await });
 compiles!(async fn pin(this: &Client, id: i32, partition: &TopicPartition, from: Offset, max_bytes: i32) ->
     Result<Fetched, ClientError> { Client::fetch(this, id, partition, from, max_bytes).await });
@@ -134,7 +138,7 @@ compiles!(async fn pin(this: &Client, id: i32, partition: &TopicPartition, to: &
 compiles!(async fn pin(this: &Client, id: i32, partitions: &[TopicPartition]) -> Result<BTreeMap<TopicPartition,
     Timestamp>, ClientError> { Client::newest(this, id, partitions).await });
 compiles!(async fn pin(this: &Client, id: i32, special: OffsetSpec, partitions: &[TopicPartition]) ->
-    Result<BTreeMap<TopicPartition, OffsetResult>, ClientError> { Client::offsets(this, id, special, partitions).await
+    Result<BTreeMap<TopicPartition, AnsweredOffset>, ClientError> { Client::offsets(this, id, special, partitions).await
     });
 compiles!(async fn pin(this: &Client) -> Result<Quorum, ClientError> { Client::quorum(this).await });
 compiles!(async fn pin(this: &Client, client_id: Option<&str>) -> Result<Option<u64>, ClientError> {
@@ -154,11 +158,11 @@ signature!(Client::new => fn(ClientConfig) -> Result<Client, ClientError>);
 signature!(Client::requests => fn(&Client) -> u64);
 signature!(Client::restricted_to => fn(Client, String) -> Client);
 compiles!(async fn pin(this: &Client, id: i32) -> Result<Versions, ClientError> { Client::versions(this, id).await });
+signature!(Client::of_properties => fn(Vec<Address>, &Properties, Duration) -> Result<Client, ClientError>);
 compiles!(async fn pin<A: Api>(this: &Client, whom: Recipient, limit: Duration, build: impl Fn(i16) -> A, check: impl
     Fn(&<A as Api>::Response) -> Result<(), ClientError>) -> Result<(<A as Api>::Response, i16), ClientError> {
     Client::insist::<A>(this, whom, limit, build, check).await });
 signature!(Client::only_of => fn(Client, String) -> Client);
-signature!(Client::of_properties => fn(Vec<Address>, &Properties, Duration) -> Result<Client, ClientError>);
 
 fields!(ClientConfig { bootstrap: Vec<Address>, client_id: String, transport: Transport, sasl: Option<Sasl>,
     request_timeout: Duration, connect_timeout: Duration });
@@ -174,8 +178,8 @@ variants!(ClientError { Connect { address: String, source: std::io::Error }, Bro
     std::io::Error }, Config { key: String, cause: String }, NoBroker { tried: Vec<String> }, OtherCluster { address:
     String, theirs: String, ours: String }, UnknownBroker { 0: i32 }, BackingOff { address: String, ago: Duration,
     cause: String }, NotRecorded { what: &'static str }; _ });
+implements!(CliError: From<ClientError>);
 implements!(ClientError: Debug + Display + std::error::Error + Send + Sync + Unpin);
-implements!(OpError: From<ClientError>);
 compiles!(trait Pinned<'any>: From<&'any ClientError> {} impl<'any> Pinned<'any> for ErrorCode {});
 signature!(ClientError::in_one_line => fn(&ClientError) -> String);
 signature!(ClientError::is_definite => fn(&ClientError) -> bool);
@@ -210,9 +214,9 @@ implements!(DirReplica: Auto + Clone + Debug + Eq + PartialEq);
 fields!(EpochEnd { epoch: Option<LeaderEpoch>, end: Option<Offset> });
 implements!(EpochEnd: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
-fields!(EpochRequest { partition: TopicPartition, epoch: LeaderEpoch });
-alias!(krescue::client::EpochQuestion = EpochRequest);
-implements!(EpochRequest: Auto + Clone + Debug + Eq + PartialEq);
+fields!(EpochQuestion { partition: TopicPartition, epoch: LeaderEpoch });
+alias!(krescue::client::EpochRequest = EpochQuestion);
+implements!(EpochQuestion: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(Fetched { records: Bytes, log_start_offset: Option<Offset>, last_stable_offset: Offset, aborted:
     Vec<(ProducerId, Offset)> });
@@ -256,9 +260,6 @@ signature!(Mechanism::name => fn(Mechanism) -> &'static str);
 
 variants!(MessageError { Correlation { got: i32, asked: i32 }, Layout { 0: FormatError }, Value { 0: String } });
 implements!(MessageError: Auto + Clone + Debug + Display + Eq + std::error::Error + From<FormatError> + PartialEq);
-
-alias!(krescue::client::OffsetResult = Result<Option<Offset>, KafkaError>);
-alias!(krescue::client::AnsweredOffset = Result<Option<Offset>, KafkaError>);
 
 variants!(OffsetSpec { LogEnd, LocalLogStart, LogStart, HighWatermark, Since { 0: i64 }, Newest });
 alias!(krescue::client::Special = OffsetSpec);

@@ -1,6 +1,6 @@
-//! The public items of `krescue::cluster` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::cluster` at commit `b715774f`. Generated: do not edit.
 
-use krescue::cluster::{Bootstrap, BrokerImage, CleanupPolicy, ConfigKey, ConfigLevels, ConfigPhase, ConfigSource,
+use krescue::cluster::{Bootstrap, BrokerImage, CleanupPolicy, ConfigKey, ConfigLevels, ConfigMoment, ConfigSource,
     ConfigUnit, EffectiveSetting, FoldError, FoldFinding, FoldedDir, FollowedDir, ImageFold, InvalidConfig,
     LeveledValue, LogConfig, LogConfigValue, MetadataImage, NodeMetadata, PartitionImage, Partitions, ReportedConfig,
     SettingsTable, TopicImage, VotersSource};
@@ -64,12 +64,12 @@ constant!(ConfigKey::SEGMENT_MS => ConfigKey);
 
 fields!(where['a] ConfigLevels<'a> { told: Option<&'a BTreeMap<String, ReportedConfig>>, image: Option<&'a
     MetadataImage>, broker_id: Option<i32>, named: Option<&'a BTreeMap<String, String>>, server_properties: &'a
-    BTreeMap<String, String>, moment: ConfigPhase });
+    BTreeMap<String, String>, moment: ConfigMoment });
 compiles!(trait Pinned: Auto + Clone + Copy + Debug {} impl<'a> Pinned for ConfigLevels<'a> {});
 
-variants!(ConfigPhase { Boot, Running });
-alias!(krescue::cluster::ConfigMoment = ConfigPhase);
-implements!(ConfigPhase: Auto + Clone + Copy + Debug + Eq + Hash + PartialEq);
+variants!(ConfigMoment { Boot, Running });
+alias!(krescue::cluster::ConfigPhase = ConfigMoment);
+implements!(ConfigMoment: Auto + Clone + Copy + Debug + Eq + Hash + PartialEq);
 
 variants!(ConfigSource { Topic, Broker, AllBrokers, Static, Default, WhatIf });
 implements!(ConfigSource: Auto + Clone + Copy + Debug + Display + Eq + Hash + Ord + PartialEq + PartialOrd);
@@ -190,8 +190,8 @@ implements!(TopicImage: Auto + Clone + Debug + Eq + PartialEq);
 
 variants!(VotersSource { Records, QuorumState, Config });
 implements!(VotersSource: Auto + Clone + Copy + Debug + Eq + PartialEq);
-signature!(VotersSource::words => fn(VotersSource) -> &'static str);
 signature!(VotersSource::label => fn(VotersSource) -> &'static str);
+signature!(VotersSource::words => fn(VotersSource) -> &'static str);
 
 signature!(krescue::cluster::features => fn(&MetadataImage) -> BTreeMap<String, i16>);
 

@@ -1,9 +1,8 @@
-//! The public items of `krescue::dashboard` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::dashboard` at commit `b715774f`. Generated: do not edit.
 
+use krescue::cli::{Context, Recording};
+use krescue::cli::target::{Candidate};
 use krescue::dashboard::{Opening, Show};
-use krescue::ops::{Context};
-use krescue::ops::broker::{Candidate};
-use krescue::ops::recording::{Recording};
 use krescue::tui::{Appearance};
 use std::fmt::{Debug};
 use std::path::{PathBuf};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::demo` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::demo` at commit `b715774f`. Generated: do not edit.
 
 use krescue::demo::{DemoError, DemoMirror, DemoTree, FullDisk, FullVolume, LargeSpec};
 use krescue::disk::{UnpackError};

@@ -1,9 +1,9 @@
-//! The public items of `krescue::disk` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::disk` at commit `b715774f`. Generated: do not edit.
 
 use krescue::demo::{DemoError};
 use krescue::disk::{DeletedOpenFile, DiskAction, DiskError, EntryKind, FileStat, Inheritance, Listed, LockError,
-    LockState, LogDirListing, LogDirLock, Mount, Ownership, Piece, ReadAt, ReadOptions, ReadRateLimiter, RealStorage,
-    SegmentBytes, Storage, SubDir, TreeUsage, UnpackError, Volume, VolumeSpace, WindowBuffer, Writer};
+    LockState, LogDirListing, LogDirLock, Mount, Ownership, Pace, Piece, ReadAt, ReadManner, RealStorage, SegmentBytes,
+    Storage, SubDir, TreeUsage, UnpackError, Volume, VolumeSpace, WindowBuffer, Writer};
 use krescue::engine::{EngineError};
 use krescue::format::archive::{ArchiveError};
 use krescue::format::file_name::{DirName};
@@ -89,6 +89,13 @@ implements!(Ownership: Auto + Clone + Debug + Eq + PartialEq);
 signature!(Ownership::apply => fn(&Ownership, &File) -> std::io::Result<()>);
 signature!(Ownership::of => fn(&Path) -> std::io::Result<Ownership>);
 
+alias!(krescue::disk::ReadRateLimiter = Pace);
+implements!(Pace: Auto + Debug);
+signature!(Pace::take => fn(&Pace, u64));
+signature!(Pace::acquire => fn(&Pace, u64));
+signature!(Pace::limited => fn(Option<u64>) -> Pace);
+signature!(Pace::unlimited => fn() -> Pace);
+
 fields!(Piece { from: u64, len: u64, to: u64 });
 implements!(Piece: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
@@ -107,16 +114,9 @@ signature!(where[This: ReadAt] <This as ReadAt>::data_end => fn(&This, u64) -> s
 signature!(where[This: ReadAt] <This as ReadAt>::is_cached => fn(&This, u64, u64) -> Option<bool>);
 signature!(where[This: ReadAt] <This as ReadAt>::drop_cached => fn(&This, u64, u64));
 
-fields!(where['a] ReadOptions<'a> { pace: &'a ReadRateLimiter, keeps_cache: bool, counter: &'a AtomicU64 });
-alias!(where['a] krescue::disk::ReadManner<'a> = ReadOptions<'a>);
-compiles!(trait Pinned: Auto + Clone + Copy + Debug {} impl<'a> Pinned for ReadOptions<'a> {});
-
-alias!(krescue::disk::Pace = ReadRateLimiter);
-implements!(ReadRateLimiter: Auto + Debug);
-signature!(ReadRateLimiter::take => fn(&ReadRateLimiter, u64));
-signature!(ReadRateLimiter::acquire => fn(&ReadRateLimiter, u64));
-signature!(ReadRateLimiter::limited => fn(Option<u64>) -> ReadRateLimiter);
-signature!(ReadRateLimiter::unlimited => fn() -> ReadRateLimiter);
+fields!(where['a] ReadManner<'a> { pace: &'a Pace, keeps_cache: bool, counter: &'a AtomicU64 });
+alias!(where['a] krescue::disk::ReadOptions<'a> = ReadManner<'a>);
+compiles!(trait Pinned: Auto + Clone + Copy + Debug {} impl<'a> Pinned for ReadManner<'a> {});
 
 fields!(RealStorage {});
 constant!(krescue::disk::RealStorage => RealStorage);
@@ -124,8 +124,8 @@ implements!(RealStorage: Auto + Clone + Copy + Debug + Default + Storage);
 
 compiles!(trait Pinned: Send + Sync + Unpin {} impl<'a> Pinned for SegmentBytes<'a> {});
 signature!(where['a] <SegmentBytes<'a>>::growing => fn(SegmentBytes<'a>) -> SegmentBytes<'a>);
-signature!(where['a] <SegmentBytes<'a>>::new => fn(Box<dyn ReadAt>, &'a Path, u64, &'a mut WindowBuffer,
-    ReadOptions<'a>) -> SegmentBytes<'a>);
+signature!(where['a] <SegmentBytes<'a>>::new => fn(Box<dyn ReadAt>, &'a Path, u64, &'a mut WindowBuffer, ReadManner<'a>)
+    -> SegmentBytes<'a>);
 signature!(where['a] <SegmentBytes<'a>>::shrank => fn(&SegmentBytes<'a>) -> bool);
 signature!(where['a] <SegmentBytes<'a>>::window => for<'this> fn(&'this mut SegmentBytes<'a>, u64, usize) ->
     Result<&'this [u8], DiskError>);
@@ -220,10 +220,10 @@ compiles!(fn pin<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> { kr
 
 signature!(krescue::disk::mount_private_tmpfs => fn(&Path, u64) -> std::io::Result<()>);
 
-signature!(krescue::disk::read_mounts => fn() -> Vec<Mount>);
-
-signature!(krescue::disk::reclaimable_files => fn(&Path, &Path) -> Vec<(PathBuf, u64)>);
 signature!(krescue::disk::needless_files => fn(&Path, &Path) -> Vec<(PathBuf, u64)>);
+signature!(krescue::disk::reclaimable_files => fn(&Path, &Path) -> Vec<(PathBuf, u64)>);
+
+signature!(krescue::disk::read_mounts => fn() -> Vec<Mount>);
 
 signature!(krescue::disk::resize_private_tmpfs => fn(&Path, u64) -> std::io::Result<()>);
 

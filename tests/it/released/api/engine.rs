@@ -1,23 +1,23 @@
-//! The public items of `krescue::engine` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::engine` at commit `b715774f`. Generated: do not edit.
 
+use krescue::cli::{CliError};
 use krescue::cluster::{Bootstrap, FoldedDir, FollowedDir, MetadataImage};
 use krescue::disk::{DiskError, Storage};
-use krescue::engine::{ActiveChange, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, BriefEvent,
-    BrokerActivity, CleanupDraft, CleanupSpec, Confirmed, Decisions, DirProgress, DraftPlan, EngineError, FactsRequest,
-    GroupsLookup, JobEvent, JobHandle, JobId, JobOutcome, JobSpec, JobState, JobSummary, LiveStore, LogState, NodeFiles,
-    ParseJobIdError, PartitionPredicate, Phase, PlanBackup, PlanHandle, PlanSpec, PlanStore, Progress, ProofLookup,
-    Reading, RelocationSpec, ReplicaOnDisk, Replicas, RetentionReading, RetentionSpec, SalvageSpec, StartupReadProgress,
-    StoredPlan, SurveyEvent, Tail, TieredTopics, TopicConfigs, TruncationSpec, VerifiedLog, VerifyStore, Who,
-    WrongIndex};
+use krescue::engine::{ActiveChange, AskGroups, AskPartition, AskProof, AuditAct, AuditContents, AuditEntry, AuditStep,
+    AuditWho, Beside, BootDirsRead, BriefEvent, CleanupDraft, CleanupSpec, Confirmed, Decisions, DirProgress, DraftPlan,
+    EngineError, FactsRequest, HeldLog, JobEvent, JobHandle, JobId, JobOutcome, JobSpec, JobState, JobSummary, KeptPlan,
+    LiveStore, LogState, NodeFiles, ParseJobIdError, Phase, PlanHandle, PlanSpec, PlanStore, Progress, Reading,
+    RelocationSpec, Replicas, RetentionReading, RetentionSpec, SalvageSpec, StoredPlan, SurveyEvent, Tail, TieredTopics,
+    TopicConfigs, TruncationSpec, VerifiedLog, VerifyStore, Who, WrongIndex};
 use krescue::format::file_name::{DirName};
 use krescue::format::quorum_state::{QuorumState};
 use krescue::log::{Finding, UsageKind};
 use krescue::mirror::{ClusterFacts, CopyInspectionRequest, DetailRequest, Facts, Thinning};
-use krescue::ops::{ErrorCode, OpError};
+use krescue::ops::{ErrorCode};
 use krescue::plan::{Content, FileStamp, FollowerLog, HandOver, LivePlan, LogConfig, OnLoss, Policy, RecoveryPlan,
     ReplicaEvidence, ReplicaSize, TruncationTarget, Verdict};
-use krescue::plan::cleanup::{CleanupGoal, CleanupPlan, FreeableLog, GroupCommits, PartitionBytes, StaleFiles,
-    StaleProof};
+use krescue::plan::cleanup::{CleanupGoal, CleanupPlan, FreeableLog, GroupCommits, Leftover, LeftoverProof,
+    PartitionBytes};
 use krescue::plan::preflight::{LogDirFacts};
 use krescue::plan::retention::{CheckpointTimes, LogFacts};
 use krescue::plan::salvage::{TransactionOutcome};
@@ -61,19 +61,28 @@ fields!(ActiveChange { hash: String, since: i64, who: String, plan: LivePlan, be
 alias!(krescue::engine::InForce = ActiveChange);
 implements!(ActiveChange: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
-variants!(AuditAction { Log { dir: PathBuf, partition: String, log_start_offset: Option<i64>, log_end_offset:
-    Option<i64>, steps: Vec<AuditStep>, lost_offsets: Vec<[i64; 2]> }, HandOver { dir: PathBuf, hand_over: HandOver },
-    End { outcome: JobOutcome }, Purge { dir: PathBuf, bytes: u64 }, Live { cluster_id: Option<String>, what: String,
-    line: String, outcome: String }, Refused { what: String, cause: String } });
-alias!(krescue::engine::AuditAct = AuditAction);
-implements!(AuditAction: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
+alias!(krescue::engine::AskGroups = Arc<dyn Fn() -> GroupCommits + Send + Sync>);
+alias!(krescue::engine::GroupsLookup = Arc<dyn Fn() -> GroupCommits + Send + Sync>);
+
+alias!(krescue::engine::AskPartition = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>);
+alias!(krescue::engine::PartitionPredicate = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>);
+
+alias!(krescue::engine::AskProof = Arc<dyn Fn(&Path, &DirName, Option<Uuid>) -> LeftoverProof + Send + Sync>);
+alias!(krescue::engine::ProofLookup = Arc<dyn Fn(&Path, &DirName, Option<Uuid>) -> LeftoverProof + Send + Sync>);
+
+variants!(AuditAct { Log { dir: PathBuf, partition: String, log_start_offset: Option<i64>, log_end_offset: Option<i64>,
+    steps: Vec<AuditStep>, lost_offsets: Vec<[i64; 2]> }, HandOver { dir: PathBuf, hand_over: HandOver }, End { outcome:
+    JobOutcome }, Purge { dir: PathBuf, bytes: u64 }, Live { cluster_id: Option<String>, what: String, line: String,
+    outcome: String }, Refused { what: String, cause: String } });
+alias!(krescue::engine::AuditAction = AuditAct);
+implements!(AuditAct: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
 
 fields!(AuditContents { entries: Vec<AuditEntry>, damaged: u64 });
 alias!(krescue::engine::AuditText = AuditContents);
 implements!(AuditContents: Auto + Clone + Debug + Default + PartialEq);
 
 fields!(AuditEntry { at: String, who: AuditWho, confirmed: Option<Confirmed>, plan: Option<String>, undoes:
-    Option<String>, act: AuditAction });
+    Option<String>, act: AuditAct });
 implements!(AuditEntry: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
 
 fields!(AuditStep { file: String, action: String, before: Option<u64>, after: Option<u64>, cut_sha256: Option<String>,
@@ -85,23 +94,29 @@ fields!(AuditWho { user: String, terminal: Option<String>, sudo_user: Option<Str
 implements!(AuditWho: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
 compiles!(trait Pinned<'any>: From<&'any Who> {} impl<'any> Pinned<'any> for AuditWho {});
 
+variants!(Beside { Nobody, LiveBroker { bytes_per_second: Option<u64> } });
+alias!(krescue::engine::BrokerActivity = Beside);
+implements!(Beside: Auto + Clone + Copy + Debug + Default + Eq + Hash + PartialEq);
+
+alias!(krescue::engine::StartupReadProgress = BootDirsRead);
+implements!(BootDirsRead: Auto + Debug + Default);
+signature!(BootDirsRead::is_stopped => fn(&BootDirsRead) -> bool);
+signature!(BootDirsRead::logs => fn(&BootDirsRead) -> (u64, u64));
+signature!(BootDirsRead::stop => fn(&BootDirsRead));
+
 fields!(BriefEvent { event: String, log_dir: Option<PathBuf>, dir_name: Option<String>, state: Option<LogState>, text:
     Option<String> });
 alias!(krescue::engine::ToldEvent = BriefEvent);
 implements!(BriefEvent: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq);
 
-variants!(BrokerActivity { Nobody, LiveBroker { bytes_per_second: Option<u64> } });
-alias!(krescue::engine::Beside = BrokerActivity);
-implements!(BrokerActivity: Auto + Clone + Copy + Debug + Default + Eq + Hash + PartialEq);
-
-fields!(CleanupDraft { made: DraftPlan, chosen: CleanupPlan, leftovers: Vec<StaleFiles>, logs: Vec<FreeableLog>, boot:
-    _, groups: GroupCommits, partitions: Vec<PartitionBytes> });
+fields!(CleanupDraft { made: DraftPlan, chosen: CleanupPlan, leftovers: Vec<Leftover>, logs: Vec<FreeableLog>, boot: _,
+    groups: GroupCommits, partitions: Vec<PartitionBytes> });
 alias!(krescue::engine::MadeCleanup = CleanupDraft);
 implements!(CleanupDraft: Auto + Debug);
 
 fields!(CleanupSpec { log_dirs: Vec<PathBuf>, on: Vec<PathBuf>, wish: CleanupGoal, only: Option<BTreeSet<(PathBuf,
     String, UsageKind)>>, logs: Vec<FreeableLog>, kafka_version: KafkaVersion, version_source: String, now: Timestamp,
-    quarantine: Option<PathBuf>, beside_broker: bool, replicas: Replicas, proof: ProofLookup, groups: GroupsLookup });
+    quarantine: Option<PathBuf>, beside_broker: bool, replicas: Replicas, proof: AskProof, groups: AskGroups });
 implements!(CleanupSpec: Clone + Debug + Send + Sync + Unpin);
 
 variants!(Confirmed { Typed, ByHash, YesToAll });
@@ -126,8 +141,8 @@ variants!(EngineError { Disk { 0: DiskError }, Cancelled, WorkerDied { cause: St
     count: usize }, StateDamaged { path: PathBuf, cause: String }, CannotUndo { plan: String, cause: String }, Refused {
     cause: String }, NoSuchJob { id: String, jobs: PathBuf }, StateInsideLogDir { state_dir: PathBuf, log_dir: PathBuf
     }; _ });
+implements!(CliError: From<EngineError>);
 implements!(EngineError: Debug + Display + Error + From<DiskError> + Send + Sync + Unpin);
-implements!(OpError: From<EngineError>);
 compiles!(trait Pinned<'any>: From<&'any EngineError> {} impl<'any> Pinned<'any> for ErrorCode {});
 signature!(EngineError::sentence => fn(&EngineError) -> String);
 
@@ -135,8 +150,9 @@ fields!(where['a] FactsRequest<'a> { log_dirs: &'a [PathBuf], host: &'a str, now
     counter: &'a AtomicU64 });
 compiles!(trait Pinned: Auto + Clone + Copy + Debug {} impl<'a> Pinned for FactsRequest<'a> {});
 
-alias!(krescue::engine::GroupsLookup = Arc<dyn Fn() -> GroupCommits + Send + Sync>);
-alias!(krescue::engine::AskGroups = Arc<dyn Fn() -> GroupCommits + Send + Sync>);
+fields!(HeldLog { log_dir: PathBuf, topic_id: Option<Uuid>, log: FollowerLog, is_recovered: bool });
+alias!(krescue::engine::ReplicaOnDisk = HeldLog);
+implements!(HeldLog: Auto + Clone + Debug + Eq + PartialEq);
 
 constant!(krescue::engine::JOB_SUBCOMMAND => &'static str);
 
@@ -173,6 +189,11 @@ implements!(JobState: Auto + Clone + Debug + Eq + PartialEq);
 fields!(JobSummary { id: JobId, spec: JobSpec, state: JobState, progress: Option<Progress> });
 implements!(JobSummary: Auto + Clone + Debug + PartialEq);
 
+fields!(KeptPlan { plan: String, at: Timestamp, who: Who, dir: PathBuf, bytes: u64, files: u64, partitions: Vec<String>,
+    ended: Option<JobOutcome>, why_not: Option<String> });
+alias!(krescue::engine::PlanBackup = KeptPlan);
+implements!(KeptPlan: Auto + Clone + Debug + PartialEq);
+
 implements!(LiveStore: Auto + Clone + Debug);
 signature!(LiveStore::carried_out => fn(&LiveStore, (&str, &LivePlan), &[ReplicaSize], &Who, Timestamp) -> Result<(),
     EngineError>);
@@ -195,16 +216,8 @@ implements!(NodeFiles: Auto + Clone + Debug + Default + Eq + PartialEq);
 
 implements!(ParseJobIdError: Auto + Clone + Debug + Display + Eq + Error + PartialEq);
 
-alias!(krescue::engine::PartitionPredicate = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>);
-alias!(krescue::engine::AskPartition = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>);
-
 variants!(Phase { Listing, Scanning, Checking, Applying, Syncing, HandingOver, Ended });
 implements!(Phase: Auto + Clone + Copy + Debug + Default + DeserializeOwned + Eq + Hash + PartialEq + Serialize);
-
-fields!(PlanBackup { plan: String, at: Timestamp, who: Who, dir: PathBuf, bytes: u64, files: u64, partitions:
-    Vec<String>, ended: Option<JobOutcome>, why_not: Option<String> });
-alias!(krescue::engine::KeptPlan = PlanBackup);
-implements!(PlanBackup: Auto + Clone + Debug + PartialEq);
 
 implements!(PlanHandle: Debug + Send + Unpin);
 signature!(PlanHandle::cancel => fn(&PlanHandle));
@@ -214,7 +227,7 @@ signature!(PlanHandle::join => fn(PlanHandle) -> Result<DraftPlan, EngineError>)
 signature!(PlanHandle::progress => fn(&PlanHandle) -> Progress);
 
 fields!(PlanSpec { log_dirs: Vec<PathBuf>, selection: Option<BTreeSet<TopicPartition>>, reading: Reading, beside:
-    BrokerActivity, kafka_version: KafkaVersion, version_source: String, now: Timestamp, producer_id_expiration_ms: i64,
+    Beside, kafka_version: KafkaVersion, version_source: String, now: Timestamp, producer_id_expiration_ms: i64,
     hand_over: HandOver, quarantine: Option<PathBuf>, decisions: Decisions, truncation: Option<TruncationSpec>, salvage:
     SalvageSpec, distrusts_marker: bool, verify: bool, topic_configs: TopicConfigs, tiered_topics: TieredTopics,
     replicas: Replicas, threads: Option<NonZeroUsize>, state_dir: Option<PathBuf>, damage_state_dir: Option<PathBuf>,
@@ -235,9 +248,6 @@ implements!(Progress: Auto + Clone + Debug + Default + DeserializeOwned + Eq + P
 signature!(Progress::bytes => fn(&Progress) -> (u64, u64));
 signature!(Progress::logs => fn(&Progress) -> (u64, u64));
 
-alias!(krescue::engine::ProofLookup = Arc<dyn Fn(&Path, &DirName, Option<Uuid>) -> StaleProof + Send + Sync>);
-alias!(krescue::engine::AskProof = Arc<dyn Fn(&Path, &DirName, Option<Uuid>) -> StaleProof + Send + Sync>);
-
 variants!(Reading { Structure, AsBoot, Everything });
 implements!(Reading: Auto + Clone + Copy + Debug + Default + Eq + Hash + PartialEq);
 
@@ -245,29 +255,19 @@ fields!(RelocationSpec { log_dirs: Vec<PathBuf>, partition: TopicPartition, to: 
     version_source: String, now: Timestamp, replicas: Replicas });
 implements!(RelocationSpec: Clone + Debug + Send + Sync + Unpin);
 
-fields!(ReplicaOnDisk { log_dir: PathBuf, topic_id: Option<Uuid>, log: FollowerLog, is_recovered: bool });
-alias!(krescue::engine::HeldLog = ReplicaOnDisk);
-implements!(ReplicaOnDisk: Auto + Clone + Debug + Eq + PartialEq);
-
 alias!(krescue::engine::Replicas = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Send + Sync>);
 
 fields!(RetentionReading { logs: Vec<LogFacts>, findings: Vec<(PathBuf, Finding)>, newest_write: Option<Timestamp>,
     checkpoints: BTreeMap<PathBuf, CheckpointTimes> });
 implements!(RetentionReading: Auto + Clone + Debug + Default + PartialEq);
 
-fields!(RetentionSpec { log_dirs: Vec<PathBuf>, selection: Option<BTreeSet<TopicPartition>>, beside: BrokerActivity,
-    is_sole_in_sync: PartitionPredicate, is_compacted: PartitionPredicate, threads: Option<NonZeroUsize> });
+fields!(RetentionSpec { log_dirs: Vec<PathBuf>, selection: Option<BTreeSet<TopicPartition>>, beside: Beside,
+    is_sole_in_sync: AskPartition, is_compacted: AskPartition, threads: Option<NonZeroUsize> });
 implements!(RetentionSpec: Clone + Debug + Send + Sync + Unpin);
 
 fields!(SalvageSpec { is_standalone: bool, from: Option<PathBuf>, no_other_copy: bool, accepts_large_correction: bool,
     transactions: BTreeMap<Offset, TransactionOutcome>, drops_ambiguous: bool; .. });
 implements!(SalvageSpec: Clone + Debug + Default + Send + Sync + Unpin);
-
-alias!(krescue::engine::BootDirsRead = StartupReadProgress);
-implements!(StartupReadProgress: Auto + Debug + Default);
-signature!(StartupReadProgress::is_stopped => fn(&StartupReadProgress) -> bool);
-signature!(StartupReadProgress::logs => fn(&StartupReadProgress) -> (u64, u64));
-signature!(StartupReadProgress::stop => fn(&StartupReadProgress));
 
 fields!(StoredPlan { hash: String, plan: RecoveryPlan; .. });
 implements!(StoredPlan: Auto + Debug);
@@ -330,8 +330,8 @@ signature!(krescue::engine::is_wrong_index => fn(&Finding) -> bool);
 
 signature!(krescue::engine::keep_volume_samples => fn(&Path, &[UsedSample], &[UsedSample]) -> Result<(), DiskError>);
 
-signature!(krescue::engine::list_backups => fn(&Path, Timestamp) -> Result<Vec<PlanBackup>, EngineError>);
-signature!(krescue::engine::kept_plans => fn(&Path, Timestamp) -> Result<Vec<PlanBackup>, EngineError>);
+signature!(krescue::engine::kept_plans => fn(&Path, Timestamp) -> Result<Vec<KeptPlan>, EngineError>);
+signature!(krescue::engine::list_backups => fn(&Path, Timestamp) -> Result<Vec<KeptPlan>, EngineError>);
 
 signature!(krescue::engine::list_jobs => fn(&Path) -> Result<Vec<JobSummary>, EngineError>);
 
@@ -347,12 +347,16 @@ signature!(krescue::engine::plan_indexes => fn(&PlanSpec, &BTreeSet<WrongIndex>)
 
 signature!(krescue::engine::plan_undo => fn(&Path, &str, Timestamp) -> Result<DraftPlan, EngineError>);
 
-signature!(krescue::engine::purge_backup => fn(&Path, &PlanBackup, (&Who, Timestamp), &Policy) -> Result<(),
+signature!(krescue::engine::purge_backup => fn(&Path, &KeptPlan, (&Who, Timestamp), &Policy) -> Result<(),
     EngineError>);
-signature!(krescue::engine::purge_kept => fn(&Path, &PlanBackup, (&Who, Timestamp), &Policy) -> Result<(),
-    EngineError>);
+signature!(krescue::engine::purge_kept => fn(&Path, &KeptPlan, (&Who, Timestamp), &Policy) -> Result<(), EngineError>);
 
 signature!(krescue::engine::read_audit => fn(&Path) -> Result<AuditContents, EngineError>);
+
+signature!(krescue::engine::read_boot_dirs => fn(&dyn Storage, &[PathBuf], Option<&Path>, &BootDirsRead) ->
+    Vec<LogDirFacts>);
+signature!(krescue::engine::read_startup_facts => fn(&dyn Storage, &[PathBuf], Option<&Path>, &BootDirsRead) ->
+    Vec<LogDirFacts>);
 
 signature!(krescue::engine::read_cluster_facts => fn(&dyn Storage, FactsRequest<'_>) -> Result<ClusterFacts,
     DiskError>);
@@ -362,8 +366,7 @@ signature!(krescue::engine::read_copied_facts => fn(&dyn Storage, FactsRequest<'
 
 signature!(krescue::engine::read_copies => fn(&dyn Storage, &[CopyInspectionRequest], &str, &mut Facts));
 
-signature!(krescue::engine::read_follower_logs => fn(&dyn Storage, &[PathBuf]) -> BTreeMap<TopicPartition,
-    ReplicaOnDisk>);
+signature!(krescue::engine::read_follower_logs => fn(&dyn Storage, &[PathBuf]) -> BTreeMap<TopicPartition, HeldLog>);
 
 signature!(krescue::engine::read_group_commits => fn(&dyn Storage, FactsRequest<'_>, Option<i32>) -> GroupCommits);
 
@@ -374,11 +377,6 @@ signature!(krescue::engine::read_node_files => fn(&dyn Storage, &Path, &[PathBuf
 
 signature!(krescue::engine::read_retention => fn(&dyn Storage, &RetentionSpec, &(dyn Fn() -> bool + Sync)) ->
     Result<RetentionReading, EngineError>);
-
-signature!(krescue::engine::read_startup_facts => fn(&dyn Storage, &[PathBuf], Option<&Path>, &StartupReadProgress) ->
-    Vec<LogDirFacts>);
-signature!(krescue::engine::read_boot_dirs => fn(&dyn Storage, &[PathBuf], Option<&Path>, &StartupReadProgress) ->
-    Vec<LogDirFacts>);
 
 signature!(krescue::engine::read_uncopied => fn(&dyn Storage, &DetailRequest, &str, &mut ClusterFacts));
 

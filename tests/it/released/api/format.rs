@@ -1,4 +1,4 @@
-//! The public items of `krescue::format` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::format` at commit `b715774f`. Generated: do not edit.
 
 use krescue::client::{MessageError};
 use krescue::disk::{UnpackError};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::log` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::log` at commit `b715774f`. Generated: do not edit.
 
 use krescue::format::file_name::{DirName, PartitionFile};
 use krescue::format::leader_epoch_checkpoint::{EpochEntry};

@@ -1,4 +1,4 @@
-//! The public items of `krescue::mirror` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::mirror` at commit `b715774f`. Generated: do not edit.
 
 use foldhash::{HashMap};
 use krescue::format::batch::{Frame};
@@ -9,10 +9,10 @@ use krescue::mirror::{AclFact, Acls, ByGroup, ByPartition, CannotTranslate, Chec
     ClusterMetadata, CommitFact, CommittedRecords, ConfigOrigin, ConfigValue, ConnectFile, ConnectFileError, Content,
     CopiedTo, CopyFact, CopyInspectionRequest, CopyProducer, DetailRequest, ExcessFact, FactFinding, FactSource, Facts,
     FailoverPosition, FilterResult, Flow, FlowName, FlowState, FlowStatus, Folded, GroupFacts, Headroom, HeartbeatFact,
-    HiddenMirror, InternalRecord, InternalTopic, Lint, LintReport, LintSeverity, LiveFacts, LogFacts, MirrorEvidence,
+    HiddenMirror, HiddenWhy, InternalRecord, InternalTopic, Lint, LintReport, LintSeverity, LiveFacts, LogFacts,
     MirrorProperties, MirrorProperty, MissingPartition, NameFilter, NamePattern, PartitionLag, PartitionSyncs,
     PatternError, PolicyClass, PositionFact, PositionNote, PositionSource, ProducerFact, PromoteStep, ReplicationPolicy,
-    RetainedBy, SkippedLint, StatusFact, SyncEvent, SyncEventKind, SyncPair, SyncStore, SyncsFacts, SyncsLocation,
+    RetainedBy, SilentLint, StatusFact, SyncEvent, SyncEventKind, SyncPair, SyncStore, SyncsFacts, SyncsLocation,
     Thinning, TopicMetadata, TopicVerdict, TransactionalIds, Translated, Translation, TranslationReason, UncopiedFact,
     UnlikeFact, VersionSource};
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, ProducerId, Timestamp, TopicPartition};
@@ -227,9 +227,13 @@ signature!(Headroom::is_assumed => fn(&Headroom) -> bool);
 fields!(HeartbeatFact { source: String, target: String, timestamp: Timestamp });
 implements!(HeartbeatFact: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
-fields!(HiddenMirror { mirror: String, why: MirrorEvidence; .. });
+fields!(HiddenMirror { mirror: String, why: HiddenWhy; .. });
 implements!(HiddenMirror: Auto + Clone + Debug + Display);
 signature!(HiddenMirror::may_copy => fn(&HiddenMirror, &str) -> bool);
+
+variants!(HiddenWhy { SyncsOnTarget, HeartbeatsOnly, ConfigsUnknown { 0: String } });
+alias!(krescue::mirror::MirrorEvidence = HiddenWhy);
+implements!(HiddenWhy: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(where['a] InternalRecord<'a> { offset: Offset, timestamp: Timestamp, key: &'a [u8], value: Option<&'a [u8]> });
 compiles!(trait Pinned: Auto + Clone + Copy + Debug {} impl<'a> Pinned for InternalRecord<'a> {});
@@ -242,7 +246,7 @@ fields!(Lint { code: &'static str, flow: Option<FlowName>, place: Option<String>
 implements!(Lint: Auto + Clone + Debug + Eq + PartialEq);
 signature!(Lint::severity => fn(&Lint) -> LintSeverity);
 
-fields!(LintReport { lints: Vec<Lint>, silent: BTreeSet<SkippedLint> });
+fields!(LintReport { lints: Vec<Lint>, silent: BTreeSet<SilentLint> });
 implements!(LintReport: Auto + Clone + Debug + Default + Eq + PartialEq);
 
 variants!(LintSeverity { Error, Warning, Info });
@@ -255,10 +259,6 @@ implements!(LiveFacts: Auto + Clone + Debug + Default + DeserializeOwned + Eq + 
 fields!(LogFacts { host: String, dir: String, leader_epoch: Option<LeaderEpoch>, log_start_offset: Offset,
     log_end_offset: Offset, newest_timestamp: Option<Timestamp>, content: Option<Content> });
 implements!(LogFacts: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
-
-variants!(MirrorEvidence { SyncsOnTarget, HeartbeatsOnly, ConfigsUnknown { 0: String } });
-alias!(krescue::mirror::HiddenWhy = MirrorEvidence);
-implements!(MirrorEvidence: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(MirrorProperties { file: String, properties: Vec<MirrorProperty> });
 implements!(MirrorProperties: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
@@ -350,9 +350,9 @@ implements!(RetainedBy: Auto + Clone + Copy + Debug + Eq + Hash + Ord + PartialE
 signature!(RetainedBy::word => fn(RetainedBy) -> &'static str);
 signature!(RetainedBy::label => fn(RetainedBy) -> &'static str);
 
-fields!(SkippedLint { code: &'static str, missing: String });
-alias!(krescue::mirror::SilentLint = SkippedLint);
-implements!(SkippedLint: Auto + Clone + Debug + Eq + Ord + PartialEq + PartialOrd);
+fields!(SilentLint { code: &'static str, missing: String });
+alias!(krescue::mirror::SkippedLint = SilentLint);
+implements!(SilentLint: Auto + Clone + Debug + Eq + Ord + PartialEq + PartialOrd);
 
 fields!(StatusFact { connector: String, task: Option<i32>, state: String, cause: Option<String>, worker_id: String,
     version: Option<String>, timestamp: Timestamp });

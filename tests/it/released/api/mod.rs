@@ -1,4 +1,4 @@
-//! Pins the public items of commit `fc862af5`. The build fails if one is lost, changes its signature or grows.
+//! Pins the public items of commit `b715774f`. The build fails if one is lost, changes its signature or grows.
 //!
 //! `../generator/main.py` writes this folder. Do not edit it: an error here is a break in the library.
 #![allow(

@@ -1,19 +1,19 @@
-//! The public items of `krescue::observe` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::observe` at commit `b715774f`. Generated: do not edit.
 
 use krescue::client::{Client, ClientError, ClusterMetadata, KafkaError, LogDirReport};
 use krescue::mirror::{ClusterFacts, DetailRequest, Thinning};
-use krescue::observe::{AgentKind, Attempt, BootMeter, BootMetrics, BootProgress, BootReport, BootSource, BootSources,
-    BootWatch, BrokerProcess, BrokerSearch, BrokerUnit, CatchUp, Cgroup, DeviceErrors, DirReport, EventSource,
-    FirstPass, Heap, History, InferenceSources, InferredBoot, JarVersion, KernelKill, LoadedDir, LogBytes, MetricsAgent,
-    MetricsAnswer, MetricsPoll, NamedMount, Origin, PollInterval, ProcessConfig, ProcessIdentity, Reads,
-    RecoveryThreads, SegmentBytes, SegmentsLeft, SourceReport, Supervision, ThreadReads, TimeEstimate, UnitLimits,
-    UnitSetting, WorkReport};
+use krescue::observe::{AgentKind, Attempt, BootMeter, BootMetrics, BootProgress, BootReport, BootSigns, BootSource,
+    BootSources, BootWatch, BrokerProcess, BrokerSearch, BrokerUnit, CatchUp, Cgroup, DeviceErrors, DirReport,
+    EventSource, FirstPass, Heap, History, InferenceSources, JarVersion, KernelKill, LoadedDir, LogBytes, LookDistance,
+    MetricsAgent, MetricsAnswer, MetricsPoll, NamedMount, Origin, ProcessConfig, ProcessIdentity, Reads,
+    RecoveryThreads, SegmentBytes, SegmentsLeft, SourceReport, Span, Supervision, ThreadReads, UnitLimits, UnitSetting,
+    WorkReport};
 use krescue::observe::cluster::{BrokerSample, BrokerVolume, Cause, ClusterSample, Configs, DirState, HiddenTopics,
     InSyncIn, MoveMeter, ReplicaMeter, ReplicaRow, ReplicaSample, Throttle};
 use krescue::observe::mirror::{LiveRequest};
 use krescue::observe::server_log::{Boot, BootDir, BootEnd, BootEvent, BootLog, BootPhase, BootProblem, Boots,
-    CleanerLog, DirFailure, DoneLog, Level, LineTime, LoadedLog, LogLine, LogReader, LogSource, RemovedSegment, Tail,
-    TimedEvent, UncleanablePartition};
+    CleanerLog, DirFailure, DoneLog, GivenUp, Level, LineTime, LoadedLog, LogLine, LogReader, LogSource, RemovedSegment,
+    Tail, TimedEvent};
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Position, Timestamp, TopicPartition};
 use serde::{Serialize};
 use serde::de::{DeserializeOwned};
@@ -65,8 +65,8 @@ signature!(BootMeter::progress => fn(&BootMeter) -> BootProgress);
 fields!(BootMetrics { logs_left: Vec<(String, u64)>, segments_left: Vec<SegmentsLeft> });
 implements!(BootMetrics: Auto + Clone + Debug + Default + Eq + PartialEq);
 
-fields!(BootProgress { bytes_done: u64, bytes_total: u64, bytes_per_s: Option<u64>, left: Option<TimeEstimate>,
-    on_processor: bool });
+fields!(BootProgress { bytes_done: u64, bytes_total: u64, bytes_per_s: Option<u64>, left: Option<Span>, on_processor:
+    bool });
 implements!(BootProgress: Auto + Clone + Copy + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
 
 fields!(BootReport { at: Timestamp, phase: BootPhase, dirs: Vec<DirReport>, works: Vec<WorkReport>, finished:
@@ -78,6 +78,10 @@ signature!(BootReport::absorb => fn(&mut BootReport, BootReport));
 signature!(BootReport::logs => fn(&BootReport) -> (u64, u64));
 signature!(BootReport::slowest => for<'this> fn(&'this BootReport) -> Option<&'this DirReport>);
 
+alias!(krescue::observe::InferredBoot = BootSigns);
+implements!(BootSigns: Auto + Debug);
+signature!(BootSigns::new => fn(InferenceSources) -> BootSigns);
+
 variants!(BootSource { Threads, Log, Metrics, Files });
 implements!(BootSource: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + Hash + Ord + PartialEq + PartialOrd +
     Serialize);
@@ -88,6 +92,9 @@ fields!(BootSources { process: Option<ProcessIdentity>, told_by: EventSource, lo
 implements!(BootSources: Debug + RefUnwindSafe + Send + Unpin + UnwindSafe);
 
 implements!(BootWatch: Debug + RefUnwindSafe + Send + Unpin + UnwindSafe);
+signature!(BootWatch::lives => fn(&BootWatch) -> bool);
+signature!(BootWatch::look => fn(&mut BootWatch, Timestamp, Duration) -> std::io::Result<Option<BootReport>>);
+signature!(BootWatch::may_tell_more => fn(&BootWatch) -> bool);
 signature!(BootWatch::boot => for<'this> fn(&'this BootWatch) -> Option<&'this Boot>);
 signature!(BootWatch::boots => for<'this> fn(&'this BootWatch) -> &'this Boots);
 signature!(BootWatch::give_up => fn(&mut BootWatch));
@@ -101,9 +108,6 @@ signature!(BootWatch::new => fn(BootSources) -> BootWatch);
 signature!(BootWatch::no_log => for<'this> fn(&'this BootWatch) -> Option<&'this str>);
 signature!(BootWatch::poll => fn(&mut BootWatch, Timestamp, Duration) -> std::io::Result<Option<BootReport>>);
 signature!(BootWatch::take_logs => fn(&mut BootWatch, Option<Vec<LogBytes>>));
-signature!(BootWatch::lives => fn(&BootWatch) -> bool);
-signature!(BootWatch::look => fn(&mut BootWatch, Timestamp, Duration) -> std::io::Result<Option<BootReport>>);
-signature!(BootWatch::may_tell_more => fn(&BootWatch) -> bool);
 
 fields!(BrokerProcess { pid: u32, uid: u32, config: ProcessConfig, cwd: Option<PathBuf>, overrides: Vec<(String,
     String)>, version: Option<JarVersion>, unit: Option<String> });
@@ -132,7 +136,7 @@ fields!(DirReport { path: String, unclean: Option<bool>, offline: bool, logs_don
 alias!(krescue::app::state::BootDir = DirReport);
 implements!(DirReport: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
-variants!(EventSource { Log { 0: Box<LogSource> }, Signs { 0: Box<InferredBoot> } });
+variants!(EventSource { Log { 0: Box<LogSource> }, Signs { 0: Box<BootSigns> } });
 alias!(krescue::observe::ToldBy = EventSource);
 implements!(EventSource: Debug + RefUnwindSafe + Send + Unpin + UnwindSafe);
 
@@ -151,10 +155,6 @@ fields!(InferenceSources { life: ProcessIdentity, dirs: Vec<LoadedDir>, ports: V
 alias!(krescue::observe::SignSources = InferenceSources);
 implements!(InferenceSources: Auto + Debug);
 
-alias!(krescue::observe::BootSigns = InferredBoot);
-implements!(InferredBoot: Auto + Debug);
-signature!(InferredBoot::new => fn(InferenceSources) -> InferredBoot);
-
 fields!(JarVersion { version: KafkaVersion, jar: String, vendor: Option<String> });
 implements!(JarVersion: Auto + Clone + Debug + Eq + PartialEq);
 
@@ -171,6 +171,10 @@ signature!(LogBytes::bytes => fn(&LogBytes) -> u64);
 signature!(LogBytes::segment => fn(&LogBytes, Offset) -> u64);
 signature!(LogBytes::silent => fn(&LogBytes) -> u64);
 signature!(LogBytes::work => fn(&LogBytes) -> u64);
+
+alias!(krescue::observe::PollInterval = LookDistance);
+implements!(LookDistance: Auto + Debug + Default);
+signature!(LookDistance::keep => fn(&mut LookDistance, &BootWatch, Duration) -> Duration);
 
 fields!(MetricsAgent { kind: AgentKind, host: String, port: u16, path: String });
 implements!(MetricsAgent: Auto + Clone + Debug + Display + Eq + Hash + PartialEq);
@@ -189,31 +193,27 @@ implements!(NamedMount: Auto + Clone + Debug + Eq + PartialEq);
 variants!(Origin { Own, Perhaps });
 implements!(Origin: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
-alias!(krescue::observe::LookDistance = PollInterval);
-implements!(PollInterval: Auto + Debug + Default);
-signature!(PollInterval::keep => fn(&mut PollInterval, &BootWatch, Duration) -> Duration);
-
 variants!(ProcessConfig { Path { 0: PathBuf }, UnknownDir { named: PathBuf }, Elsewhere { inside: PathBuf }, Unnamed });
 implements!(ProcessConfig: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(ProcessIdentity { pid: u32; .. });
 alias!(krescue::observe::ProcessLife = ProcessIdentity);
 implements!(ProcessIdentity: Auto + Clone + Copy + Debug + Eq + Hash + PartialEq);
+signature!(ProcessIdentity::goes_on => fn(&ProcessIdentity, &Path) -> bool);
 signature!(ProcessIdentity::began_ms => fn(&ProcessIdentity, &Path) -> Option<i64>);
 signature!(ProcessIdentity::began_s => fn(&ProcessIdentity) -> u64);
 signature!(ProcessIdentity::is_running => fn(&ProcessIdentity, &Path) -> bool);
 signature!(ProcessIdentity::of => fn(&Path, u32) -> Option<ProcessIdentity>);
-signature!(ProcessIdentity::goes_on => fn(&ProcessIdentity, &Path) -> bool);
 
 fields!(Reads { before: Vec<ThreadReads>, after: Vec<ThreadReads> });
 implements!(Reads: Auto + Clone + Debug + Default + Eq + PartialEq);
 
 implements!(RecoveryThreads: Auto + Debug + Default);
+signature!(RecoveryThreads::look => fn(&mut RecoveryThreads, &Path, u32) -> std::io::Result<()>);
 signature!(RecoveryThreads::alive => fn(&RecoveryThreads) -> usize);
 signature!(RecoveryThreads::mark => fn(&mut RecoveryThreads));
 signature!(RecoveryThreads::poll => fn(&mut RecoveryThreads, &Path, u32) -> std::io::Result<()>);
 signature!(RecoveryThreads::reads => fn(&RecoveryThreads) -> Reads);
-signature!(RecoveryThreads::look => fn(&mut RecoveryThreads, &Path, u32) -> std::io::Result<()>);
 
 constant!(krescue::observe::SETTLE => Duration);
 
@@ -226,16 +226,16 @@ implements!(SegmentsLeft: Auto + Clone + Debug + Eq + PartialEq);
 fields!(SourceReport { source: BootSource, at: Option<Timestamp>, trouble: Option<String>, turned: u64 });
 implements!(SourceReport: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
+fields!(Span { least_ms: i64, likely_ms: i64, most_ms: i64 });
+alias!(krescue::observe::TimeEstimate = Span);
+implements!(Span: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
 fields!(Supervision { unit: Option<UnitLimits>, cgroup: Option<Cgroup>, in_pod: bool, kills: Vec<KernelKill>, unseen:
     Vec<String> });
 implements!(Supervision: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
 
 fields!(ThreadReads { bytes: u64, cpu_ms: Option<u64>, waited_ms: u64 });
 implements!(ThreadReads: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
-
-fields!(TimeEstimate { least_ms: i64, likely_ms: i64, most_ms: i64 });
-alias!(krescue::observe::Span = TimeEstimate);
-implements!(TimeEstimate: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
 constant!(krescue::observe::USUAL_CONFIGS => [&'static str; 11]);
 
@@ -292,6 +292,9 @@ signature!(HiddenTopics::is_empty => fn(&HiddenTopics) -> bool);
 variants!(InSyncIn { Now, Seconds { 0: u64 }, Never, Unknown });
 implements!(InSyncIn: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
+constant!(krescue::observe::cluster::LOOK_LIMIT => Duration);
+constant!(krescue::observe::cluster::SAMPLE_TIMEOUT => Duration);
+
 implements!(MoveMeter: Auto + Debug + Default);
 signature!(MoveMeter::moved_in => fn(&MoveMeter) -> Option<u64>);
 signature!(MoveMeter::note => fn(&mut MoveMeter, Timestamp, i64));
@@ -320,21 +323,18 @@ fields!(ReplicaSample { log_end: Option<(Offset, Timestamp)>, log_end_after: Opt
     });
 implements!(ReplicaSample: Auto + Clone + Debug + Default + PartialEq);
 
-constant!(krescue::observe::cluster::SAMPLE_TIMEOUT => Duration);
-constant!(krescue::observe::cluster::LOOK_LIMIT => Duration);
-
 fields!(Throttle { leader: Option<u64>, follower: Option<u64> });
 implements!(Throttle: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
 
-compiles!(async fn pin(client: &Arc<Client>, metadata: &ClusterMetadata, at: Timestamp) -> Result<Configs, ClientError>
-    { krescue::observe::cluster::read_configs(client, metadata, at).await });
-
-compiles!(async fn pin(client: &Arc<Client>, topics: Option<&[String]>, configs: &Configs, clock: fn() -> Timestamp) ->
-    Result<ClusterSample, ClientError> { krescue::observe::cluster::sample_cluster(client, topics, configs, clock).await
-    });
 compiles!(async fn pin(client: &Arc<Client>, topics: Option<&[String]>, configs: &Configs, clock: fn() -> Timestamp) ->
     Result<ClusterSample, ClientError> { krescue::observe::cluster::look_at_cluster(client, topics, configs,
     clock).await });
+compiles!(async fn pin(client: &Arc<Client>, topics: Option<&[String]>, configs: &Configs, clock: fn() -> Timestamp) ->
+    Result<ClusterSample, ClientError> { krescue::observe::cluster::sample_cluster(client, topics, configs, clock).await
+    });
+
+compiles!(async fn pin(client: &Arc<Client>, metadata: &ClusterMetadata, at: Timestamp) -> Result<Configs, ClientError>
+    { krescue::observe::cluster::read_configs(client, metadata, at).await });
 
 signature!(krescue::observe::find_brokers => fn(&Path) -> BrokerSearch);
 
@@ -363,13 +363,13 @@ signature!(krescue::observe::max_map_count => fn(&Path) -> Option<u64>);
 fields!(where['a] LiveRequest<'a> { address: &'a str, now: Timestamp, thinning: Thinning });
 compiles!(trait Pinned: Auto + Clone + Copy + Debug {} impl<'a> Pinned for LiveRequest<'a> {});
 
-compiles!(async fn pin(client: &Client, now: Timestamp) -> Result<ClusterFacts, ClientError> {
-    krescue::observe::mirror::read_copied(client, now).await });
-
-compiles!(async fn pin(client: &Client, request: &DetailRequest, facts: &mut ClusterFacts) -> Result<(), ClientError> {
-    krescue::observe::mirror::read_details(client, request, facts).await });
 compiles!(async fn pin(client: &Client, request: &DetailRequest, facts: &mut ClusterFacts) -> Result<(), ClientError> {
     krescue::observe::mirror::look_again(client, request, facts).await });
+compiles!(async fn pin(client: &Client, request: &DetailRequest, facts: &mut ClusterFacts) -> Result<(), ClientError> {
+    krescue::observe::mirror::read_details(client, request, facts).await });
+
+compiles!(async fn pin(client: &Client, now: Timestamp) -> Result<ClusterFacts, ClientError> {
+    krescue::observe::mirror::read_copied(client, now).await });
 
 compiles!(async fn pin(client: &Client, request: LiveRequest<'_>) -> Result<ClusterFacts, ClientError> {
     krescue::observe::mirror::read_live_facts(client, request).await });
@@ -432,7 +432,7 @@ signature!(Boots::all => for<'this> fn(&'this Boots) -> &'this [Boot]);
 signature!(Boots::last => for<'this> fn(&'this Boots) -> Option<&'this Boot>);
 signature!(Boots::take => fn(&mut Boots, TimedEvent));
 
-fields!(CleanerLog { given_up: Vec<UncleanablePartition>, died: Option<String> });
+fields!(CleanerLog { given_up: Vec<GivenUp>, died: Option<String> });
 implements!(CleanerLog: Auto + Clone + Debug + Default + Eq + PartialEq);
 signature!(CleanerLog::read => fn(&Path, Option<i64>) -> CleanerLog);
 
@@ -441,6 +441,10 @@ implements!(DirFailure: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(DoneLog { dir: String, name: String, partition: String, lane: Option<usize>, took_ms: Option<u64> });
 implements!(DoneLog: Auto + Clone + Debug + Eq + PartialEq);
+
+fields!(GivenUp { partition: TopicPartition, at: String, cause: Option<String> });
+alias!(krescue::observe::server_log::UncleanablePartition = GivenUp);
+implements!(GivenUp: Auto + Clone + Debug + Eq + PartialEq);
 
 variants!(Level { Trace, Debug, Info, Warn, Error, Fatal });
 implements!(Level: Auto + Clone + Copy + Debug + Eq + Hash + Ord + PartialEq + PartialOrd);
@@ -500,10 +504,6 @@ signature!(Tail::written_at => fn(&Tail) -> std::io::Result<i64>);
 
 fields!(TimedEvent { time: LineTime, event: BootEvent });
 implements!(TimedEvent: Auto + Clone + Debug + Eq + PartialEq);
-
-fields!(UncleanablePartition { partition: TopicPartition, at: String, cause: Option<String> });
-alias!(krescue::observe::server_log::GivenUp = UncleanablePartition);
-implements!(UncleanablePartition: Auto + Clone + Debug + Eq + PartialEq);
 
 signature!(krescue::observe::server_log::cause => fn(&str) -> Option<&str>);
 

@@ -1,4 +1,4 @@
-//! The public items of `krescue::plan` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::plan` at commit `b715774f`. Generated: do not edit.
 
 use krescue::cli::args::{HandOverArg};
 use krescue::cluster::{CleanupPolicy, MetadataImage};
@@ -6,32 +6,31 @@ use krescue::format::file_name::{DirName};
 use krescue::format::leader_epoch_checkpoint::{EpochEntry};
 use krescue::log::{CutFound, Finding, FindingCode, GapSearch, LeaderEpochs, Lookup, OffsetSearch, Replayed,
     SegmentLimits, SegmentScan, Severity, Split, SplitIndexing, Usage, UsageByKind, UsageKind, WalkUntil, Walked};
-use krescue::plan::{AdminRequest, BrokerFreed, CheckpointEntry, Class, ColdStartPlan, Content, DirEntry, DirUndo,
-    DownHost, EntryKind, EvidenceSource, FileOwner, FileStamp, FollowerLog, FreeingProgress, GroupBelow, GroupPosition,
-    GroupPositions, HandOver, HostVote, KeyChange, LaggingReplica, LeaderAnswer, LeaderLog, LiveAction, LiveLoss,
-    LiveMirrors, LivePlan, LogDirPlan, LossDecision, LossReason, LoweredCheckpoints, MirrorBelow, MovedCheckpoints,
-    NewestLog, OnLoss, PartitionPlan, PlanKind, Policy, PolicyRequest, Quarantine, QuorumOutlook, QuotaLimit, RecordsTo,
-    RecoveryInputs, RecoveryPlan, Repair, ReplicaEnd, ReplicaEvidence, ReplicaMove, ReplicaMoves, ReplicaSize,
-    SavedCommit, SavedFile, SegmentSummary, StartupSlot, Step, StepAction, StopState, TransactionAbort, Truncation,
-    TruncationCause, TruncationForecast, TruncationSearch, TruncationTarget, Verdict};
+use krescue::plan::{AdminRequest, AskReason, Behind, BootPlace, BrokerFreed, Cap, CheckpointEntry, Class, ColdStartPlan,
+    Content, CutCause, DirEntry, DirUndo, DownHost, EntryKind, EvidenceSource, FileOwner, FileStamp, FollowerLog,
+    FreedSoFar, GroupBelow, GroupPosition, GroupPositions, HandOver, HeldEnd, HostVote, KeptCommit, KeptFile, KeyChange,
+    LeaderAnswer, LeaderLog, LiveAct, LiveLoss, LiveMirrors, LivePlan, LogDirPlan, LossDecision, LoweredCheckpoints,
+    Mend, MirrorBelow, MovedCheckpoints, NewestLog, OnLoss, PartitionPlan, PlanAct, Policy, PolicyRequest, Quarantine,
+    QuorumOutlook, RecordsTo, RecoveryInputs, RecoveryPlan, ReplicaEvidence, ReplicaMove, ReplicaMoves, ReplicaSize,
+    SegmentSummary, Step, StepAction, StopState, TransactionAbort, Truncation, TruncationForecast, TruncationSearch,
+    TruncationTarget, Verdict};
 use krescue::plan::cleanup::{Alternative, AlternativeAction, CleanupChoice, CleanupGoal, CleanupPlan, Deletion,
-    DeletionCost, FreeableLog, FreeableSegment, GroupCommits, MirrorCopy, MoveDestination, PartitionBytes, StaleFiles,
-    StaleProof};
+    DeletionCost, FreeableLog, FreeableSegment, GroupCommits, Leftover, LeftoverProof, MirrorCopy, MoveDestination,
+    PartitionBytes};
 use krescue::plan::metadata::{MetadataMethod};
-use krescue::plan::preflight::{Access, CheckpointFacts, ConfigFacts, ControllerFacts, DirReads, EntryFacts,
-    ExpectedMount, Fix, FixInputs, Grace, HostFacts, Limit, LockFacts, LogDirFacts, MetadataStore, PartitionFacts,
-    PortFacts, Problem, SmallFile, StartupEffect, StartupFacts, StartupRates, StartupTime, StartupUser, StopFacts,
-    VolumeBacking};
+use krescue::plan::preflight::{Access, AtBoot, BootFacts, BootRates, BootTime, BootUser, CheckpointFacts, ConfigFacts,
+    ControllerFacts, DirReads, EntryFacts, ExpectedMount, Fix, FixInputs, Grace, HostFacts, Limit, LockFacts,
+    LogDirFacts, MetadataKept, PartitionFacts, PortFacts, Problem, SmallFile, StopFacts, VolumeBacking};
 use krescue::plan::recovery::{CutRequest, LogPart, LookupRequest, Need, Recovery, ReplayRequest, ScanRequest,
     SplitRequest, WalkRequest};
 use krescue::plan::relocation::{FreeCapacity, Relocation, RelocationInputs, RelocationPlan, SourceFile, TargetCopy};
 use krescue::plan::retention::{Amount, BrokerRules, CheckpointTimes, CleanerGaveUp, CompactionFacts, DirtyPart,
-    FactSources, HighWatermark, HostRetention, LogFacts, LogRetention, LogRole, OpenTransaction, Placement,
-    PolicyEvidence, RetainedLog, RetentionEvidence, RetentionLimits, RetentionReason, RetentionTotals, RetentionVerdict,
-    SegmentRetention, StaleSegment, StaleSegmentKind, TimeSource, TopicBudget, TopicRetention, WhatIf, WhatIfScope};
+    FactSources, HighWatermark, HostRetention, LeftoverKind, LeftoverSegment, LogFacts, LogRetention, LogRole,
+    OpenTransaction, Placement, PolicyEvidence, RetainedLog, RetentionEvidence, RetentionLimits, RetentionReason,
+    RetentionTotals, RetentionVerdict, SegmentRetention, TimeSource, TopicBudget, TopicRetention, WhatIf, WhatIfScope};
 use krescue::plan::salvage::{Salvage, TransactionOutcome};
-use krescue::plan::volumes::{DirProblem, DirUsage, FileUsage, ForeignEntry, Growth, GrowthSource, LogUsage,
-    OpenDeletedFiles, SegmentTimes, SpaceFacts, UsedSample, VolumeReport, VolumeRow, Written};
+use krescue::plan::volumes::{DirProblem, DirUsage, FileUsage, ForeignEntry, Growth, GrowthSource, HeldBytes, LogUsage,
+    SegmentTimes, SpaceFacts, UsedSample, VolumeReport, VolumeRow, Written};
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Position, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 use serde::{Serialize};
 use serde::de::{DeserializeOwned};
@@ -86,20 +85,37 @@ items!(krescue::plan::volumes: DirProblem, DirState, DirUsage, FileUsage, Foreig
 
 variants!(AdminRequest { Configs { topic: String, set: Vec<(String, String)>, reset: Vec<String> }, Restore { topic:
     String }, DeleteRecords { partition: TopicPartition, to: RecordsTo }, Move { partition: TopicPartition, broker: i32,
-    to: Option<String> }, Quota { client_id: Option<String>, cap: QuotaLimit }, Cordon { broker: i32, dir: String, on:
-    bool }, AbortTransaction { partition: TopicPartition, start_offset: Offset }, Balance { broker: i32, tolerance: u8 }
-    });
+    to: Option<String> }, Quota { client_id: Option<String>, cap: Cap }, Cordon { broker: i32, dir: String, on: bool },
+    AbortTransaction { partition: TopicPartition, start_offset: Offset }, Balance { broker: i32, tolerance: u8 } });
 alias!(krescue::plan::LiveWish = AdminRequest);
 implements!(AdminRequest: Auto + Clone + Debug + Eq + PartialEq);
+signature!(AdminRequest::words => fn(&AdminRequest) -> String);
 signature!(AdminRequest::command_text => fn(&AdminRequest) -> String);
 signature!(AdminRequest::is_met_by => fn(&AdminRequest, &LivePlan) -> bool);
-signature!(AdminRequest::words => fn(&AdminRequest) -> String);
+
+variants!(AskReason { BatchesBehindCut, LaterSegments, SegmentEmptied, LogStartBeyondEnd, SwapIncomplete,
+    SegmentReplaced, NotLoaded });
+alias!(krescue::plan::LossReason = AskReason);
+implements!(AskReason: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + Hash + PartialEq + Serialize);
+
+fields!(Behind { broker: i32, leader_epoch: LeaderEpoch, log_end_offset: Offset, records: u64, may_lead: bool });
+alias!(krescue::plan::LaggingReplica = Behind);
+implements!(Behind: Auto + Clone + Copy + Debug + Eq + PartialEq + Serialize);
+
+fields!(BootPlace { broker: i32, host: String, is_voter: bool, newest_of: u64, behind_in: u64, endangers: Vec<String>
+    });
+alias!(krescue::plan::StartupSlot = BootPlace);
+implements!(BootPlace: Auto + Clone + Debug + Eq + PartialEq + Serialize);
 
 fields!(BrokerFreed { broker: i32, before: u64, now: Option<u64>, records: u64 });
 implements!(BrokerFreed: Auto + Clone + Copy + Debug + Eq + PartialEq);
 signature!(BrokerFreed::freed => fn(&BrokerFreed) -> Option<u64>);
 
 constant!(krescue::plan::CORDONED_LOG_DIRS => &'static str);
+
+variants!(Cap { Rate { 0: u64 }, None, Restore });
+alias!(krescue::plan::QuotaLimit = Cap);
+implements!(Cap: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 fields!(CheckpointEntry { topic_partition: TopicPartition, offset: Offset });
 implements!(CheckpointEntry: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
@@ -108,7 +124,7 @@ variants!(Class { A, B, C });
 implements!(Class: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + Hash + Ord + PartialEq + PartialOrd +
     Serialize);
 
-fields!(ColdStartPlan { partitions: Vec<NewestLog>, quorum: Option<QuorumOutlook>, order: Vec<StartupSlot> });
+fields!(ColdStartPlan { partitions: Vec<NewestLog>, quorum: Option<QuorumOutlook>, order: Vec<BootPlace> });
 alias!(krescue::plan::WholeCluster = ColdStartPlan);
 implements!(ColdStartPlan: Auto + Clone + Debug + Eq + PartialEq);
 
@@ -116,13 +132,17 @@ fields!(Content { len: u64, sha256: String, bytes: Option<Arc<[u8]>> });
 implements!(Content: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 signature!(Content::new => fn(Vec<u8>) -> Content);
 
+variants!(CutCause { Diverged, LeaderEndsBefore, LeaderStartsBehind, HighWatermark });
+alias!(krescue::plan::TruncationCause = CutCause);
+implements!(CutCause: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
 fields!(DirEntry { kind: EntryKind, stamp: FileStamp });
 implements!(DirEntry: Auto + Clone + Debug + Eq + PartialEq);
 
-fields!(DirUndo { checkpoints: Vec<Step>, marker: Option<Step>, late: Vec<Step>, mends: Vec<Repair> });
+fields!(DirUndo { checkpoints: Vec<Step>, marker: Option<Step>, late: Vec<Step>, mends: Vec<Mend> });
 implements!(DirUndo: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
 
-fields!(DownHost { host: String, node_id: i32, ends: Vec<ReplicaEnd>, vote: Option<HostVote> });
+fields!(DownHost { host: String, node_id: i32, ends: Vec<HeldEnd>, vote: Option<HostVote> });
 implements!(DownHost: Auto + Clone + Debug + Eq + PartialEq);
 
 variants!(EntryKind { File, Dir, Other });
@@ -143,43 +163,52 @@ implements!(FileStamp: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq 
 fields!(FollowerLog { log_start: Offset, log_end: Offset, epochs: LeaderEpochs, high_watermark: Option<Offset> });
 implements!(FollowerLog: Auto + Clone + Debug + Eq + PartialEq);
 
-fields!(FreeingProgress { since: Timestamp, at: Timestamp, every_ms: Option<u64>, delay_ms: Option<u64>, promised:
+fields!(FreedSoFar { since: Timestamp, at: Timestamp, every_ms: Option<u64>, delay_ms: Option<u64>, promised:
     Option<u64>, brokers: Vec<BrokerFreed> });
-alias!(krescue::plan::FreedSoFar = FreeingProgress);
-implements!(FreeingProgress: Auto + Clone + Debug + Eq + PartialEq);
-signature!(FreeingProgress::due => fn(&FreeingProgress) -> Option<Timestamp>);
-signature!(FreeingProgress::is_all_freed => fn(&FreeingProgress) -> bool);
-signature!(FreeingProgress::is_over => fn(&FreeingProgress) -> bool);
+alias!(krescue::plan::FreeingProgress = FreedSoFar);
+implements!(FreedSoFar: Auto + Clone + Debug + Eq + PartialEq);
+signature!(FreedSoFar::due => fn(&FreedSoFar) -> Option<Timestamp>);
+signature!(FreedSoFar::is_all_freed => fn(&FreedSoFar) -> bool);
+signature!(FreedSoFar::is_over => fn(&FreedSoFar) -> bool);
 
 fields!(GroupBelow { group: String, partition: TopicPartition, committed: Offset });
 implements!(GroupBelow: Auto + Clone + Debug + DeserializeOwned + Eq + Ord + PartialEq + PartialOrd + Serialize);
 
-fields!(GroupPosition { group: String, partition: TopicPartition, to: SavedCommit, before: Option<SavedCommit> });
+fields!(GroupPosition { group: String, partition: TopicPartition, to: KeptCommit, before: Option<KeptCommit> });
 implements!(GroupPosition: Auto + Clone + Debug + DeserializeOwned + Eq + Ord + PartialEq + PartialOrd + Serialize);
 
 fields!(GroupPositions { flow: String, target: String, changes: Vec<GroupPosition> });
 implements!(GroupPositions: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+signature!(GroupPositions::sentence => fn(&GroupPositions) -> String);
 signature!(GroupPositions::description => fn(&GroupPositions) -> String);
 signature!(GroupPositions::groups => for<'this> fn(&'this GroupPositions) -> Vec<&'this str>);
 signature!(GroupPositions::inverse => fn(&GroupPositions) -> GroupPositions);
 signature!(GroupPositions::overwrites => fn(&GroupPositions) -> bool);
-signature!(GroupPositions::sentence => fn(&GroupPositions) -> String);
 
 variants!(HandOver { None, Verify, Clean });
 implements!(HandOver: Auto + Clone + Copy + Debug + Default + DeserializeOwned + Eq + From<HandOverArg> + Hash +
     PartialEq + Serialize);
 
+fields!(HeldEnd { topic: String, partition: i32, dir: String, leader_epoch: LeaderEpoch, log_end_offset: Offset,
+    recovered_first: bool, isr: Option<Vec<i32>>, elr: Vec<i32> });
+alias!(krescue::plan::ReplicaEnd = HeldEnd);
+implements!(HeldEnd: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
 fields!(HostVote { voters: Vec<i32>, voters_source: String, quorum_epoch: LeaderEpoch, log_epoch: LeaderEpoch,
     log_end_offset: Offset });
 implements!(HostVote: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
+fields!(KeptCommit { offset: Offset, leader_epoch: Option<LeaderEpoch>, metadata: String });
+alias!(krescue::plan::SavedCommit = KeptCommit);
+implements!(KeptCommit: Auto + Clone + Debug + DeserializeOwned + Eq + Ord + PartialEq + PartialOrd + Serialize);
+
+fields!(KeptFile { path: Option<PathBuf>, len: u64, hole: u64, sha256: Option<String>, mtime_ns: i64, owner: FileOwner
+    });
+alias!(krescue::plan::SavedFile = KeptFile);
+implements!(KeptFile: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
 fields!(KeyChange { key: String, value: Option<String>, before: Option<String>, in_force: Option<(String, String)> });
 implements!(KeyChange: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
-
-fields!(LaggingReplica { broker: i32, leader_epoch: LeaderEpoch, log_end_offset: Offset, records: u64, may_lead: bool
-    });
-alias!(krescue::plan::Behind = LaggingReplica);
-implements!(LaggingReplica: Auto + Clone + Copy + Debug + Eq + PartialEq + Serialize);
 
 fields!(LeaderAnswer { epoch: Option<LeaderEpoch>, end: Option<Offset> });
 implements!(LeaderAnswer: Auto + Clone + Copy + Debug + Eq + PartialEq);
@@ -187,14 +216,13 @@ implements!(LeaderAnswer: Auto + Clone + Copy + Debug + Eq + PartialEq);
 fields!(LeaderLog { log_start: Offset, log_end: Offset });
 implements!(LeaderLog: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
-variants!(LiveAction { TopicConfigs { topic: String, changes: Vec<KeyChange> }, DeleteRecords { partition:
-    TopicPartition, before: Offset, log_start: Offset, found_by: Option<RecordsTo> }, MoveReplica { partition:
-    TopicPartition, broker: i32, from: String, to: String }, ProducerQuota { client_id: Option<String>, bytes_per_s:
-    Option<u64>, before: Option<u64> }, Cordon { broker: i32, dir: String, on: bool, value: Option<String>, before:
-    Option<String> }, GroupPositions { 0: GroupPositions }, AbortTransaction { 0: TransactionAbort }, Balance { 0:
-    ReplicaMoves } });
-alias!(krescue::plan::LiveAct = LiveAction);
-implements!(LiveAction: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+variants!(LiveAct { TopicConfigs { topic: String, changes: Vec<KeyChange> }, DeleteRecords { partition: TopicPartition,
+    before: Offset, log_start: Offset, found_by: Option<RecordsTo> }, MoveReplica { partition: TopicPartition, broker:
+    i32, from: String, to: String }, ProducerQuota { client_id: Option<String>, bytes_per_s: Option<u64>, before:
+    Option<u64> }, Cordon { broker: i32, dir: String, on: bool, value: Option<String>, before: Option<String> },
+    GroupPositions { 0: GroupPositions }, AbortTransaction { 0: TransactionAbort }, Balance { 0: ReplicaMoves } });
+alias!(krescue::plan::LiveAction = LiveAct);
+implements!(LiveAct: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
 fields!(LiveLoss { bytes: Option<u64>, records: Option<u64> });
 implements!(LiveLoss: Auto + Clone + Copy + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
@@ -203,22 +231,22 @@ fields!(LiveMirrors { below: Vec<MirrorBelow>, unread: Vec<String> });
 implements!(LiveMirrors: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
 signature!(LiveMirrors::is_empty => fn(&LiveMirrors) -> bool);
 
-fields!(LivePlan { schema: u32, cluster_id: Option<String>, topic_id: Option<String>, made_anew: bool, act: LiveAction,
+fields!(LivePlan { schema: u32, cluster_id: Option<String>, topic_id: Option<String>, made_anew: bool, act: LiveAct,
     restores: Option<String>, loss: LiveLoss, groups: Vec<GroupBelow>, groups_unasked: Vec<String>, notes: Vec<String>,
     mirrors: LiveMirrors });
 implements!(LivePlan: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+signature!(LivePlan::kafka_line => fn(&LivePlan, &str) -> String);
+signature!(LivePlan::sentence => fn(&LivePlan) -> String);
 signature!(LivePlan::frees => for<'this> fn(&'this LivePlan) -> Option<(&'this str, Option<i32>)>);
 signature!(LivePlan::can_be_restored => fn(&LivePlan) -> bool);
 signature!(LivePlan::class => fn(&LivePlan) -> Class);
 signature!(LivePlan::description => fn(&LivePlan) -> String);
 signature!(LivePlan::hash => fn(&LivePlan) -> String);
-signature!(LivePlan::inverse => fn(&LivePlan) -> Option<LiveAction>);
+signature!(LivePlan::inverse => fn(&LivePlan) -> Option<LiveAct>);
 signature!(LivePlan::kafka_command => fn(&LivePlan, &str) -> String);
 signature!(LivePlan::loses_nothing => fn(&LivePlan) -> bool);
 signature!(LivePlan::object => fn(&LivePlan) -> String);
 signature!(LivePlan::topic => for<'this> fn(&'this LivePlan) -> Option<&'this str>);
-signature!(LivePlan::kafka_line => fn(&LivePlan, &str) -> String);
-signature!(LivePlan::sentence => fn(&LivePlan) -> String);
 
 fields!(krescue::plan::LogConfig { index_interval_bytes: i32, segment_index_bytes: i32, segment_bytes: i32, preallocate:
     bool, compact: bool });
@@ -230,24 +258,29 @@ signature!(krescue::plan::LogConfig::limits => fn(&krescue::plan::LogConfig) -> 
 fields!(LogDirPlan { path: PathBuf, stop: StopState, hand_over: HandOver, recovery_points: Option<Vec<CheckpointEntry>>,
     lowered: Option<LoweredCheckpoints>, log_starts: Option<Vec<CheckpointEntry>>, arrival: Option<MovedCheckpoints>,
     departure: Option<MovedCheckpoints>, removes_marker: bool, findings: Vec<Finding>, partitions: Vec<PartitionPlan>,
-    stamps: Vec<FileStamp>, mends: Vec<Repair>, undo: Option<DirUndo> });
+    stamps: Vec<FileStamp>, mends: Vec<Mend>, undo: Option<DirUndo> });
 implements!(LogDirPlan: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
 
-fields!(LossDecision { reason: LossReason, lost_bytes: u64, lost_records: Option<u64>, lost_segments: u64, accepted:
+fields!(LossDecision { reason: AskReason, lost_bytes: u64, lost_records: Option<u64>, lost_segments: u64, accepted:
     bool, decided: OnLoss, replicas: Option<Box<ReplicaEvidence>>, no_set_aside: Option<String> });
 alias!(krescue::plan::Ask = LossDecision);
 implements!(LossDecision: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 signature!(LossDecision::can_cut_here => fn(&LossDecision) -> bool);
 signature!(LossDecision::can_leave => fn(&LossDecision) -> bool);
 
-variants!(LossReason { BatchesBehindCut, LaterSegments, SegmentEmptied, LogStartBeyondEnd, SwapIncomplete,
-    SegmentReplaced, NotLoaded });
-alias!(krescue::plan::AskReason = LossReason);
-implements!(LossReason: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + Hash + PartialEq + Serialize);
-
 fields!(LoweredCheckpoints { recovery_points: Option<Vec<CheckpointEntry>>, high_watermarks:
     Option<Vec<CheckpointEntry>>, cleaner_offsets: Option<Vec<CheckpointEntry>> });
 implements!(LoweredCheckpoints: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
+
+variants!(Mend { Write { file: String, text: String, replaces: Option<u64>, reason: String }, SetOwner { file: String,
+    from: FileOwner, to: FileOwner, reason: String }, RemoveDir { name: String, owner: FileOwner, reason: String },
+    CreateDir { name: String, owner: FileOwner }, RenameDir { name: String, to: String, reason: String } });
+alias!(krescue::plan::Repair = Mend);
+implements!(Mend: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+signature!(Mend::backwards => fn(&Mend) -> Option<Mend>);
+signature!(Mend::inverse => fn(&Mend) -> Option<Mend>);
+signature!(Mend::name => for<'this> fn(&'this Mend) -> &'this str);
+signature!(Mend::reason => for<'this> fn(&'this Mend) -> &'this str);
 
 fields!(MirrorBelow { mirror: String, partition: TopicPartition, copied: Option<Offset>, uncopied: u64, last_sync:
     Option<Timestamp> });
@@ -258,7 +291,7 @@ fields!(MovedCheckpoints { recovery_points: Option<Vec<CheckpointEntry>>, log_st
 implements!(MovedCheckpoints: Auto + Clone + Debug + Default + DeserializeOwned + Eq + PartialEq + Serialize);
 
 fields!(NewestLog { topic: String, partition: i32, leader_epoch: LeaderEpoch, log_end_offset: Offset, newest_on:
-    Vec<i32>, behind: Vec<LaggingReplica>, not_told: Vec<i32> });
+    Vec<i32>, behind: Vec<Behind>, not_told: Vec<i32> });
 implements!(NewestLog: Auto + Clone + Debug + Eq + PartialEq + Serialize);
 
 variants!(OnLoss { Ask, LikeKafka, CutHere, Leave, SetAside, Salvage });
@@ -271,9 +304,9 @@ fields!(PartitionPlan { dir_name: String, topic_partition: Option<TopicPartition
 implements!(PartitionPlan: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
 signature!(PartitionPlan::of => fn(String, Option<TopicPartition>, Verdict) -> PartitionPlan);
 
-variants!(PlanKind { Recover, Truncate, CleanUp, Mend, Salvage, Metadata { 0: MetadataMethod }, Move });
-alias!(krescue::plan::PlanAct = PlanKind);
-implements!(PlanKind: Auto + Clone + Copy + Debug + Default + DeserializeOwned + Eq + Hash + PartialEq + Serialize);
+variants!(PlanAct { Recover, Truncate, CleanUp, Mend, Salvage, Metadata { 0: MetadataMethod }, Move });
+alias!(krescue::plan::PlanKind = PlanAct);
+implements!(PlanAct: Auto + Clone + Copy + Debug + Default + DeserializeOwned + Eq + Hash + PartialEq + Serialize);
 
 fields!(Policy { broken: Option<String>, read_only: Option<krescue::plan::Rule<()>>, no_yes_to_all:
     Option<krescue::plan::Rule<()>>, no_like_kafka: Option<krescue::plan::Rule<()>>, no_classes:
@@ -297,10 +330,6 @@ fields!(QuorumOutlook { voters: Vec<i32>, voters_source: String, present: Vec<i3
     Option<bool>, newest_epoch: LeaderEpoch, newest_end: Offset });
 implements!(QuorumOutlook: Auto + Clone + Debug + Eq + PartialEq + Serialize);
 
-variants!(QuotaLimit { Rate { 0: u64 }, None, Restore });
-alias!(krescue::plan::Cap = QuotaLimit);
-implements!(QuotaLimit: Auto + Clone + Copy + Debug + Eq + PartialEq);
-
 variants!(RecordsTo { Offset { 0: Offset }, Time { 0: Timestamp }, Free { 0: u64 } });
 implements!(RecordsTo: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
@@ -314,28 +343,13 @@ signature!(RecoveryInputs::is_clean => fn(&RecoveryInputs) -> bool);
 signature!(RecoveryInputs::log_start_or_zero => fn(&RecoveryInputs) -> Offset);
 signature!(RecoveryInputs::recovery_point_or_zero => fn(&RecoveryInputs) -> Offset);
 
-fields!(RecoveryPlan { schema: u32, act: PlanKind, kafka_version: KafkaVersion, version_source: String, now: Timestamp,
+fields!(RecoveryPlan { schema: u32, act: PlanAct, kafka_version: KafkaVersion, version_source: String, now: Timestamp,
     hand_over: HandOver, quarantine: Option<PathBuf>, undoes: Option<String>, beside_broker: bool, log_dirs:
     Vec<LogDirPlan> });
 implements!(RecoveryPlan: Auto + Clone + Debug + DeserializeOwned + PartialEq + Serialize);
 signature!(RecoveryPlan::class => fn(&RecoveryPlan) -> Option<Class>);
 compiles!(fn pin<'this>(this: &'this RecoveryPlan) -> impl Iterator<Item = &'this PartitionPlan> {
     RecoveryPlan::partitions(this) });
-
-variants!(Repair { Write { file: String, text: String, replaces: Option<u64>, reason: String }, SetOwner { file: String,
-    from: FileOwner, to: FileOwner, reason: String }, RemoveDir { name: String, owner: FileOwner, reason: String },
-    CreateDir { name: String, owner: FileOwner }, RenameDir { name: String, to: String, reason: String } });
-alias!(krescue::plan::Mend = Repair);
-implements!(Repair: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
-signature!(Repair::backwards => fn(&Repair) -> Option<Repair>);
-signature!(Repair::inverse => fn(&Repair) -> Option<Repair>);
-signature!(Repair::name => for<'this> fn(&'this Repair) -> &'this str);
-signature!(Repair::reason => for<'this> fn(&'this Repair) -> &'this str);
-
-fields!(ReplicaEnd { topic: String, partition: i32, dir: String, leader_epoch: LeaderEpoch, log_end_offset: Offset,
-    recovered_first: bool, isr: Option<Vec<i32>>, elr: Vec<i32> });
-alias!(krescue::plan::HeldEnd = ReplicaEnd);
-implements!(ReplicaEnd: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
 fields!(ReplicaEvidence { broker: Option<i32>, isr: Vec<i32>, leader: Option<i32>, as_of: Timestamp, source:
     EvidenceSource, ends: Vec<(i32, Offset)> });
@@ -369,23 +383,9 @@ compiles!(trait Pinned: Unpin {} impl<T> Pinned for krescue::plan::Rule<T> where
 compiles!(trait Pinned: RefUnwindSafe {} impl<T> Pinned for krescue::plan::Rule<T> where T: RefUnwindSafe {});
 compiles!(trait Pinned: UnwindSafe {} impl<T> Pinned for krescue::plan::Rule<T> where T: UnwindSafe {});
 
-fields!(SavedCommit { offset: Offset, leader_epoch: Option<LeaderEpoch>, metadata: String });
-alias!(krescue::plan::KeptCommit = SavedCommit);
-implements!(SavedCommit: Auto + Clone + Debug + DeserializeOwned + Eq + Ord + PartialEq + PartialOrd + Serialize);
-
-fields!(SavedFile { path: Option<PathBuf>, len: u64, hole: u64, sha256: Option<String>, mtime_ns: i64, owner: FileOwner
-    });
-alias!(krescue::plan::KeptFile = SavedFile);
-implements!(SavedFile: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
-
 fields!(SegmentSummary { base_offset: Offset, next_offset: Option<Offset>, bytes: u64, valid_bytes: Option<u64>,
     batches: u64, records: u64, largest_timestamp: Option<Timestamp>, scanned: bool });
 implements!(SegmentSummary: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
-
-fields!(StartupSlot { broker: i32, host: String, is_voter: bool, newest_of: u64, behind_in: u64, endangers: Vec<String>
-    });
-alias!(krescue::plan::BootPlace = StartupSlot);
-implements!(StartupSlot: Auto + Clone + Debug + Eq + PartialEq + Serialize);
 
 fields!(Step { file: String, action: StepAction, quarantine: Quarantine, after_sync: bool, reason: String });
 implements!(Step: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
@@ -393,8 +393,8 @@ signature!(Step::removed_bytes => fn(&Step) -> u64);
 
 variants!(StepAction { Remove { len: u64 }, SetLen { from: u64, to: u64 }, Write { content: Content, replaces:
     Option<u64> }, CopyPart { source: String, start: u64, len: u64, replaces: Option<u64> }, Allocate { len: u64,
-    replaces: Option<u64> }, RemoveDir, Rename { to: String }, Restore { kept: Box<SavedFile>, replaces: Option<u64> },
-    Append { from: u64, to: u64, kept: Box<SavedFile> }, CopyOut { to: PathBuf, len: u64, allocated: u64 }, MoveDir {
+    replaces: Option<u64> }, RemoveDir, Rename { to: String }, Restore { kept: Box<KeptFile>, replaces: Option<u64> },
+    Append { from: u64, to: u64, kept: Box<KeptFile> }, CopyOut { to: PathBuf, len: u64, allocated: u64 }, MoveDir {
     from: PathBuf, to: PathBuf }, SetOwner { from: Box<FileOwner>, to: Box<FileOwner> } });
 implements!(StepAction: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
@@ -409,12 +409,8 @@ fields!(Truncation { asked: TruncationTarget, offset: Offset, end_before: Offset
     active_base_before: Offset, lost_bytes: u64, lost_records: Option<u64>, lost_segments: u64 });
 implements!(Truncation: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
-variants!(TruncationCause { Diverged, LeaderEndsBefore, LeaderStartsBehind, HighWatermark });
-alias!(krescue::plan::CutCause = TruncationCause);
-implements!(TruncationCause: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
-
 fields!(TruncationForecast { log_end: Offset, cut_to: Offset, records: u64, acknowledged: u64, epoch:
-    Option<LeaderEpoch>, cause: Option<TruncationCause> });
+    Option<LeaderEpoch>, cause: Option<CutCause> });
 implements!(TruncationForecast: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
 implements!(TruncationSearch: Auto + Clone + Debug);
@@ -468,9 +464,9 @@ implements!(Deletion: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq +
 variants!(DeletionCost { Leftover { 0: UsageKind }, Uploaded, Stray, PastRetention, Records });
 implements!(DeletionCost: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + Hash + Ord + PartialEq + PartialOrd +
     Serialize);
+signature!(DeletionCost::words => fn(DeletionCost) -> String);
 signature!(DeletionCost::class => fn(DeletionCost) -> Class);
 signature!(DeletionCost::label => fn(DeletionCost) -> String);
-signature!(DeletionCost::words => fn(DeletionCost) -> String);
 
 fields!(FreeableLog { log_dir: PathBuf, dir_name: String, topic_partition: TopicPartition, log_start_offset: Offset,
     log_end_offset: Option<Offset>, segments: Vec<FreeableSegment>, mirrors: Vec<MirrorCopy>, unknown_mirrors:
@@ -486,10 +482,19 @@ implements!(FreeableSegment: Auto + Clone + Copy + Debug + Eq + PartialEq);
 fields!(GroupCommits { committed: BTreeMap<TopicPartition, BTreeMap<String, Offset>>, read: BTreeSet<i32>, partitions:
     Option<i32>, unread: Vec<String>, is_unasked: bool });
 implements!(GroupCommits: Auto + Clone + Debug + Default + Eq + PartialEq);
+signature!(GroupCommits::unasked => fn() -> GroupCommits);
 signature!(GroupCommits::below => fn(&GroupCommits, &TopicPartition, Offset) -> Option<Vec<GroupBelow>>);
 signature!(GroupCommits::gaps => fn(&GroupCommits) -> Option<String>);
 signature!(GroupCommits::skipped => fn() -> GroupCommits);
-signature!(GroupCommits::unasked => fn() -> GroupCommits);
+
+fields!(Leftover { log_dir: PathBuf, dir_name: String, files: Vec<String>, kind: UsageKind, removes_dir: bool,
+    allocated: u64, log_bytes: u64, proof: LeftoverProof });
+alias!(krescue::plan::cleanup::StaleFiles = Leftover);
+implements!(Leftover: Auto + Clone + Debug + Eq + PartialEq);
+
+variants!(LeftoverProof { Proved, Missing { 0: String } });
+alias!(krescue::plan::cleanup::StaleProof = LeftoverProof);
+implements!(LeftoverProof: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(MirrorCopy { mirror: String, copied: Option<Offset>, last_sync: Option<Timestamp> });
 implements!(MirrorCopy: Auto + Clone + Debug + Eq + PartialEq);
@@ -502,19 +507,10 @@ implements!(MoveDestination: Auto + Clone + Debug + Eq + PartialEq);
 fields!(PartitionBytes { partition: TopicPartition, allocated: u64 });
 implements!(PartitionBytes: Auto + Clone + Debug + Eq + PartialEq);
 
-fields!(StaleFiles { log_dir: PathBuf, dir_name: String, files: Vec<String>, kind: UsageKind, removes_dir: bool,
-    allocated: u64, log_bytes: u64, proof: StaleProof });
-alias!(krescue::plan::cleanup::Leftover = StaleFiles);
-implements!(StaleFiles: Auto + Clone + Debug + Eq + PartialEq);
-
-variants!(StaleProof { Proved, Missing { 0: String } });
-alias!(krescue::plan::cleanup::LeftoverProof = StaleProof);
-implements!(StaleProof: Auto + Clone + Debug + Eq + PartialEq);
-
 signature!(krescue::plan::cleanup::freeable => fn(&LogFacts, &RetentionLimits, &LogRetention) -> Option<FreeableLog>);
 
-signature!(krescue::plan::cleanup::groups_text => fn(&[GroupBelow]) -> String);
 signature!(krescue::plan::cleanup::groups_in_words => fn(&[GroupBelow]) -> String);
+signature!(krescue::plan::cleanup::groups_text => fn(&[GroupBelow]) -> String);
 
 compiles!(fn pin(partitions: &[PartitionBytes], destinations: &[MoveDestination], target: u64, class: impl
     Fn(&TopicPartition) -> Option<Class>) -> Vec<Alternative> { krescue::plan::cleanup::move_alternatives(partitions,
@@ -525,7 +521,7 @@ compiles!(fn pin(partitions: &[PartitionBytes], destinations: &[MoveDestination]
 
 signature!(krescue::plan::cleanup::past_retention => fn(&LogFacts, &LogRetention, bool) -> Option<FreeableLog>);
 
-signature!(krescue::plan::cleanup::plan_cleanup => fn(CleanupGoal, &[StaleFiles], &[FreeableLog]) -> CleanupPlan);
+signature!(krescue::plan::cleanup::plan_cleanup => fn(CleanupGoal, &[Leftover], &[FreeableLog]) -> CleanupPlan);
 
 signature!(krescue::plan::cleanup::retention_alternatives => fn(&[RetainedLog], &[PathBuf], Timestamp, u64) ->
     Vec<Alternative>);
@@ -548,18 +544,45 @@ signature!(krescue::plan::parse_topic_setting => fn(&str) -> Result<(String, Str
 
 signature!(krescue::plan::plan_cold_start => fn(&[DownHost]) -> ColdStartPlan);
 
-constant!(krescue::plan::preflight::ASSUMED_RATES => StartupRates);
-constant!(krescue::plan::preflight::ASSUMED => StartupRates);
+constant!(krescue::plan::preflight::ASSUMED => BootRates);
+constant!(krescue::plan::preflight::ASSUMED_RATES => BootRates);
 
 fields!(Access { uid: u32, gid: u32, mode: u32 });
 implements!(Access: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
+
+variants!(AtBoot { Nothing, TakesLonger, FailsLater, CleanerDies, ServesSome, MarksStray, DirOffline, Exits,
+    EmptiesSegments });
+alias!(krescue::plan::preflight::StartupEffect = AtBoot);
+implements!(AtBoot: Auto + Clone + Copy + Debug + Eq + Hash + Ord + PartialEq + PartialOrd + Serialize);
+signature!(AtBoot::severity => fn(AtBoot) -> Severity);
+
+fields!(BootFacts { version: KafkaVersion, now: Timestamp, config: ConfigFacts, user: Option<BootUser>, dirs:
+    Vec<LogDirFacts>, host: HostFacts, image: Option<Arc<MetadataImage>> });
+alias!(krescue::plan::preflight::StartupFacts = BootFacts);
+implements!(BootFacts: Auto + Clone + Debug);
+signature!(BootFacts::ends_with => fn(&BootFacts, &Path) -> bool);
+signature!(BootFacts::empties_on_io_error => fn(&BootFacts) -> bool);
+signature!(BootFacts::exits_on_failure_of => fn(&BootFacts, &Path) -> bool);
+
+fields!(BootRates { thread: f64, disk: f64, per_log: f64 });
+alias!(krescue::plan::preflight::StartupRates = BootRates);
+implements!(BootRates: Auto + Clone + Copy + Debug + PartialEq);
+
+fields!(BootTime { threads: usize, seconds: f64, slowest: Option<PathBuf> });
+alias!(krescue::plan::preflight::StartupTime = BootTime);
+implements!(BootTime: Auto + Clone + Debug + PartialEq);
+
+fields!(BootUser { uid: u32, gids: Vec<u32>, name: String, source: String });
+alias!(krescue::plan::preflight::StartupUser = BootUser);
+implements!(BootUser: Auto + Clone + Debug + Eq + PartialEq);
+signature!(BootUser::may => fn(&BootUser, Access, u32) -> bool);
 
 fields!(CheckpointFacts { name: &'static str, file: SmallFile, tmp: SmallFile });
 implements!(CheckpointFacts: Auto + Clone + Debug);
 
 fields!(ConfigFacts { file: Option<PathBuf>, node_id: Option<i32>, metadata_dir: Option<PathBuf>, metadata:
-    MetadataStore, log_dirs_line: Option<usize>, ports: Vec<PortFacts>, controllers: Vec<ControllerFacts>,
-    dedupe_buffer: Option<u64>, is_dynamic_controller: bool });
+    MetadataKept, log_dirs_line: Option<usize>, ports: Vec<PortFacts>, controllers: Vec<ControllerFacts>, dedupe_buffer:
+    Option<u64>, is_dynamic_controller: bool });
 implements!(ConfigFacts: Auto + Clone + Debug + Default);
 signature!(ConfigFacts::is_kraft => fn(&ConfigFacts) -> bool);
 
@@ -580,7 +603,7 @@ fields!(ExpectedMount { mount_point: PathBuf, source: String, told_by: String, i
     });
 implements!(ExpectedMount: Auto + Clone + Debug + Eq + PartialEq);
 
-variants!(Fix { Dir { 0: Repair }, Log { 0: Step } });
+variants!(Fix { Dir { 0: Mend }, Log { 0: Step } });
 implements!(Fix: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(FixInputs { version_source: String, quarantine: Option<PathBuf> });
@@ -608,9 +631,9 @@ signature!(LogDirFacts::is_clean => fn(&LogDirFacts) -> bool);
 compiles!(fn pin<'this>(this: &'this LogDirFacts) -> impl Iterator<Item = &'this PartitionFacts> {
     LogDirFacts::logs(this) });
 
-variants!(MetadataStore { ZooKeeper, Quorum, HereAlone });
-alias!(krescue::plan::preflight::MetadataKept = MetadataStore);
-implements!(MetadataStore: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
+variants!(MetadataKept { ZooKeeper, Quorum, HereAlone });
+alias!(krescue::plan::preflight::MetadataStore = MetadataKept);
+implements!(MetadataKept: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
 
 fields!(PartitionFacts { dir_name: String, parsed: DirName, access: Access, unreadable: Option<String>, entries:
     Vec<EntryFacts>, metadata: SmallFile, epochs: SmallFile, epochs_in_log: Option<Vec<EpochEntry>>, recovery_point:
@@ -625,22 +648,22 @@ fields!(PortFacts { listener: String, is_controller: bool, refused: Option<Strin
 implements!(PortFacts: Auto + Clone + Debug + Eq + PartialEq);
 
 fields!(Problem { rule: &'static str, dir: Option<PathBuf>, partition: Option<String>, finding: Finding, line:
-    Option<usize>, at_boot: StartupEffect, fixes: Vec<Fix> });
+    Option<usize>, at_boot: AtBoot, fixes: Vec<Fix> });
 implements!(Problem: Auto + Clone + Debug + Eq + PartialEq);
 signature!(Problem::dir => fn(Problem, &Path) -> Problem);
 compiles!(fn pin(this: Problem, name: impl Into<String>) -> Problem { Problem::file(this, name) });
 compiles!(fn pin(this: Problem, fixes: impl IntoIterator<Item = Fix>) -> Problem { Problem::fix(this, fixes) });
 signature!(Problem::line => fn(Problem, Option<usize>) -> Problem);
 signature!(Problem::loses => fn(Problem, u64) -> Problem);
-compiles!(fn pin(code: FindingCode, at_boot: StartupEffect, text: impl Into<String>) -> Problem { Problem::new(code,
-    at_boot, text) });
+compiles!(fn pin(code: FindingCode, at_boot: AtBoot, text: impl Into<String>) -> Problem { Problem::new(code, at_boot,
+    text) });
 compiles!(fn pin(this: Problem, next: impl Into<String>) -> Problem { Problem::next(this, next) });
 signature!(Problem::partition => fn(Problem, &str) -> Problem);
 signature!(Problem::severity => fn(Problem, Severity) -> Problem);
 
 constant!(krescue::plan::preflight::RULES => &'static [krescue::plan::preflight::Rule]);
 
-fields!(krescue::plan::preflight::Rule { name: &'static str, check: fn(&StartupFacts) -> Vec<Problem> });
+fields!(krescue::plan::preflight::Rule { name: &'static str, check: fn(&BootFacts) -> Vec<Problem> });
 implements!(krescue::plan::preflight::Rule: Auto + Clone + Copy + Debug);
 
 fields!(krescue::plan::preflight::SegmentFacts { base_offset: Offset, bytes: u64, index: Option<u64>, mtime_ns: i64 });
@@ -649,33 +672,6 @@ implements!(krescue::plan::preflight::SegmentFacts: Auto + Clone + Copy + Debug 
 variants!(SmallFile { Missing, Bytes { 0: Vec<u8> }, Unreadable { 0: String } });
 implements!(SmallFile: Auto + Clone + Debug + Default + Eq + PartialEq);
 signature!(SmallFile::bytes => for<'this> fn(&'this SmallFile) -> Option<&'this [u8]>);
-
-variants!(StartupEffect { Nothing, TakesLonger, FailsLater, CleanerDies, ServesSome, MarksStray, DirOffline, Exits,
-    EmptiesSegments });
-alias!(krescue::plan::preflight::AtBoot = StartupEffect);
-implements!(StartupEffect: Auto + Clone + Copy + Debug + Eq + Hash + Ord + PartialEq + PartialOrd + Serialize);
-signature!(StartupEffect::severity => fn(StartupEffect) -> Severity);
-
-fields!(StartupFacts { version: KafkaVersion, now: Timestamp, config: ConfigFacts, user: Option<StartupUser>, dirs:
-    Vec<LogDirFacts>, host: HostFacts, image: Option<Arc<MetadataImage>> });
-alias!(krescue::plan::preflight::BootFacts = StartupFacts);
-implements!(StartupFacts: Auto + Clone + Debug);
-signature!(StartupFacts::ends_with => fn(&StartupFacts, &Path) -> bool);
-signature!(StartupFacts::empties_on_io_error => fn(&StartupFacts) -> bool);
-signature!(StartupFacts::exits_on_failure_of => fn(&StartupFacts, &Path) -> bool);
-
-fields!(StartupRates { thread: f64, disk: f64, per_log: f64 });
-alias!(krescue::plan::preflight::BootRates = StartupRates);
-implements!(StartupRates: Auto + Clone + Copy + Debug + PartialEq);
-
-fields!(StartupTime { threads: usize, seconds: f64, slowest: Option<PathBuf> });
-alias!(krescue::plan::preflight::BootTime = StartupTime);
-implements!(StartupTime: Auto + Clone + Debug + PartialEq);
-
-fields!(StartupUser { uid: u32, gids: Vec<u32>, name: String, source: String });
-alias!(krescue::plan::preflight::BootUser = StartupUser);
-implements!(StartupUser: Auto + Clone + Debug + Eq + PartialEq);
-signature!(StartupUser::may => fn(&StartupUser, Access, u32) -> bool);
 
 fields!(StopFacts { grace: Grace, signal: Option<(String, String)>, controlled_shutdown: Option<bool>, retry_keys:
     Vec<&'static str>, min_isr: Option<i32>, dirty_bytes: Option<u64>, runs: bool });
@@ -689,30 +685,30 @@ fields!(krescue::plan::preflight::VolumeFacts { device: u64, mount_point: PathBu
     read_only: bool, kept: VolumeBacking, available: u64, free: u64, block: u64, free_inodes: Option<u64> });
 implements!(krescue::plan::preflight::VolumeFacts: Auto + Clone + Debug + Eq + PartialEq);
 
-signature!(krescue::plan::preflight::check_failed => fn(&StartupFacts, &Path) -> Result<Vec<Problem>, String>);
+signature!(krescue::plan::preflight::boot_time => fn(&[DirReads], usize, BootRates) -> BootTime);
+signature!(krescue::plan::preflight::estimate_startup_time => fn(&[DirReads], usize, BootRates) -> BootTime);
 
-signature!(krescue::plan::preflight::check_startup => fn(&StartupFacts) -> Vec<Problem>);
-signature!(krescue::plan::preflight::check_boot => fn(&StartupFacts) -> Vec<Problem>);
+signature!(krescue::plan::preflight::check_boot => fn(&BootFacts) -> Vec<Problem>);
+signature!(krescue::plan::preflight::check_startup => fn(&BootFacts) -> Vec<Problem>);
 
-signature!(krescue::plan::preflight::check_stop => fn(&StartupFacts, &StopFacts) -> Vec<Problem>);
+signature!(krescue::plan::preflight::check_failed => fn(&BootFacts, &Path) -> Result<Vec<Problem>, String>);
 
-signature!(krescue::plan::preflight::crash_cost => fn(&StartupFacts, bool) -> u64);
+signature!(krescue::plan::preflight::check_stop => fn(&BootFacts, &StopFacts) -> Vec<Problem>);
 
-compiles!(fn pin(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
+signature!(krescue::plan::preflight::crash_cost => fn(&BootFacts, bool) -> u64);
+
+compiles!(fn pin(facts: &BootFacts, unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
     krescue::plan::preflight::dir_reads(facts, unclean) });
 
-signature!(krescue::plan::preflight::estimate_startup_time => fn(&[DirReads], usize, StartupRates) -> StartupTime);
-signature!(krescue::plan::preflight::boot_time => fn(&[DirReads], usize, StartupRates) -> StartupTime);
-
-signature!(krescue::plan::preflight::failed_verdict => fn(&StartupFacts, &Path) -> String);
+signature!(krescue::plan::preflight::failed_verdict => fn(&BootFacts, &Path) -> String);
 
 signature!(krescue::plan::preflight::needs_log_epochs => fn(&SmallFile) -> bool);
 
-signature!(krescue::plan::preflight::plan_fixes => fn(&StartupFacts, &[Problem], FixInputs) -> RecoveryPlan);
+signature!(krescue::plan::preflight::plan_fixes => fn(&BootFacts, &[Problem], FixInputs) -> RecoveryPlan);
 
-signature!(krescue::plan::preflight::stop_seconds => fn(&StartupFacts, &StopFacts) -> u64);
+signature!(krescue::plan::preflight::stop_seconds => fn(&BootFacts, &StopFacts) -> u64);
 
-signature!(krescue::plan::preflight::stop_verdict => fn(&StartupFacts, &[Problem]) -> String);
+signature!(krescue::plan::preflight::stop_verdict => fn(&BootFacts, &[Problem]) -> String);
 
 fields!(CutRequest { log: LogPart, from: Position, timestamps_from: Position, target: Offset, search: OffsetSearch });
 implements!(CutRequest: Auto + Clone + Debug + Eq + Hash + PartialEq);
@@ -813,11 +809,20 @@ implements!(HostRetention: Auto + Clone + Debug + PartialEq);
 signature!(HostRetention::judge => fn(&HostRetention, WhatIf, &WhatIfScope) -> Vec<LogRetention>);
 signature!(HostRetention::topics => fn(&HostRetention, &[LogRetention]) -> Vec<TopicRetention>);
 
+variants!(LeftoverKind { Deleted, Cleaned, Swap });
+alias!(krescue::plan::retention::StaleSegmentKind = LeftoverKind);
+implements!(LeftoverKind: Auto + Clone + Copy + Debug + Eq + Hash + PartialEq);
+
+fields!(LeftoverSegment { base_offset: Option<Offset>, kind: LeftoverKind, bytes: u64, allocated: u64, changed_at:
+    Timestamp });
+alias!(krescue::plan::retention::StaleSegment = LeftoverSegment);
+implements!(LeftoverSegment: Auto + Clone + Copy + Debug + Eq + PartialEq);
+
 fields!(LogFacts { log_dir: PathBuf, dir_name: String, topic_partition: TopicPartition, role: LogRole, segments:
     Vec<krescue::plan::retention::SegmentFacts>, log_start_offset: Offset, log_end_offset: Option<Offset>,
     high_watermark: HighWatermark, active_since: Option<Timestamp>, cleaner_offset: Option<Offset>, cleaner_written_at:
     Option<Timestamp>, open_transaction: Option<OpenTransaction>, recovered_from: Option<Offset>, leftovers:
-    Vec<StaleSegment>, findings: Vec<Finding> });
+    Vec<LeftoverSegment>, findings: Vec<Finding> });
 implements!(LogFacts: Auto + Clone + Debug + PartialEq);
 signature!(LogFacts::bytes => fn(&LogFacts) -> u64);
 signature!(LogFacts::next_offset => fn(&LogFacts, usize) -> Option<Offset>);
@@ -883,15 +888,6 @@ implements!(krescue::plan::retention::SegmentFacts: Auto + Clone + Copy + Debug 
 fields!(SegmentRetention { verdict: RetentionVerdict, reason: RetentionReason, also: Option<RetentionReason>, over_ms:
     Option<i64>, over_bytes: Option<i64>, changes_at: Option<Timestamp>, held_by: Option<Offset> });
 implements!(SegmentRetention: Auto + Clone + Copy + Debug + Eq + PartialEq);
-
-fields!(StaleSegment { base_offset: Option<Offset>, kind: StaleSegmentKind, bytes: u64, allocated: u64, changed_at:
-    Timestamp });
-alias!(krescue::plan::retention::LeftoverSegment = StaleSegment);
-implements!(StaleSegment: Auto + Clone + Copy + Debug + Eq + PartialEq);
-
-variants!(StaleSegmentKind { Deleted, Cleaned, Swap });
-alias!(krescue::plan::retention::LeftoverKind = StaleSegmentKind);
-implements!(StaleSegmentKind: Auto + Clone + Copy + Debug + Eq + Hash + PartialEq);
 
 variants!(TimeSource { TimeIndex, Batches, FileTime });
 implements!(TimeSource: Auto + Clone + Copy + Debug + Eq + Hash + PartialEq);
@@ -966,15 +962,15 @@ implements!(Growth: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + Partia
 variants!(GrowthSource { Samples, Segments });
 implements!(GrowthSource: Auto + Clone + Copy + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
+fields!(HeldBytes { pid: u32, command: String, files: u64, allocated: u64, largest: PathBuf });
+alias!(krescue::plan::volumes::OpenDeletedFiles = HeldBytes);
+implements!(HeldBytes: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+
 fields!(LogUsage { name: String, kind: UsageKind, usage: UsageByKind, segments: u64, data: Usage, indexes: Usage, holes:
     u64, written_at: Option<Timestamp>, written: Written, elsewhere: bool, error: Option<String>, gaps: GapSearch });
 implements!(LogUsage: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 signature!(LogUsage::allocated => fn(&LogUsage) -> u64);
 signature!(LogUsage::topic => fn(&LogUsage) -> Option<String>);
-
-fields!(OpenDeletedFiles { pid: u32, command: String, files: u64, allocated: u64, largest: PathBuf });
-alias!(krescue::plan::volumes::HeldBytes = OpenDeletedFiles);
-implements!(OpenDeletedFiles: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
 fields!(SegmentTimes { base_offset: i64, bytes: u64, written_at: Timestamp });
 implements!(SegmentTimes: Auto + Clone + Copy + Debug + Eq + PartialEq);
@@ -990,7 +986,7 @@ implements!(UsedSample: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq
 
 fields!(krescue::plan::volumes::VolumeFacts { dir: PathBuf, volume: Option<String>, mount_point: Option<PathBuf>,
     fs_type: Option<String>, source: Option<String>, options: String, space: Option<SpaceFacts>, device_bytes:
-    Option<u64>, problems: Vec<DirProblem>, usage: DirUsage, held: Vec<OpenDeletedFiles> });
+    Option<u64>, problems: Vec<DirProblem>, usage: DirUsage, held: Vec<HeldBytes> });
 implements!(krescue::plan::volumes::VolumeFacts: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
 
 fields!(VolumeReport { rows: Vec<VolumeRow>, at: Timestamp, full_at: u64 });
@@ -1005,9 +1001,9 @@ fields!(VolumeRow { facts: krescue::plan::volumes::VolumeFacts, state: krescue::
     Option<PathBuf>, kinds: UsageByKind, foreign: Option<u64>, imbalance: Option<i64>, growth: [Option<Growth>; 2],
     full_in: [Option<u64>; 2], takes_next: bool });
 implements!(VolumeRow: Auto + Clone + Debug + DeserializeOwned + Eq + PartialEq + Serialize);
+signature!(VolumeRow::is_full => fn(&VolumeRow) -> bool);
 signature!(VolumeRow::held => fn(&VolumeRow) -> u64);
 signature!(VolumeRow::holes => fn(&VolumeRow) -> u64);
-signature!(VolumeRow::is_full => fn(&VolumeRow) -> bool);
 signature!(VolumeRow::kafka => fn(&VolumeRow) -> u64);
 signature!(VolumeRow::leftovers => fn(&VolumeRow) -> Usage);
 signature!(VolumeRow::sparse_indexes => fn(&VolumeRow) -> u64);

@@ -1,7 +1,8 @@
-//! The public items of `krescue::settings` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::settings` at commit `b715774f`. Generated: do not edit.
 
+use krescue::cli::{CliError};
 use krescue::format::properties::{Properties};
-use krescue::ops::{ErrorCode, OpError};
+use krescue::ops::{ErrorCode};
 use krescue::plan::{LogConfig, Policy};
 use krescue::settings::{BrokerConfig, BrokerListener, CheckedLogDirs, ConfigCheck, ConfigIssue, ConfigIssueKind,
     ConfigOrigin, Flags, Overrides, Quarantine, Settings, SettingsError, Source, Sourced};
@@ -80,7 +81,7 @@ variants!(SettingsError { Read { path: PathBuf, source: std::io::Error }, Proper
     PathBuf, origin: Source }, LogDirNested { inner: PathBuf, outer: PathBuf, origin: Source }, StateInLogDir { state:
     PathBuf, log_dir: PathBuf, origin: Source }, Policy { asked: PathBuf, rule: String }, NoStateDir, TopicConfig {
     path: PathBuf, line: usize, cause: String }; _ });
-implements!(OpError: From<SettingsError>);
+implements!(CliError: From<SettingsError>);
 implements!(SettingsError: Debug + Display + std::error::Error + Send + Sync + Unpin);
 compiles!(trait Pinned<'any>: From<&'any SettingsError> {} impl<'any> Pinned<'any> for ErrorCode {});
 

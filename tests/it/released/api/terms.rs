@@ -1,4 +1,4 @@
-//! The public items of `krescue::terms` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::terms` at commit `b715774f`. Generated: do not edit.
 
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, ParseVersionError, Position, ProducerEpoch, ProducerId,
     Timestamp, TopicPartition, Uuid};

@@ -1,20 +1,20 @@
-//! The public items of `krescue::tui` at commit `fc862af5`. Generated: do not edit.
+//! The public items of `krescue::tui` at commit `b715774f`. Generated: do not edit.
 
 use crossterm::event::{KeyCode, KeyEvent};
 use krescue::app::{Action, Level, State};
 use krescue::app::plan_text::{Tone};
+use krescue::app::situation::{Urgency};
 use krescue::app::state::{World};
 use krescue::log::{Severity};
-use krescue::present::urgency::{Urgency};
 use krescue::tui::{Appearance, Charset, Root};
 use krescue::tui::canvas::{Pen};
-use krescue::tui::keymap::{Binding, KeyEffect};
+use krescue::tui::keymap::{Binding, Does};
 use krescue::tui::pane::{KeyHint, Pane};
 use krescue::tui::panes::{ClusterVolumesPane, LogPane, MirrorPane, OverviewPane, RecoveryPane, ReplicasPane,
     SegmentsPane, VolumesPane};
 use krescue::tui::terminal::{Screen};
 use krescue::tui::theme::{Theme, ThemeError};
-use krescue::tui::widgets::{Align, Cell, Column, Cursor, ListBox, Mark, Overflow, Placement, SortableTable, TableRow};
+use krescue::tui::widgets::{Align, Cell, Column, Cursor, ListBox, Long, Mark, Place, SortableTable, TableRow};
 use ratatui::{Terminal};
 use ratatui::backend::{CrosstermBackend};
 use ratatui::buffer::{Buffer};
@@ -54,18 +54,18 @@ signature!(Root::render => fn(&mut Root, &State, Rect, &mut Buffer));
 fields!(where['a] Pen<'a> { buf: &'a mut Buffer, theme: &'a Theme, area: Rect });
 compiles!(trait Pinned: Debug + RefUnwindSafe + Send + Sync + Unpin {} impl<'a> Pinned for Pen<'a> {});
 
-fields!(Binding { keys: &'static [KeyCode], shown: &'static str, words: &'static str, does: KeyEffect });
+fields!(Binding { keys: &'static [KeyCode], shown: &'static str, words: &'static str, does: Does });
 implements!(Binding: Auto + Clone + Debug + Eq + PartialEq);
 
 constant!(krescue::tui::keymap::CLUSTER_VOLUMES => [Binding; 3]);
 
 constant!(krescue::tui::keymap::DETAIL => [Binding; 1]);
 
-constant!(krescue::tui::keymap::GLOBAL => [Binding; 19]);
+variants!(Does { Act { 0: Action }, Page { 0: isize } });
+alias!(krescue::tui::keymap::KeyEffect = Does);
+implements!(Does: Auto + Clone + Debug + Eq + PartialEq);
 
-variants!(KeyEffect { Act { 0: Action }, Page { 0: isize } });
-alias!(krescue::tui::keymap::Does = KeyEffect);
-implements!(KeyEffect: Auto + Clone + Debug + Eq + PartialEq);
+constant!(krescue::tui::keymap::GLOBAL => [Binding; 19]);
 
 constant!(krescue::tui::keymap::MIRROR => [Binding; 7]);
 
@@ -152,21 +152,21 @@ implements!(Column: Auto + Clone + Copy + Debug + Eq + PartialEq);
 variants!(Cursor { Here, Elsewhere });
 implements!(Cursor: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
-fields!(ListBox { title: String, lines: Vec<Vec<(String, Style)>>, long: Overflow, cursor: Option<usize>, scroll: usize,
+fields!(ListBox { title: String, lines: Vec<Vec<(String, Style)>>, long: Long, cursor: Option<usize>, scroll: usize,
     below: Vec<Vec<(String, Style)>>, keys: String, border: Style });
 implements!(ListBox: Auto + Clone + Debug + Default);
-signature!(ListBox::render => fn(&ListBox, &mut Buffer, &Theme, Rect, Placement) -> Rect);
+signature!(ListBox::render => fn(&ListBox, &mut Buffer, &Theme, Rect, Place) -> Rect);
+
+variants!(Long { Cut, Wraps });
+alias!(krescue::tui::widgets::Overflow = Long);
+implements!(Long: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
 
 variants!(Mark { Marked, None });
 implements!(Mark: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
-variants!(Overflow { Cut, Wraps });
-alias!(krescue::tui::widgets::Long = Overflow);
-implements!(Overflow: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
-
-variants!(Placement { Middle { 0: u16 }, Bottom });
-alias!(krescue::tui::widgets::Place = Placement);
-implements!(Placement: Auto + Clone + Copy + Debug + Eq + PartialEq);
+variants!(Place { Middle { 0: u16 }, Bottom });
+alias!(krescue::tui::widgets::Placement = Place);
+implements!(Place: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 implements!(SortableTable: Auto + Clone + Copy + Debug + Default + Eq + PartialEq);
 signature!(SortableTable::height => fn(&SortableTable) -> u16);

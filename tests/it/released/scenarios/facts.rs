@@ -22,6 +22,13 @@ fn a_recording_of_a_cluster_with_a_hidden_topic_is_replayed() {
 }
 
 #[test]
+fn a_recording_of_a_hidden_topic_on_another_broker_is_replayed() {
+    for archive in archives_since("b715774f", "live") {
+        archive.assert_replayed_whole("elsewhere.jsonl");
+    }
+}
+
+#[test]
 fn a_recording_of_a_stopped_broker_is_replayed() {
     for archive in archives("facts") {
         archive.assert_replayed_whole("check.jsonl");

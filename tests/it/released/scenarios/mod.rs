@@ -18,7 +18,7 @@ use super::archive::{Archive, ROOT};
 use crate::support::program::{RunOutput, run};
 
 /// The released commits, oldest first.
-const RELEASES: [&str; 3] = ["1abdcf8b", "753c681c", "fc862af5"];
+const RELEASES: [&str; 4] = ["1abdcf8b", "753c681c", "fc862af5", "b715774f"];
 
 /// Opens the archive `name` of every release.
 fn archives(name: &str) -> impl Iterator<Item = Archive> {
@@ -65,7 +65,7 @@ fn assert_history(archive: &Archive, host: &str) {
 
 /// Fails unless `read` has every value of `stored`. Its objects may have more fields.
 #[track_caller]
-fn assert_includes(read: &Value, stored: &Value) {
+pub(crate) fn assert_includes(read: &Value, stored: &Value) {
     match (read, stored) {
         (Value::Object(_), Value::Object(fields)) => {
             for (name, value) in fields {

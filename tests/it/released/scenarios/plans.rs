@@ -108,6 +108,24 @@ scenarios! {
     recover_link_and_hole: PlanKind::Recover, undo: true;
 }
 
+scenarios! {
+    since "b715774f";
+    cleanup_active_segment: PlanKind::CleanUp, undo: false;
+}
+
+#[test]
+fn a_job_that_names_the_brokers_user_is_listed() {
+    if inside_alone() {
+        for archive in archives_since("b715774f", "broker-user") {
+            let job = archive.expected_lines("applied-jobs").remove(0);
+            let spec = archive.text(&format!("applied/state/jobs/{}/spec.json", job["id"].as_str().unwrap()));
+            assert!(spec.contains("broker_user"), "{spec}");
+            archive.restore("applied");
+            assert_history(&archive, "applied");
+        }
+    }
+}
+
 #[test]
 fn an_original_with_bad_sectors_is_put_back() {
     if inside_alone() {
