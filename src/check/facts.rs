@@ -1,4 +1,5 @@
-//! What a verdict rests on. A fact that was not read keeps its default, and raises no alarm.
+//! What a verdict rests on. A fact that was not read keeps its default, and raises no alarm. It allows no
+//! all-clear either, because its source is then missing.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -10,7 +11,7 @@ use super::report::{BrokerState, Stage, StartRisk};
 use crate::log::Finding;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{CheckSources, Problem};
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::volumes::Pressure;
 use crate::present::startup::last_stop::LastStop;
@@ -35,8 +36,8 @@ pub(crate) struct CheckFacts {
     pub(crate) verified: Vec<Problem>,
     /// The cuts that an earlier scan found and that the running startup has yet to make, by partition.
     pub(crate) cuts_ahead: Vec<CutAhead>,
-    /// One entry for each check that did not run.
-    pub(crate) skipped: Vec<Problem>,
+    /// Which of the sources that an all-clear needs were read.
+    pub(crate) sources: CheckSources,
     pub(crate) evidence: Evidence,
     /// What is lost if the broker starts now.
     pub(crate) loss: LossAccount,
@@ -60,6 +61,8 @@ pub(crate) struct CutAhead {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Evidence {
     pub(crate) denials: Denials,
+    /// The log dirs on whose devices the kernel has reported I/O errors.
+    pub(crate) failing_dirs: Vec<PathBuf>,
     /// The emptied segments whose loss an operator has accepted, each with its base offset.
     pub(crate) accepted_segments: BTreeSet<(String, Offset)>,
     /// Whether an operator has accepted the loss of every partition that is gone.

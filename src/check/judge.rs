@@ -5,8 +5,8 @@ use std::collections::{BTreeSet, HashSet};
 use super::facts::{CheckFacts, Evidence};
 use super::health::{Health, HealthFacts};
 use super::problems::{failing_disks, is_covered_elsewhere, scanned_problems, with_cuts_ahead};
-use super::report::{BrokerState, HostReport};
-use super::verdict::{Assessment, Impact};
+use super::report::{BrokerState, HostReport, Stage};
+use super::verdict::{Assessment, Impact, START_SOURCES};
 use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::has_lost_tail;
@@ -19,10 +19,10 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
     HostReport {
         stage: facts.stage,
         broker: facts.broker,
-        assessment: Assessment::of(problems.iter().chain(&facts.skipped)),
+        assessment: Assessment::of(problems.iter(), &facts.sources),
         health: process.map(|it| judge_process(it, Some(&problems))),
         problems,
-        skipped: facts.skipped.clone(),
+        skipped: if facts.stage == Stage::Rules { Vec::new() } else { facts.sources.missing(START_SOURCES) },
         diagnoses: facts.diagnoses.clone(),
         pressure: facts.pressure.clone(),
         loss: facts.loss.clone(),
@@ -44,7 +44,7 @@ pub(crate) fn judge_rules(by_rules: &[Problem], evidence: &Evidence) -> Vec<Prob
     let found = by_rules.iter().filter(|it| !is_covered_elsewhere(it, evidence));
     let mut problems: Vec<_> = found.map(|it| settle(it.clone(), Origin::Rules, evidence)).collect();
     evidence.denials.summarize(&mut problems);
-    problems.extend(failing_disks(&problems));
+    problems.extend(failing_disks(&problems, evidence));
     problems
 }
 
@@ -56,7 +56,7 @@ fn problems(facts: &CheckFacts) -> Vec<Problem> {
         let found = scanned_problems(scan, &problems).into_iter().filter(|it| !is_covered_elsewhere(it, evidence));
         problems.extend(found.chain(facts.on_host.iter().cloned()).map(|it| settle(it, origin, evidence)));
         evidence.denials.summarize(&mut problems);
-        problems.extend(failing_disks(&problems));
+        problems.extend(failing_disks(&problems, evidence));
     }
     let planned = in_other_partitions(&facts.planned, &problems, |it| Impact::of(it) == Impact::DataLoss);
     problems.extend(planned.into_iter().map(|it| settle(it, Origin::StoredPlan, evidence)));
@@ -170,7 +170,7 @@ fn is_truncation(finding: &Finding) -> bool {
 mod tests {
     use super::*;
     use crate::check::verdict::StartVerdict;
-    use crate::plan::preflight::StartupEffect;
+    use crate::plan::preflight::{CheckSources, StartupEffect};
 
     fn loss(code: FindingCode) -> Problem {
         Problem::new(code, StartupEffect::Nothing, "").severity(Severity::Loss).partition("orders-0")
@@ -181,7 +181,10 @@ mod tests {
     }
 
     fn verdict(problem: Problem, evidence: Evidence) -> StartVerdict {
-        judge(&CheckFacts { by_rules: vec![problem], evidence, ..CheckFacts::default() }, None).assessment.verdict
+        let sources = CheckSources::read(START_SOURCES);
+        judge(&CheckFacts { by_rules: vec![problem], evidence, sources, ..CheckFacts::default() }, None)
+            .assessment
+            .verdict
     }
 
     #[test]
@@ -207,15 +210,24 @@ mod tests {
 
     #[test]
     fn damage_that_startup_does_not_read_is_a_warning() {
-        let report =
-            judge(&CheckFacts { verified: vec![loss(FindingCode::CrcMismatch)], ..CheckFacts::default() }, None);
+        let sources = CheckSources::read(START_SOURCES);
+        let report = judge(
+            &CheckFacts { sources, verified: vec![loss(FindingCode::CrcMismatch)], ..CheckFacts::default() },
+            None,
+        );
         assert_eq!(report.assessment.verdict, StartVerdict::StartWithCare);
     }
 
     #[test]
     fn a_skipped_check_allows_no_all_clear() {
-        let skipped = vec![Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, "")];
-        let report = judge(&CheckFacts { skipped, ..CheckFacts::default() }, None);
-        assert_eq!((report.assessment.verdict, report.problems.len()), (StartVerdict::StartWithCare, 0));
+        for left_out in 0..START_SOURCES.len() {
+            let mut read = START_SOURCES.to_vec();
+            read.remove(left_out);
+            let facts =
+                CheckFacts { stage: Stage::Complete, sources: CheckSources::read(&read), ..CheckFacts::default() };
+            let report = judge(&facts, None);
+            assert_eq!(report.assessment.verdict, StartVerdict::StartWithCare);
+            assert_eq!((report.problems.len(), report.skipped.len()), (0, 1));
+        }
     }
 }

@@ -58,6 +58,25 @@ impl Label {
         }
     }
 
+    /// Returns the verdict that a status line names. A name alone never shows that a broker is healthy.
+    pub(crate) fn of_name(name: &str) -> Self {
+        let known = [
+            Self::Checking,
+            Self::DO_NOT_START,
+            Self::START_WITH_CARE,
+            Self::Start(StartVerdict::SafeToStart),
+            Self::Starting,
+            Self::Stopping,
+            Self::CrashLoop,
+            Self::StartupFailed,
+            Self::CatchingUp,
+            Self::DiskFilling,
+            Self::DiskFull,
+            Self::Degraded,
+        ];
+        known.into_iter().find(|label| label.name() == name).unwrap_or(Self::Unknown)
+    }
+
     pub(crate) fn urgency(self) -> Urgency {
         match self {
             Self::Healthy | Self::Started | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,

@@ -13,6 +13,7 @@ pub(crate) mod problems;
 pub(crate) mod report;
 pub(crate) mod step;
 pub(crate) mod verdict;
+pub(crate) mod voters;
 
 pub(crate) use self::facts::{CheckFacts, Evidence};
 pub(crate) use self::judge::{can_accept, is_covered_by_step, judge, judge_process, judge_rules};

@@ -1,7 +1,7 @@
 //! Combines the problems of several sources, so that each is reported once.
 
 use std::collections::{BTreeSet, HashSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::facts::{CutAhead, Evidence};
 use crate::format::file_name::DirName;
@@ -78,10 +78,12 @@ pub(super) fn is_covered_elsewhere(problem: &Problem, evidence: &Evidence) -> bo
     }
 }
 
-/// Returns a warning for each log dir whose disk has failed a call, unless one of `problems` says so.
-pub(super) fn failing_disks(problems: &[Problem]) -> Vec<Problem> {
+/// Returns a warning for each log dir whose disk has failed a call or has errors in the kernel log, unless one of
+/// `problems` says so.
+pub(super) fn failing_disks(problems: &[Problem], evidence: &Evidence) -> Vec<Problem> {
     let failures = problems.iter().filter(|it| it.finding.failure().is_some_and(IoFailure::is_disk_failure));
     let mut dirs: BTreeSet<&Path> = failures.filter_map(|it| it.dir.as_deref()).collect();
+    dirs.extend(evidence.failing_dirs.iter().map(PathBuf::as_path));
     let names_disk = |it: &&Problem| {
         it.finding.code == FindingCode::FailedDisk || it.kind() == ProblemKind::Evacuation && it.partition.is_none()
     };

@@ -7,7 +7,19 @@ use serde::Serialize;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
 use crate::plan::loss::{Cause, Copies, LossAccount};
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, StartupEffect};
+
+/// What SAFE TO START needs. It also needs the files of the log dirs, the metadata log and the server log. Their rules
+/// report a file that they cannot read as a problem, because Kafka may fail on it too.
+pub(crate) const START_SOURCES: &[CheckSource] = &[
+    CheckSource::Batches,
+    CheckSource::Configuration,
+    CheckSource::Service,
+    CheckSource::KafkaVersion,
+    CheckSource::FreeSpace,
+    CheckSource::KernelLog,
+    CheckSource::Leaders,
+];
 
 /// Whether the broker can be started. The names in JSON are a contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -108,6 +120,7 @@ pub(crate) struct Assessment {
     pub(crate) cause: StartCause,
     /// The problem that the cause is about.
     pub(crate) problem: Option<Problem>,
+    pub(crate) out_of_reach: Vec<CheckSource>,
 }
 
 /// What decides the verdict on a start, worst first.
@@ -125,6 +138,7 @@ pub(crate) enum StartCause {
     Damage {
         more: usize,
     },
+    FailingDisk,
     Refill,
     LastStop,
     /// Nothing is wrong, but Kafka must fetch the partitions of a whole log dir.
@@ -136,11 +150,16 @@ pub(crate) enum StartCause {
 }
 
 impl Assessment {
-    /// Each check that did not run must be among `problems`, as [`FindingCode::NotLookedAt`].
-    pub(crate) fn of<'a>(problems: impl Iterator<Item = &'a Problem>) -> Self {
+    /// Gives the verdict on a start. Only this function says SAFE TO START.
+    pub(crate) fn of<'a>(problems: impl Iterator<Item = &'a Problem>, sources: &CheckSources) -> Self {
+        let missing = sources.missing(START_SOURCES);
+        let out_of_reach = sources.out_of_reach();
         let mut by_impact: BTreeMap<Impact, Vec<&Problem>> = BTreeMap::new();
         for problem in problems {
             by_impact.entry(Impact::of(problem)).or_default().push(problem);
+        }
+        for problem in &missing {
+            by_impact.entry(Impact::Unchecked).or_default().push(problem);
         }
         let verdict = match by_impact.keys().next() {
             Some(Impact::Fatal | Impact::DataLoss) => StartVerdict::DoNotStart,
@@ -154,6 +173,10 @@ impl Assessment {
             .or_else(|| worst_loss(with(Impact::DataLoss)))
             .or_else(|| Some((StartCause::Unreadable, unchecked.iter().copied().find(|it| is_unreadable(it))?)))
             .or_else(|| damage.first().map(|it| (StartCause::Damage { more: damage.len() - 1 }, *it)))
+            .or_else(|| {
+                let failing = warnings.iter().find(|it| it.finding.code == FindingCode::FailedDisk)?;
+                Some((StartCause::FailingDisk, *failing))
+            })
             .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
             .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)))
             .or_else(|| {
@@ -161,12 +184,12 @@ impl Assessment {
                 (verdict == StartVerdict::SafeToStart).then_some((StartCause::NewDisk, *note))
             });
         if let Some((cause, problem)) = main {
-            return Self { verdict, cause, problem: Some(problem.clone()) };
+            return Self { verdict, cause, problem: Some(problem.clone()), out_of_reach };
         }
         // The segments after a truncation are shown as a part of it.
         let counted = warnings.iter().filter(|it| it.finding.code != FindingCode::SegmentDropped).count();
         let cause = StartCause::Caution { warnings: counted.max(warnings.len().min(1)), unchecked: unchecked.len() };
-        Self { verdict, cause, problem: warnings.first().or(unchecked.first()).copied().cloned() }
+        Self { verdict, cause, problem: warnings.first().or(unchecked.first()).copied().cloned(), out_of_reach }
     }
 }
 

@@ -1,6 +1,6 @@
 //! The cluster client: bootstrap, routing of requests to brokers, and retries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -45,6 +45,9 @@ pub enum Recipient {
     Broker(i32),
 }
 
+/// Returns the addresses of more brokers of the same cluster.
+pub(crate) type FindBrokers = Box<dyn FnOnce() -> Vec<Address> + Send>;
+
 /// A client of one cluster. A shared reference can query several brokers concurrently.
 pub struct Client {
     config: ClientConfig,
@@ -53,6 +56,8 @@ pub struct Client {
     cluster_ids: Vec<String>,
     /// Why the cluster cannot be confirmed as the intended one. Such a client must not be used for a change.
     unconfirmed: Option<String>,
+    /// It is called once, when a bootstrap server is silent and no other broker is known.
+    find_fallback: Mutex<Option<FindBrokers>>,
     known: Mutex<KnownBrokers>,
     nodes: Mutex<BTreeMap<Key, Arc<AsyncMutex<Node>>>>,
     requests: AtomicU64,
@@ -63,6 +68,8 @@ pub struct Client {
 struct KnownBrokers {
     brokers: BTreeMap<i32, Address>,
     controller: Option<i32>,
+    /// The addresses that are tried after the bootstrap servers.
+    fallback: Vec<Address>,
     /// The broker that last responded to a request for any broker.
     last_responder: Option<Address>,
 }
@@ -91,6 +98,7 @@ impl Client {
             security,
             cluster_ids: Vec::new(),
             unconfirmed: None,
+            find_fallback: Mutex::default(),
             known: Mutex::default(),
             nodes: Mutex::default(),
             requests: AtomicU64::new(0),
@@ -108,6 +116,23 @@ impl Client {
     #[must_use]
     pub(crate) fn restricted(self, cluster_ids: Vec<String>, unconfirmed: Option<String>) -> Self {
         Self { cluster_ids, unconfirmed, ..self }
+    }
+
+    /// Returns a client that turns to the brokers of `find` if its bootstrap servers time out.
+    #[must_use]
+    pub(crate) fn with_fallback(self, find: Option<FindBrokers>) -> Self {
+        Self { find_fallback: Mutex::new(find), ..self }
+    }
+
+    /// Looks up the fallback addresses, and returns those that are new.
+    fn add_fallback(&self) -> Vec<Address> {
+        let Some(find) = self.find_fallback.lock().unwrap_or_else(PoisonError::into_inner).take() else {
+            return Vec::new();
+        };
+        let mut found = find();
+        found.retain(|address| !self.config.bootstrap.contains(address));
+        self.known().fallback.clone_from(&found);
+        found
     }
 
     /// Returns why the cluster cannot be confirmed as the intended one, if that is the case.
@@ -128,6 +153,8 @@ impl Client {
     /// Replaces the known brokers and controller with those of a metadata response.
     pub(super) fn set_brokers(&self, brokers: &[BrokerNode], controller: Option<i32>) {
         tracing::debug!(brokers = brokers.len(), ?controller, "updated the broker list");
+        // The function may hold a large image of the metadata, and is no longer needed.
+        *self.find_fallback.lock().unwrap_or_else(PoisonError::into_inner) = None;
         let mut known = self.known();
         known.brokers = brokers.iter().map(|broker| (broker.id, broker.address.clone())).collect();
         known.controller = controller;
@@ -254,7 +281,7 @@ impl Client {
         let known = self.known();
         let brokers = known.brokers.iter();
         let brokers = brokers.map(|(id, address)| (Key::Broker(*id), address.clone()));
-        let bootstrap = self.config.bootstrap.iter();
+        let bootstrap = self.config.bootstrap.iter().chain(&known.fallback);
         let bootstrap = bootstrap.map(|address| (Key::Bootstrap(address.clone()), address.clone()));
         let mut all: Vec<_> = brokers.chain(bootstrap).collect();
         if let Some(at) = all.iter().position(|(_, address)| Some(address) == known.last_responder.as_ref()) {
@@ -276,7 +303,8 @@ impl Client {
         build: &impl Fn(i16) -> A,
     ) -> Result<(A::Response, i16), ClientError> {
         let (mut tried, effect) = (Vec::new(), Effect::of::<A>());
-        for (key, address) in self.candidates(preferred) {
+        let mut candidates = VecDeque::from(self.candidates(preferred));
+        while let Some((key, address)) = candidates.pop_front() {
             // A broker that fails before the request is sent cannot have applied it.
             if effect == Effect::Acts
                 && let Err(error) = self.connect(key.clone(), &address, effect).await
@@ -299,7 +327,13 @@ impl Client {
                     return Err(error);
                 }
                 Err(error) if effect.forbids_repeat(&error) => return Err(error),
-                Err(error) => tried.push(error),
+                Err(error) => {
+                    if matches!(error, ClientError::TimedOut { .. }) {
+                        let others = self.add_fallback().into_iter();
+                        candidates.extend(others.map(|address| (Key::Bootstrap(address.clone()), address)));
+                    }
+                    tried.push(error);
+                }
             }
         }
         let is_other_cluster = |error: &_| matches!(error, ClientError::OtherCluster { .. });

@@ -42,6 +42,7 @@ pub use address::Address;
 pub(crate) use admin::topic_names;
 pub use admin::*;
 pub use api::{Api, decode_any};
+pub(crate) use cluster::FindBrokers;
 pub use cluster::{BrokerNode, Client, Recipient};
 pub use config::{ClientConfig, Mechanism, Pem, Sasl, TlsConfig, Transport};
 pub use error::{ClientError, KafkaError};

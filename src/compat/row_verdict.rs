@@ -6,7 +6,7 @@ use crate::check::denied::Denials;
 use crate::check::label::Label;
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::StepKind;
-use crate::check::verdict::StartVerdict;
+use crate::check::verdict::{START_SOURCES, StartVerdict};
 use crate::check::{CheckFacts, Evidence, judge};
 use crate::dashboard::action::PaneId;
 use crate::dashboard::state::State;
@@ -16,8 +16,7 @@ use crate::dashboard::state::world::World;
 use crate::dashboard::verdict::stopped::{of_disk, progress};
 use crate::dashboard::verdict::wording::{dir_label, sentence};
 use crate::dashboard::verdict::{CheckStage, HostVerdict, jobs, starting};
-use crate::log::FindingCode;
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{CheckSource, CheckSources, Problem, SourceState};
 use crate::present::start_verdict::disk_damage_text;
 use crate::present::text::bytes;
 
@@ -33,13 +32,17 @@ pub(crate) fn report(logs: &Logs) -> HostReport {
     };
     problems.extend(logs.row_problems(&problems));
     let is_broker_user = logs.rule_results().is_some_and(|rules| rules.is_broker_user);
-    let not_covered =
-        || Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, "The check has not covered every partition.");
+    // The released events carry only the rows and the results of the rules. Their sender vouches for the rest.
+    let mut sources = CheckSources::read(START_SOURCES);
+    if !logs.is_checked() {
+        let unread = SourceState::missing("The check has not covered every partition.", "");
+        sources = sources.with(CheckSource::Batches, unread);
+    }
     let facts = CheckFacts {
         stage: Stage::Complete,
         broker: BrokerState::Stopped,
         by_rules: problems,
-        skipped: Vec::from_iter((!logs.is_checked()).then(not_covered)),
+        sources,
         evidence: Evidence { denials: Denials { is_broker_user, ..Denials::default() }, ..Evidence::default() },
         ..CheckFacts::default()
     };

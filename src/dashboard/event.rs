@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::StartupCheck;
 use crate::check::report::HostReport;
 use crate::dashboard::action::{Action, PaneId};
@@ -159,7 +159,7 @@ pub(crate) enum AppEvent {
     Report(Arc<HostReport>, Option<Arc<Advice>>),
     Lifecycle(Lifecycle),
     StartupChecked(StartupCheck),
-    Diagnosed(Vec<Diagnosis>),
+    Diagnosed(DiagnosisRun),
     /// The files of the running broker were sampled.
     Sampled(HostSample),
     /// What fills each volume, after a walk.

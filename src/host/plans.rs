@@ -12,10 +12,10 @@ use crate::engine::{
     ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
 };
 use crate::format::file_name::{FileKind, segment_file_name};
+use crate::host::disk_errors::has_disk_errors;
 use crate::ops::Context;
 use crate::ops::context::story;
 use crate::ops::startup::last_stop::stopped_with_disk_error;
-use crate::ops::volumes::usage::has_disk_errors;
 use crate::plan::preflight::StartupFacts;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 use crate::settings::check_state_dir;

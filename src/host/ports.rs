@@ -6,7 +6,9 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
+use super::Host;
 use crate::client::{Address, network};
+use crate::cluster::VotersSource;
 use crate::observe::listening_here;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
@@ -135,29 +137,59 @@ fn conflict(address: &str, taken: &[(IpAddr, u16)]) -> Option<String> {
     other.map(|(of, at)| format!("another process listens on {}", SocketAddr::new(*of, *at)))
 }
 
-/// Connects to each configured controller except this node, in parallel. A name that is not resolved in time counts as
-/// unreachable.
+const STATIC_VOTERS: &str = "controller.quorum.voters";
+const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
+
+/// Returns the controllers that the setting `key` lists, each with its id if the entry has one.
+fn listed_controllers(broker: &BrokerConfig, key: &str) -> Vec<(Option<i32>, String)> {
+    let entries = broker.properties.get(key).into_iter().flat_map(|list| list.split(',')).map(str::trim);
+    let parse = |entry: &str| match entry.split_once('@') {
+        Some((id, address)) => (id.trim().parse().ok(), address.trim().to_owned()),
+        None => (None, entry.to_owned()),
+    };
+    entries.filter(|entry| !entry.is_empty()).map(parse).collect()
+}
+
+/// Connects to each controller that the configuration names.
 pub(crate) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<ControllerFacts> {
     if ports.unless_demo() != Ports::Try {
         return Vec::new();
     }
-    let of = |key: &str| broker.properties.get(key).filter(|of| !of.trim().is_empty());
-    let (named, key) = match (of("controller.quorum.voters"), of("controller.quorum.bootstrap.servers")) {
-        (Some(voters), _) => (voters, "controller.quorum.voters"),
-        (None, Some(servers)) => (servers, "controller.quorum.bootstrap.servers"),
-        (None, None) => return Vec::new(),
-    };
+    let key = if listed_controllers(broker, STATIC_VOTERS).is_empty() { BOOTSTRAP_SERVERS } else { STATIC_VOTERS };
+    reach(broker, key, &listed_controllers(broker, key))
+}
+
+impl Host {
+    /// Connects to each voter, and returns it with its id. The result is empty if the voters are unknown.
+    ///
+    /// Only the metadata log lists the voters of a dynamic quorum. Its bootstrap servers need not be voters.
+    pub(crate) fn reach_voters(&self) -> Vec<(i32, ControllerFacts)> {
+        let broker = &self.candidate.broker;
+        let recorded = self.current_topics().voters.iter().map(|voter| {
+            let address = voter.endpoints.first().map(|(_, host, port)| Address { host: host.clone(), port: *port });
+            (Some(voter.id), address.map(|address| address.to_string()).unwrap_or_default())
+        });
+        let recorded: Vec<_> = recorded.collect();
+        let (source, voters) = if recorded.is_empty() {
+            (STATIC_VOTERS, listed_controllers(broker, STATIC_VOTERS))
+        } else {
+            (VotersSource::Records.label(), recorded)
+        };
+        if Ports::Try.unless_demo() != Ports::Try {
+            return Vec::new();
+        }
+        let reached = voters.iter().zip(reach(broker, source, &voters));
+        reached.filter_map(|((id, _), facts)| Some(((*id)?, facts))).collect()
+    }
+}
+
+/// Connects to each of the controllers in `all` except this node, in parallel. A name that is not resolved in time
+/// counts as unreachable.
+fn reach(broker: &BrokerConfig, key: &'static str, all: &[(Option<i32>, String)]) -> Vec<ControllerFacts> {
     let node = broker.node_id.as_ref().map(|id| id.value);
-    let all: Vec<(Option<i32>, &str)> = (named.split(',').map(str::trim))
-        .filter(|one| !one.is_empty())
-        .map(|one| match one.split_once('@') {
-            Some((id, address)) => (id.trim().parse().ok(), address.trim()),
-            None => (None, one),
-        })
-        .collect();
     let own = OwnController::of(broker);
     let asked: Vec<_> = all
-        .into_iter()
+        .iter()
         .map(|(id, address)| {
             let is_self = id.map(|id| Some(id) == node && has_role(broker, "controller"));
             (address, ask(address.to_owned(), is_self, own.clone()))

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use super::cluster::ClusterEvidence;
 use super::config_edits::{self, ConfigEdits};
+use super::disk_errors::DiskErrors;
 use super::{Host, Network, TopicSettings, WhileRunning, cluster_topic_settings};
 use crate::disk::Snapshot;
 use crate::engine::{CommitReach, FactsRequest, GroupsLookup, ScanCache, ScanStore, read_commits};
@@ -35,7 +36,7 @@ pub(super) struct DiskReads {
     substitute: OnceLock<Option<TopicSettings>>,
     all_commits: OnceLock<GroupCommits>,
     recent_commits: OnceLock<GroupCommits>,
-
+    disk_errors: OnceLock<DiskErrors>,
     config_edits: OnceLock<ConfigEdits>,
 }
 
@@ -114,6 +115,10 @@ impl Host {
     pub(crate) fn with_substitute_settings(&self) -> Option<Self> {
         let topics = self.reads.substitute.get_or_init(|| substitute_settings(&self.context, self));
         Some(self.with_topics(topics.clone()?))
+    }
+
+    pub(crate) fn disk_errors(&self) -> &DiskErrors {
+        self.reads.disk_errors.get_or_init(DiskErrors::read)
     }
 
     /// Compares `server.properties` with the running broker.

@@ -14,6 +14,7 @@ use crate::disk::Snapshot;
 use crate::engine::{InspectedDir, TieredTopics, TopicConfigs, inspect_metadata_dir, read_node_files};
 use crate::format::file_name::PartitionFile;
 use crate::format::meta_properties::MetaPropertiesVersion;
+use crate::format::metadata_record::Voter;
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::OpError;
@@ -72,6 +73,8 @@ pub struct TopicSettings {
     pub(super) is_substitute: bool,
     /// The node's quorum state and format-time features. `None` without a metadata log.
     pub node: Option<NodeMetadata>,
+    /// The voters of a dynamic quorum. It is empty for a static one, and if the metadata log was not read.
+    pub(super) voters: Vec<Voter>,
     /// Whether the broker is in ZooKeeper mode, and so keeps no metadata on disk.
     pub is_zookeeper: bool,
     /// What ZooKeeper answered, if it was asked.
@@ -217,6 +220,7 @@ fn collect(
     let disk = Snapshot::remembering();
     let folded = dir.as_ref().filter(|_| may_read).and_then(|dir| read_image(&disk, dir, &mut topics));
     topics.node = dir.as_ref().map(|dir| node_metadata(&disk, candidate, dir, log_dirs, folded.as_ref()));
+    topics.voters = folded.as_ref().and_then(|folded| folded.voters.clone()).unwrap_or_default();
     let image = folded.map(|folded| folded.image).zip(dir);
     if let Some((image, dir)) = image {
         topics.metadata_version = image.feature("metadata.version");

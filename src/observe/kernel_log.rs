@@ -19,6 +19,11 @@ pub struct DeviceErrors {
 ///
 /// Linux gives a new device the name of one that was removed. The errors from before a device was attached are left out.
 pub fn kernel_io_errors(kmsg: &Path) -> BTreeMap<String, DeviceErrors> {
+    read_kernel_io_errors(kmsg).0
+}
+
+/// Works like [`kernel_io_errors`], and also returns why the ring buffer was not read to its end.
+pub(crate) fn read_kernel_io_errors(kmsg: &Path) -> (BTreeMap<String, DeviceErrors>, Option<std::io::Error>) {
     let mut errors: BTreeMap<String, DeviceErrors> = BTreeMap::new();
     let mut attached = BTreeMap::new();
     let root = kmsg.ancestors().nth(2).unwrap_or(kmsg);
@@ -37,9 +42,8 @@ pub fn kernel_io_errors(kmsg: &Path) -> BTreeMap<String, DeviceErrors> {
             }
         }
     };
-    // Without permission to read the kernel log there are no errors to report.
-    let _ = each_line(kmsg, take);
-    errors
+    let unread = each_line(kmsg, take).err();
+    (errors, unread)
 }
 
 /// Returns when udev first saw a device, in µs since the host started.

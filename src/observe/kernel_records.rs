@@ -19,7 +19,7 @@ const MAX_READS: usize = 1_000_000;
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be opened, usually for lack of permission.
+/// Fails if the file cannot be read, usually for lack of permission.
 pub(super) fn each_line(kmsg: &Path, mut take: impl FnMut(&str)) -> io::Result<()> {
     let mut options = File::options();
     // With `O_NONBLOCK`, the end of the buffer is an error instead of a wait.
@@ -36,7 +36,8 @@ pub(super) fn each_line(kmsg: &Path, mut take: impl FnMut(&str)) -> io::Result<(
             }
             // The record was overwritten, or a signal interrupted the read.
             Err(error) if matches!(error.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::Interrupted) => {}
-            Err(_) => break,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+            Err(error) => return Err(error),
         }
     }
     Ok(())

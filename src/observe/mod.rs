@@ -37,6 +37,7 @@ pub use boot::{
 pub use heap::{Heap, heap_of};
 pub use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};
 pub use jar::{JarVersion, version_of_class_path, version_of_jar_dir, version_of_jar_name};
+pub(crate) use kernel_log::read_kernel_io_errors;
 pub use kernel_log::{DeviceErrors, kernel_io_errors};
 pub use metrics::{AgentKind, BootMetrics, MetricsAgent, MetricsAnswer, MetricsPoll, SegmentsLeft, agents_of_process};
 pub(crate) use process::log_dirs_in_use;

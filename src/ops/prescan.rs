@@ -8,12 +8,12 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use super::offline::location_options;
-use super::volumes::usage::has_disk_errors;
 use super::{Context, ErrorCode, OpError, clock};
 use crate::disk::{ReadRateLimiter, VolumeSync, release_free_memory, sleep_unless_stopped};
 use crate::engine::{PassDir, PassFailure, Prescanner, TopicConfigs};
 use crate::format::argument::parse_partition;
 use crate::host::HostAccess;
+use crate::host::disk_errors::has_disk_errors;
 use crate::host::{Candidate, Host, cluster_topic_settings, find_candidates, presence_of};
 use crate::present::prescan::{PassProblem, PassReport};
 use crate::terms::{CommandLine, shell};

@@ -10,6 +10,7 @@ use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::{Health, HealthCause, PartitionState, StartupProgress};
 use crate::check::step::{NextStep, StepKind};
 use crate::observe::server_log::BootPhase;
+use crate::plan::preflight::out_of_reach_text;
 use crate::plan::volumes::DirState;
 use crate::terms::CommandLine;
 
@@ -46,13 +47,14 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
         HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
         HealthCause::NotListed => "All replicas are in sync, but the cluster does not list this node as a broker.",
-        HealthCause::InSync { partitions: 0, only_here: Some(_) } => {
+        HealthCause::InSync { partitions: 0, only_here: Some(_), .. } => {
             "The cluster answers, and this broker has no replicas."
         }
         HealthCause::InSync { partitions: 0, .. } => "The cluster answers and has no partitions.",
         HealthCause::InSync { partitions, .. } => {
             return format!("All replicas of {} are in sync.", plural(*partitions, "partition", "partitions"));
         }
+        HealthCause::NotChecked(skipped) => return skipped.finding.text.clone(),
         HealthCause::KillAhead { at, by, .. } => {
             return format!("The broker will be killed at {} by {by}.", clock(*at, zone));
         }
@@ -134,6 +136,10 @@ fn details(cause: &HealthCause) -> Vec<String> {
             [cause_text(&worst.1)].into_iter().chain(urgent.as_ref().map(|it| filling_state(&it.0, &it.1))).collect()
         }
         HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
+        HealthCause::NotChecked(_) => vec!["All replicas are in sync.".to_owned()],
+        HealthCause::InSync { out_of_reach, .. } => {
+            Vec::from_iter(out_of_reach_text(out_of_reach).map(|text| text + "."))
+        }
         HealthCause::Projecting => vec!["Measuring how its volumes grow.".to_owned()],
         HealthCause::Awaited => vec!["Asking the cluster about its replicas.".to_owned()],
         _ => Vec::new(),
@@ -190,6 +196,7 @@ pub(crate) fn cause_step(cause: &HealthCause) -> NextStep {
             see_replicas(&format!("to see broker {peer}. {warning}"), &format!("{then} {warning}"))
         }
         HealthCause::EmergencySetting { .. } => StepKind::RestoreSetting,
+        HealthCause::NotChecked(skipped) => StepKind::Outside(skipped.finding.next.clone()),
         HealthCause::Damaged(_) => StepKind::SeeDamage,
         HealthCause::Unreachable
         | HealthCause::UnconfirmedIsr(_)

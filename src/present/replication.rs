@@ -38,15 +38,6 @@ pub(crate) fn quorum_lost(facts: &QuorumFacts) -> Diagnosis {
     Diagnosis::new(Diagnosis::QUORUM_LOST, Harm::Outage, reason, step).on_screen(None, what)
 }
 
-pub(crate) fn quorum_at_risk(facts: &QuorumFacts) -> Diagnosis {
-    let (down, all) = (&facts.unreachable, facts.controllers);
-    let reason = format!(
-        "A stop would end the controller quorum, because {} of {all} controllers cannot be reached.",
-        down.len()
-    );
-    Diagnosis::new(Diagnosis::QUORUM_LOST, Harm::Risk, reason, format!("Bring back {} first.", short_list(down, 3)))
-}
-
 /// `replicas` is the command that samples the cluster.
 pub(crate) fn follower_stalled(stalled: &[OutOfSyncReplica], replicas: &str) -> Option<Diagnosis> {
     let names = short_list(stalled.iter().map(|it| &it.partition).collect::<Vec<_>>(), 3);

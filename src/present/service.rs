@@ -6,8 +6,7 @@ use super::confirm::Phrase;
 use crate::check::label::Label;
 use crate::check::report::StartRisk;
 use crate::check::verdict::StartVerdict;
-use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::StopVerdict;
 use crate::terms::shell;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,12 +63,12 @@ pub(crate) fn start_phrase(verdict: Label, risk: Option<StartRisk>) -> Phrase {
     }
 }
 
-/// Returns what confirms the stop of a broker that serves clients, given the problems of `preflight --stop`.
-pub(crate) fn stop_phrase(problems: &[Problem]) -> Phrase {
-    let mut findings = problems.iter().map(|it| &it.finding);
-    if findings.any(|it| it.severity >= Severity::Loss || it.code == FindingCode::BelowMinIsr) {
-        Phrase::Exactly("stop anyway".to_owned())
-    } else {
-        Phrase::Yes
+/// Returns what confirms the stop of a broker that serves clients.
+pub(crate) fn stop_phrase(verdict: StopVerdict) -> Phrase {
+    match verdict {
+        StopVerdict::Safe | StopVerdict::WithCare => Phrase::Yes,
+        StopVerdict::DoNotStop | StopVerdict::NotYet | StopVerdict::Unknown => {
+            Phrase::Exactly("stop anyway".to_owned())
+        }
     }
 }

@@ -6,7 +6,7 @@ use crate::check::verdict::{Assessment, Impact, StartCause, StartVerdict, subjec
 use crate::log::Damage;
 use crate::plan::LossDecision;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, out_of_reach_text};
 use crate::present::account;
 use crate::present::text::{bytes, capitalized, count, plural};
 use crate::terms::Order;
@@ -42,6 +42,9 @@ pub(crate) fn start_statements(assessment: &Assessment, loss: &LossAccount) -> V
     if !is_forbidden && loss.unchecked.contains(&Unchecked::LostWrites) {
         first.push(account::LOST_WRITES.to_owned());
     }
+    if assessment.verdict == StartVerdict::SafeToStart {
+        statements.extend(out_of_reach_text(&assessment.out_of_reach));
+    }
     [first, statements].concat()
 }
 
@@ -57,6 +60,7 @@ pub(crate) fn cause_statements(assessment: &Assessment) -> Vec<String> {
             let damaged = problem.and_then(|it| it.finding.damage).map(|it| damage_text(&place, it, *more));
             return damaged.into_iter().chain(["startup does not repair it".to_owned()]).collect();
         }
+        StartCause::FailingDisk => format!("the disk of {place} is failing"),
         StartCause::Refill => format!("the volume of {place} may soon be full"),
         StartCause::LastStop => "the broker failed the last time, and the cause may remain".to_owned(),
         StartCause::NewDisk => "a log dir was replaced or removed, so Kafka will fetch its partitions again".to_owned(),

@@ -26,6 +26,7 @@ mod announced;
 mod broker_operations;
 mod cluster_recovery;
 mod decisions;
+mod dedicated_controllers;
 mod demo;
 mod demo_broker;
 mod demo_cluster;

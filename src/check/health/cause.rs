@@ -8,6 +8,7 @@ use crate::check::problems::DiskDamage;
 use crate::observe::cluster::Cause;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, CatchUp};
+use crate::plan::preflight::{CheckSource, Problem};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::text::percent;
 use crate::present::urgency::Urgency;
@@ -139,10 +140,13 @@ pub(crate) enum HealthCause {
     HiddenTopics,
     /// All replicas are in sync, but the cluster does not list this node as a broker.
     NotListed,
+    /// All replicas are in sync, but a source on this host could not be read.
+    NotChecked(Box<Problem>),
     /// `only_here` counts the partitions that a stop takes offline. It is `None` without a broker on this host.
     InSync {
         partitions: u64,
         only_here: Option<u64>,
+        out_of_reach: Vec<CheckSource>,
     },
 }
 
@@ -174,7 +178,11 @@ impl HealthCause {
             | Self::Damaged(_) => usual(Label::Degraded),
             Self::CatchingUp { .. } | Self::CatchingUpOnDisk(_) => usual(Label::CatchingUp),
             Self::Awaited | Self::Projecting => usual(Label::Checking),
-            Self::Unreachable | Self::UnconfirmedIsr(_) | Self::HiddenTopics | Self::NotListed => usual(Label::Unknown),
+            Self::Unreachable
+            | Self::UnconfirmedIsr(_)
+            | Self::HiddenTopics
+            | Self::NotListed
+            | Self::NotChecked(_) => usual(Label::Unknown),
             Self::InSync { .. } => usual(Label::Healthy),
         }
     }
@@ -192,7 +200,7 @@ impl HealthCause {
     }
 
     /// Checks whether this host's broker is in danger. The state of the other brokers does not count.
-    pub(crate) fn is_local_danger(&self) -> bool {
+    pub(super) fn is_local_danger(&self) -> bool {
         self.verdict().1 == Urgency::Danger && !matches!(self, Self::PeerFault { .. } | Self::Unavailable(_))
     }
 }

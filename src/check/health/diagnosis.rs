@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::check::step::NextStep;
+use crate::plan::preflight::CheckSources;
 use crate::present::next_step::NextFields;
 
 /// What a cause does, worst first.
@@ -31,6 +32,14 @@ pub(crate) struct Diagnosis {
     pub(crate) on_screen: Option<(Option<char>, String)>,
     /// The hash of the plan that it is about.
     pub(crate) plan: Option<String>,
+}
+
+/// What the rules about a running broker have found, and what they could read.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct DiagnosisRun {
+    /// The diagnoses, worst first.
+    pub(crate) diagnoses: Vec<Diagnosis>,
+    pub(crate) sources: CheckSources,
 }
 
 /// A diagnosis in JSON.

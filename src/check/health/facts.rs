@@ -10,7 +10,7 @@ use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::{BrokerVolume, InSyncIn, ReplicaRow};
 use crate::observe::server_log::BootProblem;
 use crate::observe::{BootReport, CatchUp, History};
-use crate::plan::preflight::{Problem, ProblemKind, is_exhausted};
+use crate::plan::preflight::{CheckSources, Problem, ProblemKind, is_exhausted};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::terms::Timestamp;
 
@@ -97,6 +97,8 @@ pub(crate) struct HealthFacts<'a> {
     /// The log dirs in that answer.
     pub(crate) volumes: &'a [BrokerVolume],
     pub(crate) diagnoses: &'a [Diagnosis],
+    /// What the diagnosis could read. It is `None` until the first one has ended.
+    pub(crate) sources: Option<CheckSources>,
     /// What the local metadata log shows. It stands in for the cluster's answer.
     pub(crate) catch_up: Option<CatchUp>,
     pub(crate) emergency_settings: Vec<EmergencySetting>,

@@ -1,5 +1,6 @@
 //! The verdict on a broker whose log dirs are in use.
 
+mod all_clear;
 mod cause;
 pub(crate) mod cluster;
 pub(crate) mod diagnosis;
@@ -11,6 +12,7 @@ pub(crate) mod startup;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use self::all_clear::HEALTH_SOURCES;
 pub(crate) use self::cause::{HealthCause, PartitionState, StartupProgress};
 use self::diagnosis::Diagnosis;
 pub(crate) use self::facts::{
@@ -26,6 +28,8 @@ pub(crate) struct Health {
     pub(crate) label: Label,
     pub(crate) urgency: Urgency,
     pub(crate) cause: HealthCause,
+    /// Whether this broker is in danger or one of its volumes is filling, even if the verdict names another problem.
+    pub(crate) needs_attention: bool,
     /// The worst problem that does not follow from the cause.
     pub(crate) also: Option<HealthCause>,
     /// What must be cured before this broker is restarted.

@@ -1,7 +1,5 @@
 //! Decides whether a node has lost the controller quorum.
 
-use crate::observe::cluster::Quorum;
-
 /// The active controller writes a record every 500 ms, and an election takes a few seconds.
 pub(crate) const MAX_SILENCE_SECONDS: u64 = 10;
 
@@ -12,9 +10,9 @@ pub(crate) struct QuorumFacts {
     pub(crate) silent_seconds: u64,
     /// Whether its `quorum-state` names no leader.
     pub(crate) is_leaderless: bool,
-    /// The number of configured controllers, which may include this node.
+    /// The number of voters, which may include this node.
     pub(crate) controllers: usize,
-    /// The addresses of those that accept no connection, or the names of those that do not fetch.
+    /// The addresses of those that accept no connection.
     pub(crate) unreachable: Vec<String>,
     pub(crate) answer: ControllerAnswer,
 }
@@ -31,21 +29,8 @@ pub(crate) enum ControllerAnswer {
 }
 
 impl QuorumFacts {
-    /// Returns what the active controller knows about the voters, if `node` is one of those that fetch.
-    pub(crate) fn of_answer(quorum: &Quorum, node: i32) -> Option<Self> {
-        let current = quorum.current_voters().filter(|it| it.contains(&node))?;
-        let silent = quorum.voters.iter().filter(|it| !current.contains(&it.id));
-        let unreachable = silent.map(|it| format!("controller {}", it.id)).collect();
-        Some(Self { controllers: quorum.voters.len(), unreachable, ..Self::default() })
-    }
-
     pub(crate) fn lacks_majority(&self) -> bool {
         self.controllers > 0 && self.unreachable.len() * 2 >= self.controllers
-    }
-
-    /// Checks whether the controllers that are down leave a majority with none to spare.
-    pub(crate) fn needs_all_others(&self) -> bool {
-        !self.unreachable.is_empty() && !self.lacks_majority() && (self.unreachable.len() + 1) * 2 >= self.controllers
     }
 
     /// A silent log alone proves nothing, because `metadata.max.idle.interval.ms` can turn the idle records off.
@@ -61,34 +46,11 @@ impl QuorumFacts {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
     use crate::present::replication::quorum_lost;
 
     fn with_down(down: usize, controllers: usize) -> QuorumFacts {
         QuorumFacts { controllers, unreachable: vec!["c:9093".to_owned(); down], ..QuorumFacts::default() }
-    }
-
-    #[test]
-    fn a_bare_majority_needs_each_of_its_controllers() {
-        for (down, all, needs) in
-            [(0, 1, false), (0, 3, false), (1, 3, true), (2, 3, false), (1, 4, true), (1, 5, false), (2, 5, true)]
-        {
-            assert_eq!(with_down(down, all).needs_all_others(), needs, "{down} of {all}");
-        }
-    }
-
-    #[test]
-    fn a_voter_that_has_stopped_fetching_is_down() {
-        for (third, needs) in [(59_000, false), (30_000, true)] {
-            let voters = [(1, 60_000), (2, 60_000), (3, third)]
-                .map(|(id, at)| json!({"id": id, "log_end_offset": 9, "last_fetch": at}));
-            let quorum = json!({"leader": 1, "epoch": 1, "high_watermark": 9, "voters": voters, "observers": []});
-            let quorum = serde_json::from_value(quorum).unwrap();
-            assert_eq!(QuorumFacts::of_answer(&quorum, 2).unwrap().needs_all_others(), needs);
-            assert_eq!(QuorumFacts::of_answer(&quorum, 4), None);
-        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Decides the verdict on a starting or running broker.
 
-use super::cluster::Membership;
+use super::all_clear::without_problems;
 use super::diagnosis::{Diagnosis, Harm, is_replaced};
 use super::facts::Known;
 use super::progress::startup_stall;
@@ -80,6 +80,8 @@ impl Health {
         let unreachable = if let ClusterAnswer::Unreachable(why) = facts.cluster { Some(why.to_owned()) } else { None };
         Self {
             unreachable,
+            needs_attention: cause.is_local_danger()
+                || facts.is_serving() && filling(known, Pressure::is_tight).is_some(),
             label,
             urgency: if startup_losses > 0 { Urgency::Danger } else { urgency },
             cause,
@@ -286,20 +288,4 @@ fn emergency_setting(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 
 fn damaged(known: Known<'_>) -> Option<HealthCause> {
     known.facts.damage.cloned().or_else(|| DiskDamage::of(known.problems?)).map(HealthCause::Damaged)
-}
-
-/// HEALTHY needs a current and complete answer from the cluster, and the projection of the volumes.
-fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
-    match facts.cluster {
-        ClusterAnswer::Awaited => HealthCause::Awaited,
-        ClusterAnswer::Unreachable(_) => HealthCause::Unreachable,
-        ClusterAnswer::Current(it) if let Some(peer) = it.silent_peer => HealthCause::UnconfirmedIsr(peer),
-        ClusterAnswer::Current(_) if facts.has_hidden_topics => HealthCause::HiddenTopics,
-        ClusterAnswer::Current(it) if !facts.is_remote && it.membership != Membership::Active => HealthCause::NotListed,
-        ClusterAnswer::Current(_) if facts.is_projecting => HealthCause::Projecting,
-        ClusterAnswer::Current(it) => HealthCause::InSync {
-            partitions: it.sums.partitions,
-            only_here: (!facts.is_remote).then_some(it.sums.only_here),
-        },
-    }
 }

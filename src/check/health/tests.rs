@@ -5,19 +5,23 @@ use serde_json::json;
 use super::cluster::{ClusterHealth, Membership};
 use super::diagnosis::{Diagnosis, Harm};
 use super::startup::{Hazard, Reach, StartupCheck, count_losses};
-use super::{ClusterAnswer, DirSample, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup};
+use super::{
+    ClusterAnswer, DirSample, HEALTH_SOURCES, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup,
+};
 use crate::check::judge_process;
 use crate::check::label::Label;
 use crate::check::step::StepKind;
 use crate::observe::cluster::{BrokerVolume, InSyncIn};
 use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
 use crate::observe::{Attempt, BootReport, History};
+use crate::plan::preflight::CheckSources;
 use crate::plan::volumes::{DirState, Pressure, SpaceFacts, VolumeLoad};
 use crate::present::health::health_step;
 use crate::terms::Timestamp;
 
 fn answered(answer: &ClusterHealth) -> HealthFacts<'_> {
-    HealthFacts { cluster: ClusterAnswer::Current(answer), ..HealthFacts::default() }
+    let sources = Some(CheckSources::read(HEALTH_SOURCES));
+    HealthFacts { cluster: ClusterAnswer::Current(answer), sources, ..HealthFacts::default() }
 }
 
 fn in_sync() -> ClusterHealth {
@@ -64,6 +68,32 @@ fn a_lost_quorum_outranks_whatever_the_old_isr_shows() {
 fn an_isr_with_a_silent_broker_is_no_all_clear() {
     for (silent_peer, label) in [(None, Label::Healthy), (Some(2), Label::Unknown)] {
         assert_eq!(judge_process(&answered(&ClusterHealth { silent_peer, ..in_sync() }), None).label, label);
+    }
+}
+
+#[test]
+fn healthy_needs_every_source() {
+    let answer = in_sync();
+    let label = |sources| judge_process(&HealthFacts { sources, ..answered(&answer) }, None).label;
+    assert_eq!(label(None), Label::Checking);
+    for left_out in 0..HEALTH_SOURCES.len() {
+        let mut read = HEALTH_SOURCES.to_vec();
+        read.remove(left_out);
+        assert_eq!(label(Some(CheckSources::read(&read))), Label::Unknown);
+    }
+}
+
+#[test]
+fn a_filling_volume_needs_attention_whatever_the_verdict_names() {
+    for (free, is_filling) in [(3 << 30, true), (60 << 30, false)] {
+        let space = SpaceFacts { total: 100 << 30, free, free_root: free, inodes: None, free_inodes: None };
+        let pressure = Some(Pressure::of(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
+        let dir =
+            DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(free), pressure };
+        for answer in [in_sync(), lagging(), ClusterHealth { dead_peer: Some(2), ..lagging() }] {
+            let health = judge_process(&HealthFacts { dirs: vec![dir.clone()], ..answered(&answer) }, None);
+            assert_eq!(health.needs_attention, is_filling, "{health:?}");
+        }
     }
 }
 
@@ -147,7 +177,7 @@ fn a_fenced_or_silent_broker_is_in_danger_and_the_peer_of_a_dead_one_is_not() {
     for (membership, is_danger) in [(Membership::Fenced, true), (Membership::Silent, true), (Membership::Active, false)]
     {
         let answer = ClusterHealth { membership, dead_peer: Some(2), ..lagging() };
-        assert_eq!(judge_process(&answered(&answer), None).cause.is_local_danger(), is_danger);
+        assert_eq!(judge_process(&answered(&answer), None).needs_attention, is_danger);
     }
 }
 

@@ -135,7 +135,8 @@ pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &m
     }
 
     if args.stop {
-        let checked = check_shutdown(context, &host, args.grace);
+        let report = check_shutdown(context, &host, args.grace);
+        let checked = stop::Checked { headline: report.headline(), problems: report.problems };
         return write_checked(&mut run, &host, &checked, Occasion::Shutdown);
     }
     if let Some(dir) = &args.failed {

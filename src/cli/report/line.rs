@@ -264,6 +264,9 @@ pub(crate) struct Advice {
     /// The verdict as a sentence; `preflight --stop` and `--failed` set it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) verdict_text: Option<String>,
+    /// A sentence for each check that the verdict lacks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    not_checked: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     loss_account: Option<LossAccount>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -303,6 +306,7 @@ impl Advice {
     pub(crate) fn set_verdict(&mut self, report: &HostReport) {
         self.verdict = Some(report.assessment.verdict);
         self.verdict_text = Some(start_headline(report));
+        self.not_checked = report.skipped.iter().map(|skipped| skipped.finding.text.clone()).collect();
     }
 }
 

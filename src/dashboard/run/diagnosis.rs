@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use super::workers::inspect::with_current_time;
-use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::check::health::diagnosis::{DiagnosisRun, Harm};
 use crate::dashboard::event::AppEvent;
 use crate::host::{Host, HostAccess};
 use crate::ops::diagnosis::diagnose;
@@ -21,7 +21,7 @@ const MIN_ALERT_PAUSE: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(super) struct DiagnosisPoll {
     /// Only one runs at a time, so that a hanging disk does not collect threads.
-    thread: Option<JoinHandle<(Vec<Diagnosis>, Duration)>>,
+    thread: Option<JoinHandle<(Option<DiagnosisRun>, Duration)>>,
     pub(super) due: Option<Instant>,
     alert_due: Option<Instant>,
     has_seen_quorum: bool,
@@ -34,14 +34,18 @@ impl Dashboard {
         let (poll, world) = (&mut self.changes.diagnosis, &self.state.world);
         let has_quorum = world.cluster.lost.is_none() && world.cluster.facts.iter().any(|it| it.quorum.is_some());
         poll.has_seen_quorum |= has_quorum;
-        let is_alert = poll.has_seen_quorum && !has_quorum
+        let is_alert = world.logs.diagnosed().is_none()
+            || poll.has_seen_quorum && !has_quorum
             || world.health.under_replicated > 0
             || world.logs.diagnoses().iter().any(|it| it.harm < Harm::Note);
         if let Some(thread) = poll.thread.take_if(|it| it.is_finished()) {
             let (found, took) = thread.join().unwrap_or_default();
             poll.due = Some(Instant::now() + (took * PAUSE_PER_RUN).clamp(MIN_PAUSE, MAX_PAUSE));
             poll.alert_due = Some(Instant::now() + (took * ALERT_PAUSE_PER_RUN).clamp(MIN_ALERT_PAUSE, MIN_PAUSE));
-            if running.is_some() && found != self.state.world.logs.diagnoses() {
+            if running.is_some()
+                && let Some(found) = found
+                && Some(&found) != self.state.world.logs.diagnosed()
+            {
                 self.update(AppEvent::Diagnosed(found));
             }
         } else if let Some(running) = running
@@ -53,7 +57,7 @@ impl Dashboard {
                 let begin = Instant::now();
                 let host = Host::open_in_any_state(&context, candidate, HostAccess::FILES);
                 let running = host.ok().filter(|it| it.presence.is_running());
-                (running.map(|it| diagnose(&context, &it)).unwrap_or_default(), begin.elapsed())
+                (running.map(|it| diagnose(&context, &it)), begin.elapsed())
             }));
         }
     }

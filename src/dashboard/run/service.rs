@@ -7,11 +7,12 @@ use super::workers::advice::error_text;
 use super::workers::inspect::with_current_time;
 use super::workers::message::spawn_event;
 use crate::dashboard::event::AppEvent;
-use crate::dashboard::forms::service::state::{ServiceEvent, StopCheck};
+use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::host::{Candidate, Host, HostAccess};
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::control;
 use crate::ops::{Context, OpError};
+use crate::plan::preflight::{StopReport, StopVerdict};
 use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
 
 impl Dashboard {
@@ -25,12 +26,13 @@ impl Dashboard {
         if action == ServiceAction::Stop {
             // The replicas that are in sync may have changed since the dashboard inspected the broker.
             self.with_broker(None, move |context, host| {
-                let checked = host.map(|it| check_shutdown(context, &it, None));
-                let (headline, problems) = match checked {
-                    Ok(checked) => (checked.headline, checked.problems),
-                    Err(error) => (format!("UNKNOWN: {}", error_text(&error)), Vec::new()),
+                let report = match host {
+                    Ok(host) => check_shutdown(context, &host, None),
+                    Err(error) => {
+                        StopReport { verdict: StopVerdict::Unknown, reason: error_text(&error), problems: Vec::new() }
+                    }
                 };
-                ServiceEvent::StopChecked(id, StopCheck { headline, problems })
+                ServiceEvent::StopChecked(id, report)
             });
         }
     }

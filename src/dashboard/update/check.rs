@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::work::finish_scan;
 use crate::check::health::cluster::ClusterHealth;
-use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::check::health::diagnosis::{DiagnosisRun, Harm};
 use crate::check::report::{HostReport, Stage};
 use crate::check::verdict::{Impact, StartVerdict};
 use crate::dashboard::action::Action;
@@ -68,9 +68,9 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
 }
 
 /// Takes the diagnoses of the running broker, and logs each new one with its whole step.
-pub(super) fn on_diagnosed(state: &mut State, found: Vec<Diagnosis>, effects: &mut Effects) {
+pub(super) fn on_diagnosed(state: &mut State, found: DiagnosisRun, effects: &mut Effects) {
     let known = state.world.logs.diagnoses();
-    for new in found.iter().filter(|new| known.iter().all(|it| it.step != new.step)) {
+    for new in found.diagnoses.iter().filter(|new| known.iter().all(|it| it.step != new.step)) {
         let level = if new.harm == Harm::Note { Level::Note } else { Level::Warn };
         effects.push(log(Target::Krescue, level, format!("{} {}", new.reason, new.step_text())));
     }

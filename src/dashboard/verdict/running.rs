@@ -5,7 +5,8 @@ use super::{CauseKind, HostVerdict, step};
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::{
-    ClusterAnswer, DirSample, EmergencySetting, HealthCause, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
+    ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthCause, HealthFacts, MAX_LAUNCH_MS, ProcessPhase,
+    Startup,
 };
 use crate::check::judge_process;
 use crate::check::label::Label;
@@ -17,6 +18,7 @@ use crate::dashboard::state::world::World;
 use crate::dashboard::state::{State, Subject};
 use crate::observe::CatchUp;
 use crate::observe::server_log::BootEnd;
+use crate::plan::preflight::CheckSources;
 use crate::present::admin::report::readable_description;
 use crate::present::facts::Presence;
 use crate::present::health::{cause_step, health_sentences, statement};
@@ -118,6 +120,14 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     }
 }
 
+fn sources(world: &World) -> Option<CheckSources> {
+    if !world.logs.has_check() {
+        // A recording and the event loop of another program have no logs to read. They are judged by their samples.
+        return Some(CheckSources::read(HEALTH_SOURCES));
+    }
+    Some(world.logs.diagnosed()?.sources.clone())
+}
+
 fn samples(state: &State) -> HealthFacts<'_> {
     let (world, phase) = (state.shown(), phase(state));
     let is_current = |it: &&Boot| phase.is_none() && (it.is_up() || it.goes_on());
@@ -169,6 +179,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
         replicas: world.cluster.facts.as_ref().map(|it| &*it.rows).unwrap_or_default(),
         volumes: world.cluster.facts.as_ref().map(|it| &*it.volumes).unwrap_or_default(),
         diagnoses: world.logs.diagnoses(),
+        sources: sources(world),
         catch_up: catch_up(world).cloned(),
         emergency_settings: settings.collect(),
         damage: world.logs.damage_in_rows(),

@@ -23,6 +23,7 @@ use crate::host::Presence;
 use crate::log::Finding;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Cause, Copies, LossEntry};
+use crate::plan::preflight::CheckSources;
 use crate::plan::preflight::{METADATA_LOG_DIR, Problem, ProblemKind};
 use crate::present::start_verdict::cause_statements;
 use crate::terms::{Offset, limits};
@@ -149,7 +150,7 @@ impl Ban {
         let mut ban = Self {
             cut: cut.cloned().zip(tail),
             copy_until: ends.max().filter(|_| may_have_copy),
-            reason: cause_statements(&Assessment::of(problems.iter())).join(". "),
+            reason: cause_statements(&Assessment::of(problems.iter(), &CheckSources::default())).join(". "),
             file: first.finding.file.clone(),
             dir: dir.clone(),
             stamp: None,

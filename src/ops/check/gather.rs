@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use super::decisions::{OpenDecisions, confirmed_cuts};
 use super::restarts;
+use super::sources::start_sources;
 use crate::check::report::{BrokerState, Stage};
 use crate::check::verdict::is_refetched;
 use crate::check::{CheckFacts, judge_rules};
 use crate::engine::Reading;
 use crate::host::encoding::hidden_settings;
 use crate::host::permissions::add_denials;
-use crate::host::{Host, Presence, VersionBasis};
+use crate::host::{Host, Presence};
 use crate::log::{FindingCode, Severity};
 use crate::ops::cleanup::refill_problems;
 use crate::ops::cluster::missing::MissingRecords;
@@ -25,8 +26,7 @@ use crate::ops::scan::host_problems;
 use crate::ops::startup::last_stop::last_stop;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Cause, Copies, LossAccount, Outlook};
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
-use crate::terms::CommandLine;
+use crate::plan::preflight::{Problem, StartupFacts};
 
 /// Returns what shows without a scan: the results of the preflight rules, an interrupted job, and the last stop.
 pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
@@ -36,6 +36,7 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
         Presence::Running { .. } => BrokerState::Running,
         Presence::Unknown { .. } => BrokerState::Unknown,
     };
+    facts.evidence.failing_dirs = host.failing_dirs();
     let recovered = startup.dirs.iter().filter(|it| it.is_clean() && !it.was_closed_by_kafka(startup.version));
     facts.recovered_dirs = recovered.map(|it| it.path.clone()).collect();
     if !host.presence.is_down() {
@@ -80,7 +81,6 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     let startup = host.startup();
     (facts.stage, facts.scan, facts.start_risk) = (Stage::Scanned, Some(Arc::clone(scan.plan)), None);
     facts.on_host = problems_on_host(host, &startup, plan);
-    facts.skipped = skipped_checks(host, scan.reading, &facts.by_rules);
     let partitions = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
     let with_findings = partitions.filter(|(_, log)| !log.findings.is_empty());
     add_denials(
@@ -117,6 +117,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     }
     loss.merge(leadership.losses);
     facts.loss = loss;
+    facts.sources = start_sources(host, scan.reading, facts);
     missing.awaits_commits
 }
 
@@ -160,54 +161,4 @@ fn problems_on_host(host: &Host, startup: &StartupFacts, plan: &RecoveryPlan) ->
     let causes = host_problems(host, plan).into_iter().filter(|it| it.finding.code == FindingCode::LogDir);
     let causes = causes.filter(|it| it.dir.iter().any(|dir| unscanned.contains(dir)));
     of_topics.map(|it| Problem::of_finding(it, None)).chain(causes).collect()
-}
-
-/// Returns one entry for each check that this run skips, unless `reported` has one already.
-fn skipped_checks(host: &Host, reading: Reading, reported: &[Problem]) -> Vec<Problem> {
-    let mut checks = Vec::new();
-    if reading == Reading::Structure {
-        let preflight = CommandLine::preflight();
-        let next = match host.presence {
-            Presence::Down => format!("Run {preflight} without --structure or --fix."),
-            _ => format!("Run {preflight} while the broker is stopped."),
-        };
-        let unread =
-            skipped("Batches were not read, so it is unknown whether Kafka would truncate a partition.", &next);
-        checks.push(Problem { rule: ProblemKind::BatchesUnread.name(), ..unread });
-    }
-    let is_reported = reported.iter().any(|it| it.kind() == ProblemKind::ConfigUnchecked);
-    if host.candidate.broker.path.is_none() && !is_reported {
-        checks.push(skipped("The broker's configuration was not checked.", "Name server.properties with --config."));
-    }
-    if let Some(service) = &host.launch.unclear_service {
-        checks.push(skipped(
-            &format!("It is unknown whether {service} starts the broker with these log dirs."),
-            "Read its start script, and name the log dirs with --config and --log-dirs.",
-        ));
-    }
-    checks.extend(version_check(host));
-    checks
-}
-
-/// Returns a skipped check if the Kafka version is unknown, or is one that krescue was not tested with.
-pub(crate) fn version_check(host: &Host) -> Option<Problem> {
-    let version = host.version.version;
-    if let Some(last) = &host.last_release {
-        return Some(skipped(
-            &format!("The broker's jars were not found. The checks assume Kafka {version}, because {}.", last.evidence),
-            "If another version will start, name it with --kafka-version.",
-        ));
-    }
-    if host.version.basis == VersionBasis::Assumed {
-        return Some(skipped(
-            &format!("The Kafka version is unknown. The checks assume {version}."),
-            "Name the version with --kafka-version.",
-        ));
-    }
-    let text = format!("krescue was not tested against Kafka {version}.");
-    (!version.is_compared()).then(|| skipped(&text, ""))
-}
-
-fn skipped(text: &str, next: &str) -> Problem {
-    Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text).next(next)
 }

@@ -1,10 +1,10 @@
 //! Samples what this host and the cluster show about the health of a running broker.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::check::health::cluster::ClusterHealth;
-use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::{StartupCheck, count_losses};
 use crate::check::health::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
@@ -20,6 +20,7 @@ use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
 use crate::ops::startup::probe::{StartupProbe, process_age_ms};
 use crate::ops::{OpError, clock};
+use crate::plan::preflight::{self, LogDirFacts};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::admin::report::readable_description;
 use crate::present::replicas::facts::ClusterFacts;
@@ -47,7 +48,7 @@ pub(super) struct ProcessSample {
     catch_up: Option<CatchUp>,
     cluster: Option<Result<Answer, String>>,
     emergency_settings: Vec<EmergencySetting>,
-    pub(super) diagnoses: Vec<Diagnosis>,
+    pub(super) diagnosed: DiagnosisRun,
 }
 
 impl ProcessSample {
@@ -57,10 +58,12 @@ impl ProcessSample {
             host.context().settings.state_dir.iter().flat_map(|dir| LiveStore::new(&dir.value).temporary_changes());
         let settings = changes.filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id));
         let startup = host.startup();
+        let unreadable = host.unreadable_dirs(&startup);
+        let failing = host.failing_dirs();
         let dirs = startup.dirs.iter().map(|dir| DirSample {
             path: dir.path.clone(),
             name: dir.path.display().to_string(),
-            state: DirState::Online,
+            state: if unreadable.contains(&dir.path) { DirState::Unknown } else { dir_state(dir, &failing) },
             free: dir.volume.as_ref().map(|it| it.available),
             pressure: pressure.iter().find(|it| it.holds(&dir.path)).cloned(),
         });
@@ -79,15 +82,15 @@ impl ProcessSample {
                     description: readable_description(&it.plan),
                 })
                 .collect(),
-            diagnoses: Vec::new(),
+            diagnosed: DiagnosisRun::default(),
         };
         if sample.facts(probe).is_serving() {
-            sample.diagnoses = diagnose(host.context(), host);
+            sample.diagnosed = diagnose(host.context(), host);
             if probe.is_starting() == Some(false) {
                 // A node that is only a controller never registers.
                 sample.catch_up = catch_up(host).filter(|it| it.fenced.is_some());
             }
-            let answers = sample.diagnoses.iter().all(|it| it.code != FROZEN);
+            let answers = sample.diagnosed.diagnoses.iter().all(|it| it.code != FROZEN);
             sample.cluster = answers.then(|| ask_cluster(host).map_err(|it| it.in_one_line()));
         }
         sample
@@ -119,11 +122,24 @@ impl ProcessSample {
             has_hidden_topics: answer.is_some_and(|it| it.has_hidden_topics),
             replicas: answer.map(|it| &*it.facts.rows).unwrap_or_default(),
             volumes: answer.map(|it| &*it.facts.volumes).unwrap_or_default(),
-            diagnoses: &self.diagnoses,
+            diagnoses: &self.diagnosed.diagnoses,
+            sources: Some(self.diagnosed.sources.clone()),
             catch_up: self.catch_up.clone(),
             emergency_settings: self.emergency_settings.clone(),
             ..HealthFacts::default()
         }
+    }
+}
+
+fn dir_state(dir: &LogDirFacts, failing: &[PathBuf]) -> DirState {
+    if dir.state != preflight::DirState::Listed {
+        DirState::Missing
+    } else if failing.contains(&dir.path) {
+        DirState::Failing
+    } else if dir.volume.as_ref().is_some_and(|volume| volume.read_only) {
+        DirState::ReadOnly
+    } else {
+        DirState::Online
     }
 }
 

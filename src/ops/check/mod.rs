@@ -6,6 +6,7 @@ mod exit;
 mod gather;
 mod health;
 mod restarts;
+mod sources;
 mod start_risk;
 mod startup;
 
@@ -15,9 +16,10 @@ pub(crate) use self::bans::Bans;
 pub(crate) use self::decisions::OpenDecisions;
 pub(crate) use self::exit::{FailPolicy, exit_of};
 use self::gather::Scan;
-pub(crate) use self::gather::{rule_facts, version_check};
+pub(crate) use self::gather::rule_facts;
 use self::health::ProcessSample;
 pub(crate) use self::restarts::stop_first;
+pub(crate) use self::sources::version_check;
 pub(crate) use self::startup::StartupChecker;
 use crate::check::health::Health;
 use crate::check::health::diagnosis::Harm;
@@ -160,7 +162,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     let sample =
         host.presence.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
     if let Some(sample) = &sample {
-        facts.diagnoses.clone_from(&sample.diagnoses);
+        facts.diagnoses.clone_from(&sample.diagnosed.diagnoses);
     }
     checked.judge(&facts, sample.as_ref());
     checked.bans = is_scan.then(|| Bans::record(host, &checked.report)).flatten();

@@ -15,7 +15,7 @@ use crate::ops::Context;
 use crate::ops::diagnosis::quorum;
 use crate::ops::service::stop_line;
 use crate::ops::startup::probe::process_age_ms;
-use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
+use crate::plan::preflight::{CheckSources, LogDirFacts, Problem, StartupEffect};
 use crate::present::start_verdict::cause_statements;
 use crate::present::text::{finding_sentence, sentence};
 
@@ -47,7 +47,8 @@ pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Ban
 }
 
 fn hazard(host: &Host, problem: &Problem) -> Hazard {
-    let harm = sentence(&cause_statements(&Assessment::of(std::iter::once(problem))).join(". "));
+    let harm =
+        sentence(&cause_statements(&Assessment::of(std::iter::once(problem), &CheckSources::default())).join(". "));
     let cause = finding_sentence(problem.finding.statement());
     let startup = host.startup();
     let dir = startup.dirs.iter().find(|it| problem.dir.as_ref() == Some(&it.path));

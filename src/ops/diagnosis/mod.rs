@@ -21,7 +21,7 @@ use std::time::Duration;
 pub(crate) use self::followers::{cause_in_sample, flapping_before_stop};
 pub(crate) use self::outage::FROZEN;
 pub(crate) use self::past_actions::unattended_losses;
-use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::cluster::{MetadataImage, PartitionImage};
 use crate::disk::unless_hung;
 use crate::format::file_name::PartitionFile;
@@ -31,8 +31,9 @@ use crate::observe::{ProcessIdentity, server_log_of};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::deleted::diagnose_deleted;
 use crate::ops::startup::last_stop::modified_at;
-use crate::ops::{Context, clock};
-use crate::terms::{Order, Timestamp, shell};
+use crate::ops::{Context, DataOrigin, clock};
+use crate::plan::preflight::{CheckSource, CheckSources, SourceState};
+use crate::terms::{Order, Timestamp, rights, shell};
 
 /// How long one rule may wait for the cluster.
 const ASK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -59,6 +60,7 @@ pub(crate) struct RunningFacts<'a> {
     started_at: Option<Timestamp>,
     now: Timestamp,
     log: Symptoms,
+    log_state: SourceState,
     log_file: Option<PathBuf>,
     /// In ZooKeeper mode this is `None`, unless the command has read ZooKeeper.
     image: Option<Arc<MetadataImage>>,
@@ -69,15 +71,15 @@ impl<'a> RunningFacts<'a> {
         let (proc, pid) = (Path::new("/proc"), host.presence.pid());
         let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
         let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|it| it.is_file()).cloned());
-        let log = log_file.as_ref().and_then(|it| Symptoms::read(it).ok());
-        let log = log.or_else(|| Symptoms::of_journal(host.candidate.unit.as_ref()?));
+        let (log, log_state) = read_log(host, log_file.as_deref());
         Self {
             context,
             host,
             pid,
             started_at: pid.and_then(|pid| ProcessIdentity::of(proc, pid)?.began_ms(proc)).map(Timestamp),
             now: clock::now(),
-            log: log.unwrap_or_default(),
+            log,
+            log_state,
             log_file,
             image: host.current_topics().image.clone(),
         }
@@ -104,6 +106,27 @@ impl<'a> RunningFacts<'a> {
     }
 }
 
+/// Reads the end of the server log `file`, or else of the unit's journal.
+fn read_log(host: &Host, file: Option<&Path>) -> (Symptoms, SourceState) {
+    let of_journal = || Symptoms::of_journal(host.candidate.unit.as_ref()?);
+    let Some(file) = file else {
+        return match of_journal() {
+            Some(log) => (log, SourceState::Read),
+            None if host.context().whose == DataOrigin::Demo => (Symptoms::default(), SourceState::Read),
+            None => (Symptoms::default(), SourceState::OutOfReach),
+        };
+    };
+    match Symptoms::read(file) {
+        Ok(log) => (log, SourceState::Read),
+        Err(error) => {
+            let text =
+                format!("Kafka's errors were not checked, because krescue cannot read {}: {error}.", file.display());
+            // The journal can show a fault, but it need not have all of Kafka's lines.
+            (of_journal().unwrap_or_default(), SourceState::missing(text, rights::access_advice()))
+        }
+    }
+}
+
 /// Returns a client of the cluster of a running broker.
 fn client(host: &Host) -> Option<BlockingClient> {
     BlockingClient::of_host(host).ok()
@@ -117,11 +140,11 @@ fn last_write(dir: &Path) -> Option<Timestamp> {
     })?
 }
 
-/// Returns what is wrong with a broker that serves clients, worst first.
-pub(crate) fn diagnose(context: &Context, host: &Host) -> Vec<Diagnosis> {
+/// Returns what is wrong with a broker that serves clients.
+pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
     let facts = RunningFacts::read(context, host);
     let mut found = diagnose_deleted(context, host, facts.image.as_deref());
-    match outage::frozen(&facts) {
+    match outage::frozen(&facts).or_else(|| outage::hung(&facts)) {
         // Its logs are outdated, and it answers no request.
         Some(frozen) => found.push(frozen),
         // Without a controller, a dead broker stays leader and in sync, which would mislead the rules about replicas.
@@ -132,7 +155,12 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> Vec<Diagnosis> {
     }
     found.extend(unattended_losses(host));
     found.order_by_key(|it| it.harm);
-    found
+    let sources = CheckSources::default()
+        .with(CheckSource::Metadata, host.metadata_log_state())
+        .with(CheckSource::Controllers, quorum::state_file(host))
+        .with(CheckSource::ServerLog, facts.log_state)
+        .with(CheckSource::KernelLog, host.kernel_log_state());
+    DiagnosisRun { diagnoses: found, sources }
 }
 
 /// Returns what a log shows by itself, worst first. It is unknown whether these causes still exist.

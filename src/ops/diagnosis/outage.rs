@@ -1,21 +1,28 @@
-//! Finds a frozen broker, and partitions without a leader.
+//! Finds a frozen or hung broker, and partitions without a leader.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::RunningFacts;
+use super::{RunningFacts, quorum};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::disk::unless_hung;
+use crate::format::file_name::HIGH_WATERMARK_CHECKPOINT;
 use crate::format::quantity::short_list;
 use crate::observe::ProcessIdentity;
 use crate::ops::offline::planning_options;
+use crate::ops::startup::last_stop::modified_at;
 use crate::ops::startup::probe::{StartupProbe, starting_process};
 use crate::present::leaders::brokers;
-use crate::present::text::plural;
+use crate::present::text::{capitalized, duration, plural};
 use crate::terms::CommandLine;
 
 pub(crate) const FROZEN: &str = "broker_frozen";
 /// A controller writes a record every 500 ms, so metadata that is older than this many ms may be outdated.
 const MAX_AGE_MS: i64 = 30_000;
+/// The default of `replica.high.watermark.checkpoint.interval.ms`.
+const DEFAULT_CHECKPOINT_MS: u64 = 5_000;
+/// A checkpoint must be this late. By default, the controller has fenced the broker after 9 seconds.
+const MIN_HANG_SECONDS: u64 = 20;
 
 /// Only the process shows this: a frozen broker does not fetch the record that fences it.
 pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
@@ -26,6 +33,35 @@ pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let step = format!("Resume it, unless it was frozen on purpose: kill -CONT {pid}");
     let words = format!("resume the broker: kill -CONT {pid}");
     has_started.then(|| Diagnosis::new(FROZEN, Harm::Outage, reason, step).on_screen(None, words))
+}
+
+/// Finds a JVM that hangs, which needs neither a peer nor a login.
+///
+/// Two independent threads write all the time: one the metadata log, and one the high watermarks. A lost quorum stops
+/// only the first.
+pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let host = facts.host;
+    let metadata_seconds = quorum::silent_seconds(host)?;
+    let checkpoints = host.log_dirs.iter().map(|dir| dir.join(HIGH_WATERMARK_CHECKPOINT));
+    let written_at = checkpoints.filter_map(|file| unless_hung(&file, modified_at)?).max()?;
+    // Kafka writes that file only after its startup, and only while it has partitions.
+    if written_at < facts.started_at? || facts.own_partitions().next().is_none() {
+        return None;
+    }
+    let setting = host.candidate.broker.properties.get("replica.high.watermark.checkpoint.interval.ms");
+    let interval_ms = setting.map_or(Ok(DEFAULT_CHECKPOINT_MS), |value| value.trim().parse()).ok()?;
+    let seconds = facts.now.seconds_since(written_at).min(metadata_seconds);
+    let is_serving = matches!(starting_process(host), Err(StartupProbe::NotStarting));
+    if !is_serving || seconds < MIN_HANG_SECONDS + interval_ms / 1000 {
+        return None;
+    }
+    let reason = format!(
+        "The broker hangs: it has written neither its metadata log nor its checkpoints for {}.",
+        duration(seconds)
+    );
+    let words = "check its GC log and its disks, and restart it if it stays hung.";
+    let step = format!("{} This prints a thread dump to its output: kill -QUIT {}", capitalized(words), facts.pid?);
+    Some(Diagnosis::new("broker_hung", Harm::Outage, reason, step).on_screen(None, words))
 }
 
 /// This is a note, because it is about the cluster and the verdict is about this broker.

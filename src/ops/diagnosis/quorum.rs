@@ -10,19 +10,29 @@ use crate::check::health::quorum::{ControllerAnswer, MAX_SILENCE_SECONDS, Quorum
 use crate::host::Host;
 use crate::host::ports::{Ports, controllers};
 use crate::observe::cluster::Quorum;
-use crate::ops::clock;
 use crate::ops::startup::catch_up::metadata_dir;
-use crate::plan::preflight::ControllerFacts;
-use crate::present::replication::{quorum_at_risk, quorum_lost};
+use crate::ops::{DataOrigin, clock};
+use crate::plan::preflight::{ControllerFacts, SourceState};
+use crate::present::replication::quorum_lost;
+use crate::terms::rights;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
-    let silence = || Some(clock::now().seconds_since(last_write(&metadata_dir(host)?)?));
+/// Returns the seconds since the metadata log was last written, if that is longer than a working quorum allows.
+pub(super) fn silent_seconds(host: &Host) -> Option<u64> {
     // A broker that is migrating has a metadata log too.
-    let topics = Some(host.topics()).filter(|it| !it.is_zookeeper && silence() >= Some(MAX_SILENCE_SECONDS))?;
-    let state = topics.node.as_ref().and_then(|it| it.quorum.as_ref()?.as_ref().ok());
-    let reached = facts_of(controllers(&host.candidate.broker, Ports::Try));
+    if host.topics().is_zookeeper {
+        return None;
+    }
+    let seconds = clock::now().seconds_since(last_write(&metadata_dir(host)?)?);
+    (seconds >= MAX_SILENCE_SECONDS).then_some(seconds)
+}
+
+pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
+    silent_seconds(host)?;
+    let state = host.topics().node.as_ref().and_then(|it| it.quorum.as_ref()?.as_ref().ok());
+    let voters: Vec<_> = host.reach_voters().into_iter().map(|(_, voter)| voter).collect();
+    let reached = facts_of(if voters.is_empty() { controllers(&host.candidate.broker, Ports::Try) } else { voters });
     let facts = QuorumFacts {
         is_leaderless: state.is_some_and(|it| it.leader_id < 0),
         answer: match ask_controller(host) {
@@ -31,22 +41,34 @@ pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
             None => ControllerAnswer::Unknown,
         },
         // A leader may have been elected in the meantime.
-        silent_seconds: silence()?,
+        silent_seconds: silent_seconds(host)?,
         ..reached
     };
     facts.is_lost().then(|| quorum_lost(&facts))
 }
 
-/// Warns if this node is a voter that the quorum cannot spare, because others are down.
-pub(crate) fn before_stop(host: &Host) -> Option<Diagnosis> {
-    let all = controllers(&host.candidate.broker, Ports::Try);
-    let own = all.iter().find(|it| it.is_self).filter(|_| all.len() > 1)?;
-    // The bootstrap servers need not be the voters.
-    let are_voters = own.key == "controller.quorum.voters";
-    // Only the active controller knows of a frozen voter. A closed port shows a dead one sooner, and without a login.
-    let by_ports = are_voters.then(|| facts_of(all)).filter(QuorumFacts::needs_all_others);
-    let facts = by_ports.or_else(|| QuorumFacts::of_answer(&ask_controller(host)?.ok()?, host.node_id()?))?;
-    facts.needs_all_others().then(|| quorum_at_risk(&facts))
+/// A growing metadata log shows a working quorum. Beside a silent one, `quorum-state` must be readable.
+pub(super) fn state_file(host: &Host) -> SourceState {
+    let state = host.topics().node.as_ref().and_then(|node| node.quorum.as_ref());
+    match state {
+        Some(Err(cause)) if silent_seconds(host).is_some() => SourceState::missing(
+            format!("It is unknown whether the controller quorum has a leader: {cause}."),
+            rights::access_advice(),
+        ),
+        _ => SourceState::Read,
+    }
+}
+
+/// Returns the age of a running node's metadata, unless the node is known to have the newest records.
+pub(crate) fn outdated_seconds(host: &Host) -> Option<u64> {
+    if !host.presence.is_running() || host.context().whose == DataOrigin::Demo {
+        return None;
+    }
+    let seconds = silent_seconds(host)?;
+    let end = host.current_topics().image.as_ref()?.next_offset;
+    // A quorum without idle records is silent until something changes.
+    let is_current = matches!(ask_controller(host), Some(Ok(quorum)) if quorum.high_watermark <= end);
+    (!is_current).then_some(seconds)
 }
 
 fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
@@ -58,7 +80,7 @@ fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
 }
 
 /// Returns `None` if the broker itself gives no answer, or refuses the request.
-fn ask_controller(host: &Host) -> Option<Result<Quorum, Elapsed>> {
+pub(crate) fn ask_controller(host: &Host) -> Option<Result<Quorum, Elapsed>> {
     let live = client(host)?;
     live.run(async {
         tokio::time::timeout(ANSWER_TIMEOUT, live.client.metadata(Some(&[]))).await.ok()?.ok()?;

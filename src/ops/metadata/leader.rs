@@ -9,10 +9,9 @@ use crate::client::{Address, Client, Quorum};
 use crate::cluster::inspection::{LogEnd, read_from};
 use crate::cluster::{FoldFinding, fold_dir};
 use crate::host::Host;
-use crate::ops::cluster::connection::{client_of, live_client, runtime};
+use crate::ops::cluster::connection::{controller_client, lacks_controller_login, live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};
-use crate::settings::read_client_properties;
 use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder};
 
 /// How long the other voters get to fetch from the leader. An idle follower fetches twice a second.
@@ -59,11 +58,11 @@ pub(super) fn require_leader(context: &Context, host: &Host, node: &LocalNode) -
 
 /// Returns the committed log of the quorum's leader, or else the error of each controller.
 pub(super) fn fetch_committed(context: &Context, node: &LocalNode) -> Result<Result<LogFiles, Vec<String>>, OpError> {
-    if !has_plaintext_controllers(node) && context.command_config.is_none() {
+    if lacks_controller_login(context, |key| node.property(key)) {
         return Ok(Err(vec!["the controller listener needs client settings from --command-config".to_owned()]));
     }
     let fetch = async |address: &Address| -> Result<LogFiles, OpError> {
-        let client = controller_client(context, node, address)?;
+        let client = client_for(context, node, address)?;
         let quorum = client.quorum().await?;
         Ok(client.metadata_log(address, &node.cluster_id(), &quorum).await?)
     };
@@ -129,14 +128,12 @@ async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result
     Err(errors)
 }
 
-fn controller_client(context: &Context, node: &LocalNode, address: &Address) -> Result<Client, OpError> {
-    let path = context.command_config.as_ref().filter(|_| !has_plaintext_controllers(node));
-    let properties = path.map(|path| read_client_properties(path)).transpose()?;
-    Ok(client_of(vec![address.clone()], properties.as_ref())?)
+fn client_for(context: &Context, node: &LocalNode, address: &Address) -> Result<Client, OpError> {
+    controller_client(context, |key| node.property(key), address)
 }
 
 async fn ask_controller(context: &Context, node: &LocalNode, address: &Address) -> Result<Leader, OpError> {
-    let client = controller_client(context, node, address)?;
+    let client = client_for(context, node, address)?;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let files = client.metadata_log(address, &node.cluster_id(), &quorum).await?;
     let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
@@ -148,14 +145,6 @@ async fn ask_controller(context: &Context, node: &LocalNode, address: &Address) 
     let folded = folded.ok_or_else(|| OpError::failed("the leader's own metadata log is damaged"))?;
     let known = Assignment::of(&folded.image, folded.deleted_topics.into_keys().collect());
     Ok(Leader::new(quorum, silent_voters, known, Some(files)))
-}
-
-/// Checks whether the controller listener needs no client settings. Kafka's default for it is plaintext.
-fn has_plaintext_controllers(node: &LocalNode) -> bool {
-    let name = node.list("controller.listener.names").next().unwrap_or_default();
-    let mut protocols = node.list("listener.security.protocol.map").filter_map(|pair| pair.split_once(':'));
-    let protocol = protocols.find(|(listener, _)| listener.trim().eq_ignore_ascii_case(name));
-    protocol.is_none_or(|(_, protocol)| protocol.trim().eq_ignore_ascii_case("PLAINTEXT"))
 }
 
 async fn ask_broker(context: &Context, host: &Host, node: &LocalNode) -> Result<Leader, OpError> {

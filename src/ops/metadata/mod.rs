@@ -10,6 +10,7 @@ mod restore;
 mod silence;
 mod substitute;
 
+pub(crate) use self::silence::stopped_brokers;
 pub(crate) use backup::{read_backup, save_backup};
 pub(crate) use image::{committed_image, image_if_lost};
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};

@@ -1,11 +1,13 @@
-//! Finds out whether the other controllers are stopped. Only a refused connection shows that: a firewall or a network
+//! Finds out whether other nodes are stopped. Only a refused connection shows that: a firewall or a network
 //! policy makes a healthy controller time out.
 
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::client::{Address, network};
+use crate::cluster::MetadataImage;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::metadata::{LocalNode, configured_endpoints};
 use crate::terms::CommandLine;
@@ -31,11 +33,7 @@ pub(super) struct Controllers {
 impl Controllers {
     pub(super) fn ask(node: &LocalNode) -> Self {
         let addresses = other_controllers(node);
-        let answers: Vec<Answer> = std::thread::scope(|scope| {
-            let asking: Vec<_> = addresses.iter().map(|it| scope.spawn(|| ask(it))).collect();
-            let joined = asking.into_iter().map(std::thread::ScopedJoinHandle::join);
-            joined.map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
-        });
+        let answers = ask_all(&addresses);
         let mut this = Self { running: None, silent: Vec::new() };
         for (address, answer) in addresses.into_iter().zip(answers) {
             match answer {
@@ -97,6 +95,33 @@ pub(super) fn own_addresses(node: &LocalNode) -> Vec<String> {
 fn address_text((_, host, port): &(String, String, u16)) -> String {
     let (host, port) = (host.clone(), *port);
     Address { host, port }.to_string()
+}
+
+/// Returns those of the brokers `ids` whose registered listeners all refuse a connection.
+pub(crate) fn stopped_brokers(image: &MetadataImage, ids: &BTreeSet<i32>) -> BTreeSet<i32> {
+    let mut owners = Vec::new();
+    let mut addresses = Vec::new();
+    for (id, broker) in image.brokers().filter(|(id, _)| ids.contains(id)) {
+        for endpoint in &broker.endpoints {
+            owners.push(id);
+            addresses.push(Address { host: endpoint.host.clone(), port: endpoint.port }.to_string());
+        }
+    }
+    let mut stopped: BTreeSet<i32> = owners.iter().copied().collect();
+    for (id, answer) in owners.iter().zip(ask_all(&addresses)) {
+        if !matches!(answer, Answer::Stopped) {
+            stopped.remove(id);
+        }
+    }
+    stopped
+}
+
+fn ask_all(addresses: &[String]) -> Vec<Answer> {
+    std::thread::scope(|scope| {
+        let asking: Vec<_> = addresses.iter().map(|it| scope.spawn(|| ask(it))).collect();
+        let joined = asking.into_iter().map(std::thread::ScopedJoinHandle::join);
+        joined.map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
+    })
 }
 
 fn ask(text: &str) -> Answer {

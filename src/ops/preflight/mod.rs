@@ -7,6 +7,7 @@ pub(crate) mod failing_disk;
 pub(crate) mod rules;
 pub(crate) mod split;
 pub(crate) mod stop;
+mod voter_stop;
 mod zookeeper;
 
 #[doc(hidden)]

@@ -1,21 +1,27 @@
 //! Checks the consequences of stopping a broker, and of losing one of its log dirs.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::config::other_log_dirs_in_use;
-use super::edited_retention;
 use super::rules::startup_problems;
+use super::{edited_retention, voter_stop};
 use crate::check::verdict::is_unreadable;
 use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::host::pod::Pod;
-use crate::log::{FindingCode, Severity};
+use crate::log::Severity;
 use crate::ops::deleted::removed_before_stop;
 use crate::ops::diagnosis::{flapping_before_stop, quorum};
+use crate::ops::metadata::stopped_brokers;
 use crate::ops::service::removal;
 use crate::ops::startup::probe::starting_process;
-use crate::ops::{Context, OpError};
-use crate::plan::preflight::{Grace, Problem, StartupEffect, check_failed_in, check_stop, failed_verdict, judge_stop};
+use crate::ops::{Context, DataOrigin, OpError};
+use crate::plan::preflight::{
+    CheckSource, CheckSources, Grace, Problem, SourceState, StartupFacts, StopEvidence, StopObjection, StopReport,
+    StopVerdict, check_failed_in, failed_verdict, judge_stop, not_checked, stop_risks, unknown_isr, without_metadata,
+};
+use crate::present::text::duration;
 
 /// The result of a check.
 #[derive(Debug)]
@@ -26,7 +32,7 @@ pub(crate) struct Checked {
 }
 
 /// Checks a shutdown. `grace_seconds` replaces the timeout of the broker's unit.
-pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Option<u64>) -> Checked {
+pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Option<u64>) -> StopReport {
     let facts = host.startup();
     let mut stop = host.stop_facts();
     if let Some(seconds) = grace_seconds {
@@ -40,56 +46,85 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     } else if let Some((seconds, unit)) = host.launch.container_stop_seconds() {
         stop.grace = Grace::Seconds { seconds, source: format!("Docker's timeout in {unit}") };
     }
-    let mut problems = check_stop(&facts, &stop);
-    let (mut is_forbidden, mut headline) = judge_stop(&facts, &problems);
-    if let Some(flapping) = flapping_before_stop(context, host, stop.min_isr) {
-        let worse = problems.partition_point(|it| it.finding.severity > Severity::Warning);
-        if worse == 0 {
-            is_forbidden = true;
-            headline = format!("DO NOT STOP YET: {}", flapping.finding.statement());
-        }
-        problems.insert(worse, flapping);
-    }
-    if let Some(removed) = removed_before_stop(context, host) {
-        "DO NOT STOP: a stop destroys segments that exist only as the broker's open files.".clone_into(&mut headline);
-        is_forbidden = true;
-        problems.insert(0, removed);
-    }
-    let reasons = without_quorum(host)
-        .into_iter()
-        .chain(other_log_dirs_in_use(host))
-        .chain(edited_retention::problem(host, &facts));
-    for problem in reasons.chain(removal::problems(host)) {
-        let (reason, severity) = (problem.finding.statement(), problem.finding.severity);
-        let worse = problems.partition_point(|it| it.finding.severity > severity);
-        if severity > Severity::Routine {
-            headline = match (problem.finding.code, severity) {
-                (FindingCode::Volume, Severity::Loss) if worse == 0 => format!("DO NOT STOP: {reason}"),
-                _ if is_forbidden => format!("{headline} {reason}"),
-                _ => format!("DO NOT STOP YET: {reason}"),
-            };
-            is_forbidden = true;
-        }
-        problems.insert(worse, problem);
-    }
-    if !host.unreadable_dirs(&facts).is_empty() {
+    let mut by_rules = stop_risks(&facts, &stop);
+    let log_dirs = log_dirs_state(host, &facts);
+    if log_dirs != SourceState::Read {
         // The notes hold times that were computed from the readable files only.
-        problems.retain(|problem| problem.finding.severity > Severity::Routine);
-        if problems.iter().all(|it| it.finding.severity < Severity::Loss) {
-            "UNKNOWN: krescue could not read some files, so it cannot tell whether stopping is safe."
-                .clone_into(&mut headline);
-        }
-        problems.extend(startup_problems(host, &facts).into_iter().filter(is_unreadable));
+        by_rules.retain(|problem| problem.finding.severity > Severity::Routine);
     }
-    Checked { headline, problems }
+    let (of_quorum, controllers) = match lost_quorum(host) {
+        Some(lost) => (Some(lost), SourceState::Read),
+        None => voter_stop::check(host),
+    };
+    let never = |problem| StopObjection { verdict: StopVerdict::DoNotStop, problem };
+    let not_yet = |problem| StopObjection { verdict: StopVerdict::NotYet, problem };
+    let mut objections = Vec::from_iter(removed_before_stop(context, host).map(never));
+    for problem in removal::problems(host) {
+        let is_loss = problem.finding.severity == Severity::Loss;
+        objections.push(if is_loss { never(problem) } else { not_yet(problem) });
+    }
+    objections.extend(flapping_before_stop(context, host, stop.min_isr).map(not_yet));
+    objections.extend(of_quorum);
+    objections
+        .extend(other_log_dirs_in_use(host).into_iter().chain(edited_retention::problem(host, &facts)).map(not_yet));
+    let sources = CheckSources::default()
+        .with(CheckSource::LogDirs, log_dirs)
+        .with(CheckSource::Metadata, metadata_state(host, &facts))
+        .with(CheckSource::Configuration, host.configuration_state())
+        .with(CheckSource::Controllers, controllers);
+    judge_stop(StopEvidence { by_rules, objections, sources })
+}
+
+fn log_dirs_state(host: &Host, facts: &StartupFacts) -> SourceState {
+    let unreadable = host.unreadable_dirs(facts);
+    let Some(dir) = unreadable.first() else {
+        return SourceState::Read;
+    };
+    let reported = startup_problems(host, facts).into_iter().find(is_unreadable);
+    let general = || not_checked("Some files could not be read.").dir(dir).severity(Severity::Warning);
+    SourceState::Missing(Box::new(reported.unwrap_or_else(general)))
+}
+
+/// The ISRs must be complete and current. A broker that hangs or is cut off still has those of its last fetch.
+fn metadata_state(host: &Host, facts: &StartupFacts) -> SourceState {
+    let problem = if let Some(problem) = without_metadata(facts) {
+        problem
+    } else if host.metadata_log_state() != SourceState::Read {
+        unknown_isr("a part of the metadata log could not be read")
+    } else if let Some(seconds) = quorum::outdated_seconds(host) {
+        unknown_isr(&format!("this node has received no metadata for {}", duration(seconds)))
+    } else if let Some(id) = stopped_peer(host, facts) {
+        unknown_isr(&format!("broker {id} is still in the ISR, but refuses connections"))
+    } else {
+        return SourceState::Read;
+    };
+    SourceState::Missing(Box::new(problem))
+}
+
+/// Returns a broker that shares an ISR with this one, and has stopped. The controller notices that only after some seconds.
+fn stopped_peer(host: &Host, facts: &StartupFacts) -> Option<i32> {
+    if !host.presence.is_running() || host.context().whose == DataOrigin::Demo {
+        return None;
+    }
+    let image = facts.image.as_ref()?;
+    let node = facts.config.node_id?;
+    let mut peers = BTreeSet::new();
+    for (_, partition) in image.topics().flat_map(|(_, topic)| topic.partitions.numbered()) {
+        if partition.isr.contains(&node) {
+            peers.extend(partition.isr.iter().filter(|id| **id != node));
+        }
+    }
+    stopped_brokers(image, &peers).pop_first()
 }
 
 /// Only a controller can move the leaders of a broker that shuts down.
-fn without_quorum(host: &Host) -> Option<Problem> {
+fn lost_quorum(host: &Host) -> Option<StopObjection> {
     let is_serving = host.presence.is_running() && starting_process(host).is_err();
-    let lost = is_serving.then(|| quorum::diagnose(host).or_else(|| quorum::before_stop(host)))??;
-    let problem = Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, &lost.reason);
-    Some(Problem { rule: "stop", ..problem.severity(Severity::Warning).next(lost.step_text()) })
+    if !is_serving {
+        return None;
+    }
+    let lost = quorum::diagnose(host)?;
+    Some(voter_stop::objection(StopVerdict::NotYet, lost.reason.clone(), lost.step_text()))
 }
 
 /// Reports what was on the failed log dir `dir`, and what to do about it.

@@ -78,8 +78,8 @@ pub(crate) fn inspect(
     let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !report.is_own_lock(it);
     let shown = report.problems.iter().filter(is_shown).cloned();
     let problems: Vec<_> = shown.chain(version_check(host)).collect();
-    let is_sick = report.diagnoses.iter().any(|it| it.harm < Harm::Note)
-        || report.health.iter().any(|it| it.cause.is_local_danger());
+    let is_sick =
+        report.diagnoses.iter().any(|it| it.harm < Harm::Note) || report.health.iter().any(|it| it.needs_attention);
     let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
     let of_start = (!host.presence.is_running()).then_some(report);
     let unreadable = host.unreadable_dirs(&facts);

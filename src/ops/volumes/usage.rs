@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::cluster::MetadataImage;
-use crate::disk::Volume;
 use crate::engine::{keep_volume_samples, volume_facts, volume_samples};
 use crate::host::Host;
+use crate::host::disk_errors::DiskErrors;
 use crate::observe::server_log::{Boots, DirFailure, LineTime, LogReader, Tail, dir_failures};
-use crate::observe::{DeviceErrors, kernel_io_errors, log_file_of};
+use crate::observe::{DeviceErrors, log_file_of};
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts};
 use crate::settings::is_writable;
 use crate::terms::{Order, Timestamp};
@@ -16,8 +16,6 @@ use crate::terms::{Order, Timestamp};
 use crate::host::broken_dir;
 use crate::ops::startup::probe::process_age_ms;
 use crate::ops::{Context, clock};
-
-const KMSG: &str = "/dev/kmsg";
 
 /// Inspects the volumes of all log dirs, including those that cannot be listed. The files in them are not counted yet.
 /// `log` is the `server.log` that the operator named.
@@ -75,7 +73,7 @@ fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
 }
 
 pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
-    let errors = kernel_io_errors(Path::new(KMSG));
+    let errors = DiskErrors::read();
     let cordoned = cordoned(host, host.topics().image.as_deref());
     let mut facts = volume_facts(&host.log_dirs);
     // The log ends with the failures of the previous process until the new one has written to it.
@@ -89,8 +87,8 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
                 cause: failure.and_then(|(failure, _)| failure.cause.clone()),
             });
         }
-        if let Some((errors, last)) = device_errors(dir, &errors) {
-            of_dir.problems.push(DirProblem::Failing { errors, last });
+        if let Some(DeviceErrors { count, last }) = errors.of(dir) {
+            of_dir.problems.push(DirProblem::Failing { errors: count, last });
         }
         if cordoned.iter().any(|name| name == "*" || Path::new(name) == dir) {
             of_dir.problems.push(DirProblem::Cordoned);
@@ -135,32 +133,6 @@ pub(crate) fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) 
         let _ = keep_volume_samples(&state_dir.value, &known, &new);
     }
     known
-}
-
-/// Checks whether the kernel has reported an error on the device of `path`.
-pub(crate) fn has_disk_errors(path: &Path) -> bool {
-    device_errors(path, &kernel_io_errors(Path::new(KMSG))).is_some()
-}
-
-/// Returns the errors of a device, or of one that it is made of, as with LVM and RAID.
-fn errors_of<'a>(name: &str, errors: &'a BTreeMap<String, DeviceErrors>) -> Option<&'a DeviceErrors> {
-    // A partition's errors are reported under its disk.
-    let disk = name.trim_end_matches(|c: char| c.is_ascii_digit());
-    let names = [name, disk, disk.trim_end_matches('p')];
-    names.into_iter().find_map(|it| errors.get(it)).or_else(|| {
-        let parts = Path::new("/sys/class/block").join(name).join("slaves").read_dir().ok()?;
-        parts.flatten().find_map(|it| errors_of(it.file_name().to_str()?, errors))
-    })
-}
-
-/// Returns the number of I/O errors on the device of `dir` and the last message, from the kernel log or from ext4.
-fn device_errors(dir: &Path, errors: &BTreeMap<String, DeviceErrors>) -> Option<(u64, String)> {
-    let volume = Volume::of(dir).ok()?;
-    if let Some(reported) = volume.device_name().and_then(|it| errors_of(&it, errors)) {
-        return Some((reported.count, reported.last.clone()));
-    }
-    let counted = volume.counted_errors().filter(|errors| *errors > 0)?;
-    Some((counted, "counted by ext4 since the file system was created".to_owned()))
 }
 
 /// Returns the entries of `cordoned.log.dirs`.

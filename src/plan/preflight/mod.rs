@@ -26,9 +26,11 @@ mod ports;
 mod problem;
 mod rules;
 mod salvage;
+mod sources;
 mod space;
 mod startup_time;
 mod stop;
+mod stop_verdict;
 mod stray;
 #[cfg(test)]
 mod testing;
@@ -61,11 +63,13 @@ pub(crate) use partitions::is_index_lost;
 pub use problem::{Fix, Problem, Rule, StartupEffect};
 pub use rules::{RULES, check_startup};
 pub(crate) use rules::{check_startup_with, metadata_log_problems};
+pub(crate) use sources::{CheckSource, CheckSources, SourceState, not_checked, out_of_reach_text};
 pub(crate) use space::{SpaceNeed, is_exhausted, log_need, missing_inodes, most_needed};
 pub use startup_time::{ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time};
-pub(crate) use stop::judge_stop;
-pub(crate) use stop::min_isr_of;
-pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds, stop_verdict};
+pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds};
+pub(crate) use stop::{min_isr_of, stop_risks, unknown_isr, without_metadata};
+pub use stop_verdict::stop_verdict;
+pub(crate) use stop_verdict::{StopEvidence, StopObjection, StopReport, StopVerdict, judge_stop};
 pub(crate) use stray::MISSING_ID_IS_STRAY;
 
 #[doc(hidden)]

@@ -75,56 +75,40 @@ pub fn stop_seconds(facts: &StartupFacts, stop: &StopFacts) -> u64 {
 
 /// Returns the risks and costs of stopping the broker, worst first.
 pub fn check_stop(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
+    let mut problems = stop_risks(facts, stop);
+    problems.extend(without_metadata(facts));
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems
+}
+
+/// Returns the risks and costs that the facts show. A missing fact gives no problem here.
+pub(crate) fn stop_risks(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let mut problems = grace(facts, stop);
     problems.extend(controlled(facts, stop));
     problems.extend(min_isr(facts, stop));
     problems.extend(crash(facts, stop));
     problems.extend(times(facts));
-    for problem in &mut problems {
-        problem.rule = "stop";
-    }
-    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
 }
 
-/// Returns a one-line verdict for the problems of [`check_stop`].
-pub fn stop_verdict(facts: &StartupFacts, problems: &[Problem]) -> String {
-    judge_stop(facts, problems).1
+/// Returns a warning if `facts` do not show which replicas are in sync.
+pub(crate) fn without_metadata(facts: &StartupFacts) -> Option<Problem> {
+    if facts.image.is_some() && facts.config.node_id.is_some() {
+        return None;
+    }
+    let why = if facts.config.is_kraft() { "this host has no readable metadata log" } else { "ZooKeeper was not read" };
+    Some(unknown_isr(why))
 }
 
-/// Returns whether the problems forbid a stop, and the verdict.
-pub(crate) fn judge_stop(facts: &StartupFacts, problems: &[Problem]) -> (bool, String) {
-    let findings = || problems.iter().map(|problem| &problem.finding);
-    let counts = [Severity::Fatal, Severity::Loss, Severity::Warning]
-        .map(|severity| findings().filter(|of| of.severity == severity).count());
-    let below = findings().filter(|of| of.code == FindingCode::BelowMinIsr).count();
-    let unclean = "the broker would not shut down cleanly";
-    let offline = |topics: usize| format!("{} would go offline", counted(topics, "topic"));
-    match counts {
-        [0, 0, 0] => (false, "SAFE TO STOP: no risk was found.".to_owned()),
-        [0, 0, _] if facts.image.is_none() || facts.config.node_id.is_none() => (
-            false,
-            "UNKNOWN: krescue cannot tell whether the other replicas are in sync. Check the \
-             cluster before you stop the broker."
-                .to_owned(),
-        ),
-        [0, 0, _] if below > 0 => (
-            true,
-            format!(
-                "DO NOT STOP YET: {} would fall below min.insync.replicas and reject writes with \
-                 acks=all.",
-                counted(below, "topic")
-            ),
-        ),
-        [0, 0, warnings] => (false, format!("STOP WITH CARE: {}.", counted(warnings, "warning"))),
-        [0, topics, _] => (true, format!("DO NOT STOP: {}.", offline(topics))),
-        [_, 0, _] => (true, format!("DO NOT STOP: {unclean}.")),
-        [_, topics, _] => (true, format!("DO NOT STOP: {unclean}, and {}.", offline(topics))),
-    }
+/// Returns the warning that the ISRs are unknown, for the reason `why`.
+pub(crate) fn unknown_isr(why: &str) -> Problem {
+    let text = format!("It is unknown whether other replicas are in sync: {why}.");
+    let problem = stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text);
+    problem.next("Check the cluster: kafka-topics.sh --describe --under-min-isr-partitions")
 }
 
 fn stop_problem(code: FindingCode, severity: Severity, text: String) -> Problem {
-    Problem::new(code, StartupEffect::Nothing, text).severity(severity)
+    Problem { rule: "stop", ..Problem::new(code, StartupEffect::Nothing, text).severity(severity) }
 }
 
 fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
@@ -217,13 +201,7 @@ pub(crate) fn min_isr_of(image: &MetadataImage, topic: &str, of_broker: Option<i
 
 fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let (Some(image), Some(node)) = (facts.image.as_ref(), facts.config.node_id) else {
-        let why =
-            if facts.config.is_kraft() { "this host has no readable metadata log" } else { "ZooKeeper was not read" };
-        let text = format!("It is unknown whether other replicas are in sync: {why}.");
-        return vec![
-            stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text)
-                .next("Check the cluster: kafka-topics.sh --describe --under-min-isr-partitions"),
-        ];
+        return Vec::new();
     };
     let mut problems = Vec::new();
     let age = metadata_age(image.timestamp, facts.now);
@@ -371,6 +349,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::image_of;
+    use crate::plan::preflight::stop_verdict;
     use crate::plan::preflight::testing::{facts, log, log_dir};
 
     /// Returns two dirs, the first with larger logs. After a crash, Kafka scans the last two segments of each log.

@@ -2,10 +2,12 @@
 
 use serde::Deserialize;
 
+use crate::check::label::Label;
 use crate::plan::version_source::is_guessed;
 use crate::plan::{DownHost, HostVote, ReplicaEnd};
 use crate::present::findings::printable;
 use crate::present::text::{bytes, count, plural};
+use crate::present::urgency::Urgency;
 use crate::terms::{CommandLine, KafkaVersion};
 
 const UNKNOWN: &str = "unknown";
@@ -29,6 +31,12 @@ pub(crate) struct Host {
     #[serde(default)]
     unreadable: Vec<String>,
     situation: Option<String>,
+    /// The verdict on a stopped broker.
+    verdict: Option<String>,
+    /// The verdict on a broker whose log dirs are in use.
+    health: Option<String>,
+    healthy: Option<bool>,
+    health_text: Option<String>,
     #[serde(default)]
     exit: u64,
     ends: Option<Vec<ReplicaEnd>>,
@@ -53,9 +61,27 @@ impl Host {
         Ok(Self { line, ..host })
     }
 
-    /// Checks whether the host's `status` exited with a code other than 0.
+    /// Checks whether the host's `status` exited with a code other than 0. Older releases did not for a filling disk.
     pub(crate) fn needs_attention(&self) -> bool {
-        self.exit != 0
+        self.exit != 0 || matches!(self.label(), Label::DiskFilling | Label::DiskFull)
+    }
+
+    fn label(&self) -> Label {
+        if self.healthy == Some(true) {
+            return Label::Healthy;
+        }
+        self.health.as_ref().or(self.verdict.as_ref()).map_or(Label::Unknown, |name| Label::of_name(name))
+    }
+
+    /// Checks whether the broker's process exists, and its verdict is anything but HEALTHY.
+    pub(crate) fn is_unwell(&self) -> bool {
+        self.health.is_some() && self.label() != Label::Healthy
+    }
+
+    /// Returns the reason for the verdict of a running broker, or else the state of the host.
+    fn situation(&self) -> Option<String> {
+        let reason = self.health_text.as_ref().and_then(|text| text.split_once(':'));
+        reason.map(|(_, reason)| reason.trim().to_owned()).or_else(|| self.situation.clone())
     }
 
     /// Checks whether the host reported its broker as stopped.
@@ -71,7 +97,7 @@ impl Host {
 
     /// Returns a sort key that is greater for a worse host. A startup that deletes valid records is worse than one that
     /// fails. Among equals, the host that scans more is worse.
-    pub(crate) fn urgency(&self) -> [u64; 7] {
+    pub(crate) fn urgency(&self) -> [u64; 10] {
         let counts = &self.preflight;
         // An open decision does not matter while the broker is running.
         let is_running = self.broker.as_deref() == Some("running");
@@ -80,7 +106,10 @@ impl Host {
             counts.fatal,
             counts.loss,
             u64::from(!self.unreadable.is_empty()),
+            u64::from(self.label().urgency() == Urgency::Danger),
+            u64::from(self.needs_attention()),
             self.exit,
+            u64::from(self.is_unwell()),
             counts.warning,
             self.scan_bytes.unwrap_or(0),
         ]
@@ -97,7 +126,7 @@ impl Host {
         })
     }
 
-    /// Returns the host, broker id, state, the three counts, the bytes to scan and the situation.
+    /// Returns the host, broker id, state, verdict, the three counts, the bytes to scan and the situation.
     pub(crate) fn cells(&self) -> Vec<String> {
         let counts = &self.preflight;
         let found = |number: u64| (number > 0 || self.unreadable.is_empty()).then(|| count(number));
@@ -105,11 +134,12 @@ impl Host {
             self.name.clone(),
             self.node_id.map(|id| id.to_string()),
             self.broker.clone(),
+            Some(self.label().text().to_owned()),
             found(counts.fatal),
             found(counts.loss),
             found(counts.warning),
             self.scan_bytes.map(bytes),
-            self.situation.clone(),
+            self.situation(),
         ];
         let text = |cell: Option<String>| printable(cell.as_deref().unwrap_or(UNKNOWN));
         cells.into_iter().map(text).collect()
@@ -119,7 +149,9 @@ impl Host {
 /// Says how many hosts need attention.
 pub(crate) fn headline(hosts: &[Host]) -> String {
     let all = plural(hosts.len() as u64, "host", "hosts");
+    let unwell = hosts.iter().filter(|host| host.is_unwell()).count() as u64;
     match hosts.iter().filter(|host| host.needs_attention()).count() as u64 {
+        0 if unwell > 0 => format!("{} of {all} did not report a healthy broker.", count(unwell)),
         0 => format!("{all} reported no local problems (batches were not read)."),
         some => format!("{} of {all} reported problems.", count(some)),
     }

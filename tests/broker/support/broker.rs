@@ -106,7 +106,13 @@ impl Broker {
     }
 
     /// Writes `server.properties`: the lines of `mode`, those that all brokers share, and `settings`.
-    fn configure(kafka: Arc<Kafka>, folder: &Path, seat: ClusterMember, mode: &str, settings: &[&str]) -> Self {
+    pub(crate) fn configure(
+        kafka: Arc<Kafka>,
+        folder: &Path,
+        seat: ClusterMember,
+        mode: &str,
+        settings: &[&str],
+    ) -> Self {
         let text = format!(
             "{mode}\nlog.dirs={folder}/data1,{folder}/data2\n\
              offsets.topic.replication.factor=1\ntransaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n\

@@ -6,11 +6,13 @@ pub(super) use super::facts::*;
 use super::session::Session;
 use crate::check::report::{BrokerState, Stage};
 use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::advice::Advice;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::plan::loss::{Holders, LossAccount, Outlook};
+use crate::plan::preflight::CheckSources;
 use crate::plan::preflight::Problem;
 use crate::plan::{PlanKind, RecoveryPlan, StopState};
 use crate::present::offline::compare::damaged;
@@ -55,6 +57,7 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
         stage: Stage::Scanned,
         broker: BrokerState::Stopped,
         by_rules: session.state.world.logs.report().unwrap().problems.clone(),
+        sources: CheckSources::read(START_SOURCES),
         scan: Some(Arc::clone(&scan)),
         loss: LossAccount::of_plan(&scan, Outlook::StartNow, &|_| Holders::default()),
         ..CheckFacts::default()

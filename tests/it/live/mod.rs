@@ -5,6 +5,7 @@ macro_rules! fields {
     ($($field:expr),*) => { [$(&$field[..],)* &[0_u8][..]].concat() };
 }
 
+mod all_clear;
 mod cluster_changes;
 mod combined;
 mod controller;

@@ -2,7 +2,7 @@
 //!
 //! Calls on files below `FAIL_BELOW` are counted across processes, as one byte each in the file `FAIL_COUNTER`. Call
 //! number `FAIL_AT` fails: an open with EMFILE, any other call with EIO. If `FAIL_POSITION` is set, only the reads of
-//! that byte fail, as for a bad sector.
+//! that byte fail, as for a bad sector. Without a position or a counter, every call fails.
 
 use std::env::var;
 use std::ffi::{CStr, c_char, c_int, c_void};
@@ -37,7 +37,7 @@ fn fails(path: PathBuf, read: Range<i64>) -> bool {
     if let Ok(position) = var("FAIL_POSITION") {
         return read.contains(&position.parse().unwrap());
     }
-    let counter = var("FAIL_COUNTER").unwrap();
+    let Ok(counter) = var("FAIL_COUNTER") else { return true };
     let mut counter = std::fs::File::options().append(true).open(counter).unwrap();
     counter.write_all(b".").unwrap();
     counter.stream_position().unwrap().to_string() == var("FAIL_AT").unwrap()

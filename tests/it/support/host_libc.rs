@@ -6,6 +6,7 @@
 //! | Files | Temporary folders, the paths in `TEST_HOST_PATHS`, and [`SYSTEM_PATHS`] |
 //! | Processes | The process `TEST_HOST_PID`, and those that the test `TEST_HOST_NAME` started |
 //! | Ports | Loopback ports from `TEST_HOST_FIRST_PORT` on, which are those that the kernel assigns |
+//! | The kernel log | An empty one |
 //! | Host names | `localhost` |
 //!
 //! This is no sandbox. It covers the calls of `std`, with which krescue searches a host, and not the direct system
@@ -168,6 +169,9 @@ interpose!(stat64(path: *const c_char, out: *mut c_void), path);
 interpose!(lstat64(path: *const c_char, out: *mut c_void), path);
 
 interpose!(open64(path: *const c_char, flags: c_int, mode: u32) -> c_int, |host, real| {
+    if path_of(path) == "/dev/kmsg" && !host.has_path(path_of(path)) {
+        return real(c"/dev/null".as_ptr(), flags, mode);
+    }
     if !host.has_path(path_of(path)) {
         return fail(ENOENT, -1);
     }

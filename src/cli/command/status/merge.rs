@@ -62,7 +62,7 @@ fn write_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
 
 fn write_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
     let style = match merged.exit() {
-        Exit::Ok => Style::Good,
+        Exit::Ok if !merged.hosts.iter().any(fleet::Host::is_unwell) => Style::Good,
         _ => Style::Warning,
     };
     write_verdict(out, style, &fleet::headline(&merged.hosts))?;
@@ -82,6 +82,7 @@ fn write_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
         ("HOST", Align::Left),
         ("BROKER", Align::Right),
         ("STATE", Align::Left),
+        ("VERDICT", Align::Left),
         ("FATAL", Align::Right),
         ("LOSS", Align::Right),
         ("WARN", Align::Right),

@@ -35,7 +35,7 @@ impl ServiceForm {
             ServiceAction::Stop if is_before_serving(state) => (host.label.to_owned(), Phrase::Yes),
             ServiceAction::Stop => {
                 let check = self.stop_check.as_ref()?;
-                (check.headline.clone(), stop_phrase(&check.problems))
+                (check.headline(), stop_phrase(check.verdict))
             }
         };
         Some((ServiceOrder { action, command, verdict }, phrase))

@@ -1,7 +1,7 @@
 //! The dialog that starts or stops the broker.
 
 use crate::dashboard::kit::Prompt;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::StopReport;
 use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
 
 pub(crate) const START_KEY: char = 'B';
@@ -13,18 +13,11 @@ pub(crate) struct ServiceForm {
     pub(crate) id: u64,
     pub(crate) action: ServiceAction,
     pub(crate) offer: Option<ServiceOffer>,
-    pub(crate) stop_check: Option<StopCheck>,
+    pub(crate) stop_check: Option<StopReport>,
     pub(crate) prompt: Option<Prompt>,
     /// Whether write mode was enabled before the dialog opened.
     pub(crate) was_armed: bool,
     pub(crate) scroll: usize,
-}
-
-/// The result of `preflight --stop`.
-#[derive(Debug, Clone)]
-pub(crate) struct StopCheck {
-    pub(crate) headline: String,
-    pub(crate) problems: Vec<Problem>,
 }
 
 #[derive(Debug)]
@@ -32,7 +25,7 @@ pub(crate) enum ServiceEvent {
     /// Whether this session can start and stop the broker.
     Available(bool),
     Offered(u64, ServiceOffer),
-    StopChecked(u64, StopCheck),
+    StopChecked(u64, StopReport),
     /// The command has ended with this output or error.
     Ended(ServiceOrder, Result<String, String>),
 }

@@ -2,13 +2,14 @@
 
 use ratatui::text::Span;
 
-use super::state::{ServiceForm, StopCheck};
+use super::state::ServiceForm;
 use crate::dashboard::forms::plan::view::add_prompt;
 use crate::dashboard::kit::view::{CANCEL, CLOSE, Dialog, KeyHint, Prose, Theme};
 use crate::dashboard::state::State;
 use crate::dashboard::verdict::HostVerdict;
 use crate::dashboard::verdict::host::is_before_serving;
-use crate::log::Severity;
+use crate::log::{FindingCode, Severity};
+use crate::plan::preflight::StopReport;
 use crate::present::service::ServiceAction;
 use crate::present::text::finding_sentence;
 
@@ -49,15 +50,15 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
 }
 
 /// Leaves out a finding that the `refusal` repeats.
-fn add_stop_check(body: &mut Prose, check: Option<&StopCheck>, refusal: &str, theme: &Theme) {
+fn add_stop_check(body: &mut Prose, check: Option<&StopReport>, refusal: &str, theme: &Theme) {
     let Some(check) = check else {
         body.text("Checking what a stop would do…", theme.busy);
         return;
     };
     let findings = check.problems.iter().map(|it| &it.finding);
-    let serious = findings.filter(|it| it.severity > Severity::Routine);
-    let worst = serious.clone().map(|it| it.severity).max();
-    body.text(&check.headline, worst.map_or(theme.title, |it| theme.severity(it)));
+    let serious = findings.filter(|it| it.severity > Severity::Routine || it.code == FindingCode::NotLookedAt);
+    let worst = serious.clone().map(|it| it.severity.max(Severity::Warning)).max();
+    body.text(check.headline(), worst.map_or(theme.title, |it| theme.severity(it)));
     for finding in serious.filter(|it| !refusal.contains(&it.text)) {
         let text = format!("{} {}", finding_sentence(&finding.text), finding.next);
         body.hanging(vec![Span::styled("• ", theme.dim)], vec![Span::styled(text, theme.text)]);

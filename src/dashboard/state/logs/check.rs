@@ -9,7 +9,7 @@ use super::results::is_problem;
 use super::row::{LogId, LogRow};
 use super::status::Status;
 use super::{Check, Derived, HeldBan, Logs, RuleResults, Rules, Source};
-use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::check::health::startup::StartupCheck;
 use crate::check::problems::{DiskDamage, PartitionFindings, partition_problems};
 use crate::check::report::{HostReport, Stage};
@@ -238,11 +238,15 @@ impl Logs {
     }
 
     pub(crate) fn diagnoses(&self) -> &[Diagnosis] {
-        &self.results.check.diagnoses
+        self.diagnosed().map_or(&[], |run| &run.diagnoses)
     }
 
-    pub(crate) fn on_diagnosed(&mut self, found: Vec<Diagnosis>) {
-        self.results.check.diagnoses = found;
+    pub(crate) fn diagnosed(&self) -> Option<&DiagnosisRun> {
+        self.results.check.diagnosed.as_ref()
+    }
+
+    pub(crate) fn on_diagnosed(&mut self, found: DiagnosisRun) {
+        self.results.check.diagnosed = Some(found);
     }
 
     /// Returns what a crash would cost. It is known only while the Recovery pane shows a running broker.
@@ -319,7 +323,7 @@ impl Logs {
         self.results.check.on_disk_changed(scanned);
         self.results.check.last_stop = None;
         self.results.check.recovered_dirs.clear();
-        self.results.check.diagnoses.clear();
+        self.results.check.diagnosed = None;
         self.results.summary = None;
     }
 

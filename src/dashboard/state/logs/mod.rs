@@ -17,7 +17,7 @@ use super::advice::Advice;
 use super::lifecycle::Lifecycle;
 use super::plan_request::PlanRequest;
 use super::sample::HostSample;
-use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::StartupCheck;
 use crate::check::problems::DiskDamage;
 use crate::check::report::HostReport;
@@ -427,7 +427,7 @@ pub(super) struct Check {
     recovered_dirs: Vec<PathBuf>,
     lifecycle: Option<Lifecycle>,
     startup: Option<StartupCheck>,
-    diagnoses: Vec<Diagnosis>,
+    diagnosed: Option<DiagnosisRun>,
     crash_costs: Vec<CrashCost>,
     /// When the last watched startup succeeded.
     up_at: Option<Timestamp>,

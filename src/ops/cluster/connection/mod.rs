@@ -1,5 +1,6 @@
 //! Creates the client of the running cluster from the command line and this host's broker.
 
+mod controller;
 mod hidden;
 mod identity;
 
@@ -9,9 +10,10 @@ use std::time::Duration;
 
 pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
+pub(crate) use self::controller::{controller_client, lacks_controller_login};
 pub(crate) use self::hidden::partitions_in;
 use crate::client::KafkaError;
-use crate::client::{Address, Client, ClientError, network};
+use crate::client::{Address, Client, ClientError, FindBrokers, network};
 use crate::cluster::MetadataImage;
 use crate::format::properties::Properties;
 use crate::host::cluster::peers;
@@ -62,7 +64,7 @@ pub(crate) struct BlockingClient {
 
 /// Returns a client of the cluster that `--bootstrap` names, or else of this host's broker `candidate`.
 ///
-/// If that broker is not listening, the other brokers in its metadata log are tried too. The client refuses brokers
+/// If that broker is not listening or is silent, the other brokers in its metadata log are tried too. The client refuses brokers
 /// whose cluster id differs from the one in the local log dirs.
 ///
 /// # Errors
@@ -87,6 +89,12 @@ pub(crate) fn live_client_with(
     let is_in_container = candidate.as_ref().is_ok_and(enter_container_of);
     let host = candidate.as_ref().ok().and_then(host_broker);
     let node_id = host.as_ref().map(|host| host.node_id);
+    let find_peers = match (&context.bootstrap, &candidate, &host) {
+        (None, Ok(candidate), Some(host)) => {
+            Some(peer_finder(context.clone(), candidate.clone(), host.clone(), image.clone()))
+        }
+        _ => None,
+    };
     let listed = properties.as_ref().and_then(|file| file.get("bootstrap.servers"));
     let (list, found_by) = match (&context.bootstrap, listed) {
         (Some(list), _) => (parse(list, "--bootstrap")?, "--bootstrap".to_owned()),
@@ -113,7 +121,7 @@ pub(crate) fn live_client_with(
     refuse_in_demo(&list)?;
     let client =
         client_of(list, properties.as_ref()).map_err(|error| config_error(&error, context.command_config.as_ref()))?;
-    Ok(LiveClient { client: Arc::new(expected.restrict(client)), found_by, node_id, host })
+    Ok(LiveClient { client: Arc::new(expected.restrict(client.with_fallback(find_peers))), found_by, node_id, host })
 }
 
 /// Refuses in a demo, unless its recorded cluster answers for all of `addresses`.
@@ -238,6 +246,16 @@ fn other_brokers(
     let read = || cluster_topic_settings(&context.settings, candidate, &host.log_dirs).ok()?.image;
     let others = peers(context, image.or_else(read).as_deref()?, host.node_id);
     (!others.is_empty()).then_some(others)
+}
+
+/// Defers [`other_brokers`] until they are needed, because it may read the whole metadata log.
+fn peer_finder(
+    context: Context,
+    candidate: Candidate,
+    host: HostBroker,
+    image: Option<Arc<MetadataImage>>,
+) -> FindBrokers {
+    Box::new(move || other_brokers(&context, &candidate, &host, image).unwrap_or_default())
 }
 
 fn parse(list: &str, option: &str) -> Result<Vec<Address>, OpError> {

@@ -68,7 +68,7 @@ impl Follower<'_, '_> {
         let local = self.candidate.clone().filter(|_| self.watch.is_ours() && self.watch.is_running());
         let local = local.and_then(|it| Host::open_in_any_state(self.context, it, HostAccess::FILES).ok());
         match local {
-            Some(host) => diagnose(self.context, &host),
+            Some(host) => diagnose(self.context, &host).diagnoses,
             None => self.watch.symptoms().map(|it| diagnose_log(self.context, it)).unwrap_or_default(),
         }
     }

@@ -1,0 +1,115 @@
+//! Checks whether the controller quorum outlasts the stop of this node.
+
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+
+use crate::check::voters::{StopEffect, VoterAnswer, Voters};
+use crate::client::{Address, ClientError};
+use crate::format::quantity::short_list;
+use crate::host::Host;
+use crate::host::ports::has_role;
+use crate::log::{FindingCode, Severity};
+use crate::ops::cluster::connection::{controller_client, lacks_controller_login, runtime};
+use crate::ops::diagnosis::quorum::ask_controller;
+use crate::plan::preflight::{Problem, SourceState, StartupEffect, StopObjection, StopVerdict};
+use crate::present::text::plural;
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Returns what speaks against the stop, and whether the other controllers were checked.
+pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
+    let names = |ids: &[i32]| short_list(ids.iter().map(|id| format!("controller {id}")).collect::<Vec<_>>(), 3);
+    match stop_effect(host) {
+        StopEffect::Harmless => (None, SourceState::Read),
+        StopEffect::EndsQuorum { voters, down } if down.is_empty() => {
+            let voters = plural(voters as u64, "controller", "controllers");
+            let text = format!(
+                "A stop would end the controller quorum, because it has only {voters}. No leader can be elected until \
+                 this node is back."
+            );
+            let next = "Add controllers, or accept the outage. It is unavoidable with fewer than three.";
+            (Some(objection(StopVerdict::DoNotStop, text, next.to_owned())), SourceState::Read)
+        }
+        StopEffect::EndsQuorum { voters, down } => {
+            let text = format!(
+                "A stop would end the controller quorum, because {} of {voters} controllers cannot be reached.",
+                down.len()
+            );
+            let next = format!("Bring back {} first.", names(&down));
+            (Some(objection(StopVerdict::NotYet, text, next)), SourceState::Read)
+        }
+        StopEffect::Unconfirmed(ids) => {
+            let who = if ids.is_empty() { "the other controllers".to_owned() } else { names(&ids) };
+            let text = format!(
+                "It is unknown whether enough controllers would remain, because the state of {who} is unknown."
+            );
+            let next = "Check the other controllers. If the cluster needs a login, pass --command-config FILE.";
+            (None, SourceState::missing(text, next))
+        }
+    }
+}
+
+pub(super) fn objection(verdict: StopVerdict, text: String, next: String) -> StopObjection {
+    let problem = Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text);
+    StopObjection { verdict, problem: Problem { rule: "stop", ..problem.severity(Severity::Warning).next(next) } }
+}
+
+fn stop_effect(host: &Host) -> StopEffect {
+    if host.presence.is_down() || !has_role(&host.candidate.broker, "controller") {
+        return StopEffect::Harmless;
+    }
+    let Some(node) = host.node_id() else {
+        return StopEffect::Unconfirmed(Vec::new());
+    };
+    let image = host.current_topics().image.as_ref();
+    let mut brokers = image.iter().flat_map(|image| image.brokers());
+    let mut voters =
+        Voters { node, serves_others: brokers.any(|(id, broker)| id != node && !broker.fenced), ..Voters::default() };
+    let mut listening = Vec::new();
+    for (id, controller) in host.reach_voters() {
+        if controller.refused.is_some() {
+            voters.answers.insert(id, VoterAnswer::Unreachable);
+        } else {
+            voters.answers.insert(id, VoterAnswer::Listening);
+            listening.push((id, controller.address));
+        }
+    }
+    // A closed port shows a dead voter at once, and without a login. Only a request shows a frozen one.
+    if matches!(voters.stop_effect(), StopEffect::Unconfirmed(_)) {
+        ask_voters(host, &listening, &mut voters);
+        if voters.leader_view.is_none() {
+            voters.leader_view = ask_controller(host).and_then(Result::ok);
+        }
+    }
+    voters.stop_effect()
+}
+
+/// Asks all voters at once for the state of the quorum. The active controller answers with it, and the others refuse.
+fn ask_voters(host: &Host, addresses: &[(i32, String)], voters: &mut Voters) {
+    let Ok(runtime) = runtime() else { return };
+    let setting = |key: &str| host.candidate.broker.properties.get(key).map(String::as_str);
+    let mut requests = JoinSet::new();
+    if lacks_controller_login(host.context(), setting) {
+        return;
+    }
+    for (id, address) in addresses.iter().cloned() {
+        let Ok(address) = Address::parse(&address) else { continue };
+        let Ok(client) = controller_client(host.context(), setting, &address) else {
+            continue;
+        };
+        let request = async move { (id, tokio::time::timeout(ANSWER_TIMEOUT, client.quorum()).await.ok()) };
+        requests.spawn_on(request, runtime.handle());
+    }
+    let mut views = Vec::new();
+    for (id, answer) in runtime.block_on(requests.join_all()) {
+        match answer {
+            Some(Ok(quorum)) => views.push(quorum),
+            None | Some(Err(ClientError::TimedOut { .. })) => {
+                voters.answers.insert(id, VoterAnswer::Silent);
+            }
+            Some(Err(_)) => {}
+        }
+    }
+    voters.leader_view = views.into_iter().max_by_key(|quorum| quorum.epoch);
+}

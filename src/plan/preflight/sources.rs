@@ -1,0 +1,106 @@
+//! The sources that a verdict rests on, and which of them a check has read.
+//!
+//! Each all-clear lists the sources that it needs. A source counts as missing until a check records it, so a caller
+//! that forgets one gets no all-clear.
+
+use std::collections::BTreeMap;
+
+use super::problem::{Problem, StartupEffect};
+use crate::log::FindingCode;
+
+/// Something that a check reads or asks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum CheckSource {
+    Batches,
+    Configuration,
+    Service,
+    KafkaVersion,
+    LogDirs,
+    FreeSpace,
+    Metadata,
+    KernelLog,
+    ServerLog,
+    Leaders,
+    Controllers,
+}
+
+impl CheckSource {
+    fn label(self) -> &'static str {
+        match self {
+            Self::Batches => "the batches",
+            Self::Configuration => "the configuration",
+            Self::Service => "the broker's service",
+            Self::KafkaVersion => "the Kafka version",
+            Self::LogDirs => "the log dirs",
+            Self::FreeSpace => "the free space",
+            Self::Metadata => "the cluster metadata",
+            Self::KernelLog => "the kernel log",
+            Self::ServerLog => "the server log",
+            Self::Leaders => "the leaders",
+            Self::Controllers => "the other controllers",
+        }
+    }
+}
+
+/// What became of one source.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum SourceState {
+    /// It was read, or it does not apply to this broker.
+    Read,
+    /// This user or container never sees it, even on a healthy host. An all-clear is possible, and names it.
+    OutOfReach,
+    /// It is unreadable or silent, which allows no all-clear. The problem says so.
+    Missing(Box<Problem>),
+}
+
+impl SourceState {
+    /// `text` says what was not checked, and `next` how to check it.
+    pub(crate) fn missing(text: impl Into<String>, next: impl Into<String>) -> Self {
+        Self::Missing(Box::new(not_checked(text).next(next)))
+    }
+}
+
+/// Returns the entry for a check that did not run.
+pub(crate) fn not_checked(text: impl Into<String>) -> Problem {
+    Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text)
+}
+
+/// The state of each source that a check has tried to read.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct CheckSources(BTreeMap<CheckSource, SourceState>);
+
+impl CheckSources {
+    /// Marks all of `sources` as read.
+    pub(crate) fn read(sources: &[CheckSource]) -> Self {
+        Self(sources.iter().map(|source| (*source, SourceState::Read)).collect())
+    }
+
+    pub(crate) fn with(mut self, source: CheckSource, state: SourceState) -> Self {
+        self.0.insert(source, state);
+        self
+    }
+
+    /// Returns one problem for each of the `needed` sources that is missing.
+    pub(crate) fn missing(&self, needed: &[CheckSource]) -> Vec<Problem> {
+        let problem = |source: &CheckSource| match self.0.get(source) {
+            Some(SourceState::Read | SourceState::OutOfReach) => None,
+            Some(SourceState::Missing(problem)) => Some(Problem::clone(problem)),
+            None => Some(not_checked(format!("krescue has not checked {}.", source.label())).next("Check again.")),
+        };
+        needed.iter().filter_map(problem).collect()
+    }
+
+    pub(crate) fn out_of_reach(&self) -> Vec<CheckSource> {
+        let hidden = self.0.iter().filter(|(_, state)| **state == SourceState::OutOfReach);
+        hidden.map(|(source, _)| *source).collect()
+    }
+}
+
+/// Returns the statement with which an all-clear names the sources that are out of reach. It has no final period.
+pub(crate) fn out_of_reach_text(sources: &[CheckSource]) -> Option<String> {
+    if sources.is_empty() {
+        return None;
+    }
+    let labels: Vec<_> = sources.iter().map(|source| source.label()).collect();
+    Some(format!("Not checked: {}, which krescue cannot see from here", labels.join(" and ")))
+}

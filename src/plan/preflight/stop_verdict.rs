@@ -1,0 +1,149 @@
+//! Decides whether a broker may stop.
+
+use super::facts::StartupFacts;
+use super::problem::Problem;
+use super::sources::{CheckSource, CheckSources, SourceState};
+use super::stop::without_metadata;
+use crate::format::quantity::counted;
+use crate::log::{FindingCode, Severity};
+use crate::terms::Order;
+
+/// What SAFE TO STOP needs.
+const STOP_SOURCES: &[CheckSource] =
+    &[CheckSource::LogDirs, CheckSource::Metadata, CheckSource::Configuration, CheckSource::Controllers];
+
+/// Whether the broker can be stopped, worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum StopVerdict {
+    DoNotStop,
+    /// The operator can remove the reason first.
+    NotYet,
+    Unknown,
+    WithCare,
+    Safe,
+}
+
+impl StopVerdict {
+    fn label(self) -> &'static str {
+        match self {
+            Self::DoNotStop => "DO NOT STOP",
+            Self::NotYet => "DO NOT STOP YET",
+            Self::Unknown => "UNKNOWN",
+            Self::WithCare => "STOP WITH CARE",
+            Self::Safe => "SAFE TO STOP",
+        }
+    }
+}
+
+/// A problem of the host or the cluster that speaks against a stop, unless it is only a note.
+#[derive(Debug, Clone)]
+pub(crate) struct StopObjection {
+    pub(crate) verdict: StopVerdict,
+    pub(crate) problem: Problem,
+}
+
+/// What the verdict on a stop rests on.
+#[derive(Debug)]
+pub(crate) struct StopEvidence {
+    /// The problems of the shutdown itself, and of the partitions that depend on this broker.
+    pub(crate) by_rules: Vec<Problem>,
+    pub(crate) objections: Vec<StopObjection>,
+    /// A missing source makes the verdict UNKNOWN if its problem is a warning, and otherwise STOP WITH CARE.
+    pub(crate) sources: CheckSources,
+}
+
+/// The verdict on a stop, with its problems, worst first.
+#[derive(Debug, Clone)]
+pub(crate) struct StopReport {
+    pub(crate) verdict: StopVerdict,
+    pub(crate) reason: String,
+    pub(crate) problems: Vec<Problem>,
+}
+
+impl StopReport {
+    pub(crate) fn headline(&self) -> String {
+        format!("{}: {}", self.verdict.label(), self.reason)
+    }
+}
+
+/// Gives the verdict on a stop. Only this function says SAFE TO STOP.
+pub(crate) fn judge_stop(evidence: StopEvidence) -> StopReport {
+    let StopEvidence { by_rules, objections, sources } = evidence;
+    let missing = sources.missing(STOP_SOURCES);
+    let mut reasons = Vec::new();
+    for StopObjection { verdict, problem } in &objections {
+        if problem.finding.severity > Severity::Routine {
+            reasons.push((*verdict, problem.finding.statement().to_owned()));
+        }
+    }
+    for Problem { finding, .. } in &missing {
+        let verdict = if finding.severity > Severity::Routine { StopVerdict::Unknown } else { StopVerdict::WithCare };
+        reasons.push((verdict, finding.statement().to_owned()));
+    }
+    reasons.extend(reason_of_rules(&by_rules));
+    reasons.order_by_key(|(verdict, _)| *verdict);
+
+    let mut reasons = reasons.into_iter();
+    let (verdict, mut reason) = reasons.next().unwrap_or_else(|| (StopVerdict::Safe, "no risk was found.".to_owned()));
+    for (_, other) in reasons.filter(|(verdict, _)| *verdict <= StopVerdict::NotYet) {
+        reason = format!("{reason} {other}");
+    }
+    let objected = objections.into_iter().map(|objection| objection.problem);
+    let mut problems: Vec<_> = objected.chain(by_rules).chain(missing).collect();
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    StopReport { verdict, reason, problems }
+}
+
+fn reason_of_rules(problems: &[Problem]) -> Option<(StopVerdict, String)> {
+    let findings = || problems.iter().map(|problem| &problem.finding);
+    let count = |severity| findings().filter(|finding| finding.severity == severity).count();
+    let offline = format!("{} would go offline", counted(count(Severity::Loss), "topic"));
+    let unclean = "The broker would not shut down cleanly";
+    match (count(Severity::Fatal), count(Severity::Loss)) {
+        (0, 0) => {}
+        (0, _) => return Some((StopVerdict::DoNotStop, format!("{offline}."))),
+        (_, 0) => return Some((StopVerdict::DoNotStop, format!("{unclean}."))),
+        _ => return Some((StopVerdict::DoNotStop, format!("{unclean}, and {offline}."))),
+    }
+    let below_min_isr = findings().filter(|finding| finding.code == FindingCode::BelowMinIsr).count();
+    if below_min_isr > 0 {
+        let topics = counted(below_min_isr, "topic");
+        let reason = format!("{topics} would fall below min.insync.replicas and reject writes with acks=all.");
+        return Some((StopVerdict::NotYet, reason));
+    }
+    match count(Severity::Warning) {
+        0 => None,
+        warnings => Some((StopVerdict::WithCare, format!("{}.", counted(warnings, "warning")))),
+    }
+}
+
+/// Returns a one-line verdict for the problems of [`check_stop`](super::check_stop). It covers only what `facts` hold,
+/// and so not the controller quorum.
+pub fn stop_verdict(facts: &StartupFacts, problems: &[Problem]) -> String {
+    let mut by_rules = problems.to_vec();
+    let mut sources = CheckSources::read(STOP_SOURCES);
+    if let Some(unknown) = without_metadata(facts) {
+        by_rules.retain(|problem| *problem != unknown);
+        sources = sources.with(CheckSource::Metadata, SourceState::Missing(Box::new(unknown)));
+    }
+    judge_stop(StopEvidence { by_rules, objections: Vec::new(), sources }).headline()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stop_is_safe_only_with_every_source() {
+        let judged = |read: &[CheckSource]| {
+            judge_stop(StopEvidence { by_rules: Vec::new(), objections: Vec::new(), sources: CheckSources::read(read) })
+        };
+        assert_eq!(judged(STOP_SOURCES).verdict, StopVerdict::Safe);
+        for left_out in 0..STOP_SOURCES.len() {
+            let mut read = STOP_SOURCES.to_vec();
+            read.remove(left_out);
+            let report = judged(&read);
+            assert_eq!((report.verdict, report.problems.len()), (StopVerdict::WithCare, 1));
+        }
+    }
+}
