@@ -8,6 +8,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
 use crate::plan::loss::{Cause, Copies, LossAccount};
 use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, StartupEffect};
+use crate::terms::IoFailure;
 
 /// What SAFE TO START needs. It also needs the files of the log dirs, the metadata log and the server log. Their rules
 /// report a file that they cannot read as a problem, because Kafka may fail on it too.
@@ -83,6 +84,13 @@ impl Impact {
 /// Checks whether the problem is that krescue could not read a file.
 pub(crate) fn is_unreadable(problem: &Problem) -> bool {
     problem.finding.code == FindingCode::Unreadable
+}
+
+/// Checks whether a problem of a running broker is fatal for its next startup. Kafka deletes and renames files while
+/// they are read, so only a denied access or a disk failure counts as a read error.
+pub(crate) fn fails_next_startup(problem: &Problem) -> bool {
+    let is_lasting = problem.finding.failure().is_some_and(|it| it == IoFailure::DENIED || it.is_disk_failure());
+    Impact::of(problem) == Impact::Fatal && (!is_unreadable(problem) || is_lasting)
 }
 
 /// Checks whether startup deletes records of `log`, and `loss` proves that Kafka fetches all of them again.

@@ -8,7 +8,7 @@ use super::topics::MetadataDamage;
 use crate::disk::is_answering_dir;
 use crate::ops::DataOrigin;
 use crate::plan::preflight::SourceState;
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, rights};
 
 impl Host {
     pub(crate) fn configuration_state(&self) -> SourceState {
@@ -25,10 +25,13 @@ impl Host {
         if topics.is_zookeeper || is_found && topics.damage != Some(MetadataDamage::PartLost) {
             return SourceState::Read;
         }
-        SourceState::missing(
-            "A part of the metadata log could not be read, so the replicas and the topic settings may have changed.",
-            format!("Run {} to see which part.", CommandLine::metadata_check()),
-        )
+        // Kafka lets only its own user read a snapshot.
+        let next = if nix::unistd::geteuid().is_root() || self.user_denials().is_broker_user {
+            format!("Run {} to see which part.", CommandLine::metadata_check())
+        } else {
+            rights::access_advice().to_owned()
+        };
+        SourceState::missing("A part of the metadata log could not be read.", next)
     }
 
     /// Returns the log dirs on whose devices the kernel has reported I/O errors.

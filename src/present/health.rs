@@ -5,10 +5,11 @@ use jiff::tz::TimeZone;
 use super::pressure::{cause_text, filling_state};
 use super::replicas;
 use super::start_verdict::disk_damage_text;
-use super::text::{age, bytes, clock, count, duration, plural, progress, sentence};
+use super::text::{age, bytes, clock, count, duration, finding_sentence, plural, progress, sentence};
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::{Health, HealthCause, PartitionState, StartupProgress};
 use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::subject;
 use crate::observe::server_log::BootPhase;
 use crate::plan::preflight::out_of_reach_text;
 use crate::plan::volumes::DirState;
@@ -53,6 +54,9 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::InSync { partitions: 0, .. } => "The cluster answers and has no partitions.",
         HealthCause::InSync { partitions, .. } => {
             return format!("All replicas of {} are in sync.", plural(*partitions, "partition", "partitions"));
+        }
+        HealthCause::CannotWrite(problem) => {
+            return format!("Kafka may be unable to create or open files in {}.", subject(problem).unwrap_or_default());
         }
         HealthCause::NotChecked(skipped) => return skipped.finding.text.clone(),
         HealthCause::KillAhead { at, by, .. } => {
@@ -136,6 +140,7 @@ fn details(cause: &HealthCause) -> Vec<String> {
             [cause_text(&worst.1)].into_iter().chain(urgent.as_ref().map(|it| filling_state(&it.0, &it.1))).collect()
         }
         HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
+        HealthCause::CannotWrite(problem) => vec![finding_sentence(problem.finding.statement())],
         HealthCause::NotChecked(_) => vec!["All replicas are in sync.".to_owned()],
         HealthCause::InSync { out_of_reach, .. } => {
             Vec::from_iter(out_of_reach_text(out_of_reach).map(|text| text + "."))
@@ -196,7 +201,9 @@ pub(crate) fn cause_step(cause: &HealthCause) -> NextStep {
             see_replicas(&format!("to see broker {peer}. {warning}"), &format!("{then} {warning}"))
         }
         HealthCause::EmergencySetting { .. } => StepKind::RestoreSetting,
-        HealthCause::NotChecked(skipped) => StepKind::Outside(skipped.finding.next.clone()),
+        HealthCause::NotChecked(problem) | HealthCause::CannotWrite(problem) => {
+            StepKind::Outside(problem.finding.next.clone())
+        }
         HealthCause::Damaged(_) => StepKind::SeeDamage,
         HealthCause::Unreachable
         | HealthCause::UnconfirmedIsr(_)

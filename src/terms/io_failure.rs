@@ -10,7 +10,7 @@
 //! Only the part after the last colon is read, which no path reaches. A finding that can start with a file's name is
 //! ruled out by its code.
 
-use nix::libc::{EACCES, EBADMSG, EIO, EUCLEAN};
+use nix::libc::{EACCES, EBADMSG, EIO, ENOENT, EUCLEAN};
 
 /// How the message of a call that got no answer begins its cause.
 pub(crate) const DISK_HANGS: &str = "the disk hangs";
@@ -34,6 +34,8 @@ impl IoFailure {
     pub(crate) const BAD_SECTOR: Self = Self::Errno(EIO);
 
     pub(crate) const DENIED: Self = Self::Errno(EACCES);
+
+    pub(crate) const NOT_FOUND: Self = Self::Errno(ENOENT);
 
     /// Returns the failure that the text of a released type carries.
     pub(crate) fn of_stored(text: &str) -> Option<Self> {

@@ -102,6 +102,8 @@ pub(crate) enum HealthCause {
         dir: String,
         state: DirState,
     },
+    /// A log dir lacks inodes or permissions.
+    CannotWrite(Box<Problem>),
     /// The worst volume, and another one if only that is as urgent as the rule asks.
     Filling {
         worst: (String, Pressure),
@@ -172,6 +174,7 @@ impl HealthCause {
             | Self::PeerFault { effect: PartitionState::Leaderless(_) | PartitionState::BelowMinIsr(_), .. }
             | Self::Unavailable(_) => (Label::Degraded, Urgency::Danger),
             Self::Diagnosed(_)
+            | Self::CannotWrite(_)
             | Self::Stuck(_)
             | Self::PeerFault { .. }
             | Self::EmergencySetting { .. }

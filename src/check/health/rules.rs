@@ -8,6 +8,8 @@ use super::startup::{is_overcome, may_recover, registration_remedy};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
 use crate::check::problems::DiskDamage;
+use crate::check::verdict::fails_next_startup;
+use crate::log::FindingCode;
 use crate::observe::CatchUp;
 use crate::observe::cluster::{self, BrokerVolume, Cause, InSyncIn};
 use crate::observe::server_log::BootPhase;
@@ -61,6 +63,7 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Lag, |known| diagnosis(known, Diagnosis::is_symptom)),
     (Area::Lag, catching_up),
     (Area::Space, |known| filling(known, Pressure::is_tight)),
+    (Area::Disk, cannot_write),
     (Area::Settings, emergency_setting),
     (Area::Records, damaged),
     (Area::Settings, |known| diagnosed(known, Harm::Upkeep)),
@@ -189,6 +192,15 @@ fn dir_reported_offline(known: Known<'_>) -> Option<HealthCause> {
     let path = &offline_volumes(known.facts).find(|it| it.broker == id)?.dir;
     let local = known.facts.dirs.iter().find(|it| it.path.as_os_str() == path.as_str());
     Some(HealthCause::FailedDir { dir: local.map_or(path, |it| &it.name).clone(), state: DirState::Offline })
+}
+
+/// The broker serves from its open files, until it needs a new one.
+fn cannot_write(known: Known<'_>) -> Option<HealthCause> {
+    let blocks_writes = |problem: &&Problem| {
+        fails_next_startup(problem)
+            && matches!(problem.finding.code, FindingCode::NoInodes | FindingCode::WrongOwner | FindingCode::Unreadable)
+    };
+    Some(HealthCause::CannotWrite(Box::new(known.problems?.iter().find(blocks_writes)?.clone())))
 }
 
 fn offline_volumes<'a>(facts: &HealthFacts<'a>) -> impl Iterator<Item = &'a BrokerVolume> + use<'a> {

@@ -11,10 +11,11 @@ use super::{
 use crate::check::judge_process;
 use crate::check::label::Label;
 use crate::check::step::StepKind;
+use crate::log::FindingCode;
 use crate::observe::cluster::{BrokerVolume, InSyncIn};
 use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
 use crate::observe::{Attempt, BootReport, History};
-use crate::plan::preflight::CheckSources;
+use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::volumes::{DirState, Pressure, SpaceFacts, VolumeLoad};
 use crate::present::health::health_step;
 use crate::terms::Timestamp;
@@ -80,6 +81,19 @@ fn healthy_needs_every_source() {
         let mut read = HEALTH_SOURCES.to_vec();
         read.remove(left_out);
         assert_eq!(label(Some(CheckSources::read(&read))), Label::Unknown);
+    }
+}
+
+#[test]
+fn a_broker_that_cannot_create_files_is_not_healthy() {
+    for (code, label) in [
+        (FindingCode::NoInodes, Label::Degraded),
+        (FindingCode::WrongOwner, Label::Degraded),
+        // Kafka has deleted a file while it was read.
+        (FindingCode::Unreadable, Label::Healthy),
+    ] {
+        let problems = [Problem::new(code, StartupEffect::DirOffline, "")];
+        assert_eq!(judge_process(&answered(&in_sync()), Some(&problems)).label, label);
     }
 }
 

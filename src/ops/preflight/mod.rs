@@ -4,6 +4,7 @@ pub(crate) mod config;
 mod container;
 mod edited_retention;
 pub(crate) mod failing_disk;
+mod isr_peers;
 pub(crate) mod rules;
 pub(crate) mod split;
 pub(crate) mod stop;

@@ -1,27 +1,26 @@
 //! Checks the consequences of stopping a broker, and of losing one of its log dirs.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::config::other_log_dirs_in_use;
 use super::rules::startup_problems;
-use super::{edited_retention, voter_stop};
-use crate::check::verdict::is_unreadable;
+use super::{edited_retention, isr_peers, voter_stop};
+use crate::check::verdict::{fails_next_startup, is_unreadable};
 use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::host::pod::Pod;
 use crate::log::Severity;
 use crate::ops::deleted::removed_before_stop;
 use crate::ops::diagnosis::{flapping_before_stop, quorum};
-use crate::ops::metadata::stopped_brokers;
 use crate::ops::service::removal;
 use crate::ops::startup::probe::starting_process;
-use crate::ops::{Context, DataOrigin, OpError};
+use crate::ops::{Context, OpError};
 use crate::plan::preflight::{
     CheckSource, CheckSources, Grace, Problem, SourceState, StartupFacts, StopEvidence, StopObjection, StopReport,
-    StopVerdict, check_failed_in, failed_verdict, judge_stop, not_checked, stop_risks, unknown_isr, without_metadata,
+    StopVerdict, check_failed_in, failed_verdict, judge_stop, stop_risks, unknown_isr, without_metadata,
 };
-use crate::present::text::duration;
+use crate::present::text::{duration, finding_sentence};
+use crate::terms::IoFailure;
 
 /// The result of a check.
 #[derive(Debug)]
@@ -47,7 +46,8 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         stop.grace = Grace::Seconds { seconds, source: format!("Docker's timeout in {unit}") };
     }
     let mut by_rules = stop_risks(&facts, &stop);
-    let log_dirs = log_dirs_state(host, &facts);
+    let next_startup = startup_problems(host, &facts);
+    let log_dirs = log_dirs_state(&next_startup);
     if log_dirs != SourceState::Read {
         // The notes hold times that were computed from the readable files only.
         by_rules.retain(|problem| problem.finding.severity > Severity::Routine);
@@ -65,24 +65,25 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     }
     objections.extend(flapping_before_stop(context, host, stop.min_isr).map(not_yet));
     objections.extend(of_quorum);
+    objections.extend(failing_restart(host, &next_startup));
     objections
         .extend(other_log_dirs_in_use(host).into_iter().chain(edited_retention::problem(host, &facts)).map(not_yet));
     let sources = CheckSources::default()
         .with(CheckSource::LogDirs, log_dirs)
         .with(CheckSource::Metadata, metadata_state(host, &facts))
+        .with(CheckSource::Peers, isr_peers::state(host, &facts))
         .with(CheckSource::Configuration, host.configuration_state())
         .with(CheckSource::Controllers, controllers);
     judge_stop(StopEvidence { by_rules, objections, sources })
 }
 
-fn log_dirs_state(host: &Host, facts: &StartupFacts) -> SourceState {
-    let unreadable = host.unreadable_dirs(facts);
-    let Some(dir) = unreadable.first() else {
-        return SourceState::Read;
-    };
-    let reported = startup_problems(host, facts).into_iter().find(is_unreadable);
-    let general = || not_checked("Some files could not be read.").dir(dir).severity(Severity::Warning);
-    SourceState::Missing(Box::new(reported.unwrap_or_else(general)))
+/// A running broker deletes files while they are read, so a file that is gone does not count.
+fn log_dirs_state(next_startup: &[Problem]) -> SourceState {
+    let is_gone = |problem: &Problem| problem.finding.failure() == Some(IoFailure::NOT_FOUND);
+    match next_startup.iter().find(|problem| is_unreadable(problem) && !is_gone(problem)) {
+        Some(problem) => SourceState::Missing(Box::new(problem.clone().severity(Severity::Warning))),
+        None => SourceState::Read,
+    }
 }
 
 /// The ISRs must be complete and current. A broker that hangs or is cut off still has those of its last fetch.
@@ -93,28 +94,21 @@ fn metadata_state(host: &Host, facts: &StartupFacts) -> SourceState {
         unknown_isr("a part of the metadata log could not be read")
     } else if let Some(seconds) = quorum::outdated_seconds(host) {
         unknown_isr(&format!("this node has received no metadata for {}", duration(seconds)))
-    } else if let Some(id) = stopped_peer(host, facts) {
-        unknown_isr(&format!("broker {id} is still in the ISR, but refuses connections"))
     } else {
         return SourceState::Read;
     };
     SourceState::Missing(Box::new(problem))
 }
 
-/// Returns a broker that shares an ISR with this one, and has stopped. The controller notices that only after some seconds.
-fn stopped_peer(host: &Host, facts: &StartupFacts) -> Option<i32> {
-    if !host.presence.is_running() || host.context().whose == DataOrigin::Demo {
+/// Warns if the running broker would not come back.
+fn failing_restart(host: &Host, next_startup: &[Problem]) -> Option<StopObjection> {
+    if !host.presence.is_running() {
         return None;
     }
-    let image = facts.image.as_ref()?;
-    let node = facts.config.node_id?;
-    let mut peers = BTreeSet::new();
-    for (_, partition) in image.topics().flat_map(|(_, topic)| topic.partitions.numbered()) {
-        if partition.isr.contains(&node) {
-            peers.extend(partition.isr.iter().filter(|id| **id != node));
-        }
-    }
-    stopped_brokers(image, &peers).pop_first()
+    let mut problem = next_startup.iter().find(|problem| fails_next_startup(problem))?.clone();
+    problem.finding.text =
+        format!("The next startup needs a repair first. {}", finding_sentence(&problem.finding.text));
+    Some(StopObjection { verdict: StopVerdict::WithCare, problem: problem.severity(Severity::Warning) })
 }
 
 /// Only a controller can move the leaders of a broker that shuts down.

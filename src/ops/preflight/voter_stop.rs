@@ -12,7 +12,7 @@ use crate::host::ports::has_role;
 use crate::log::{FindingCode, Severity};
 use crate::ops::cluster::connection::{controller_client, lacks_controller_login, runtime};
 use crate::ops::diagnosis::quorum::ask_controller;
-use crate::plan::preflight::{Problem, SourceState, StartupEffect, StopObjection, StopVerdict};
+use crate::plan::preflight::{Problem, SourceState, StartupEffect, StopObjection, StopVerdict, not_checked};
 use crate::present::text::plural;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -42,10 +42,13 @@ pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
         StopEffect::Unconfirmed(ids) => {
             let who = if ids.is_empty() { "the other controllers".to_owned() } else { names(&ids) };
             let text = format!(
-                "It is unknown whether enough controllers would remain, because the state of {who} is unknown."
+                "It is unknown whether enough controllers would remain, because krescue could not check {who}."
             );
             let next = "Check the other controllers. If the cluster needs a login, pass --command-config FILE.";
-            (None, SourceState::missing(text, next))
+            // A missing login is no sign of a fault, so it does not change the exit code.
+            let lacks_login = lacks_controller_login(host.context(), |key| setting(host, key));
+            let severity = if lacks_login { Severity::Routine } else { Severity::Warning };
+            (None, SourceState::Missing(Box::new(not_checked(text).severity(severity).next(next))))
         }
     }
 }
@@ -88,7 +91,7 @@ fn stop_effect(host: &Host) -> StopEffect {
 /// Asks all voters at once for the state of the quorum. The active controller answers with it, and the others refuse.
 fn ask_voters(host: &Host, addresses: &[(i32, String)], voters: &mut Voters) {
     let Ok(runtime) = runtime() else { return };
-    let setting = |key: &str| host.candidate.broker.properties.get(key).map(String::as_str);
+    let setting = |key: &str| setting(host, key);
     let mut requests = JoinSet::new();
     if lacks_controller_login(host.context(), setting) {
         return;
@@ -112,4 +115,8 @@ fn ask_voters(host: &Host, addresses: &[(i32, String)], voters: &mut Voters) {
         }
     }
     voters.leader_view = views.into_iter().max_by_key(|quorum| quorum.epoch);
+}
+
+fn setting<'a>(host: &'a Host, key: &str) -> Option<&'a str> {
+    host.candidate.broker.properties.get(key).map(String::as_str)
 }

@@ -21,6 +21,7 @@ pub(crate) enum CheckSource {
     KernelLog,
     ServerLog,
     Leaders,
+    Peers,
     Controllers,
 }
 
@@ -37,6 +38,7 @@ impl CheckSource {
             Self::KernelLog => "the kernel log",
             Self::ServerLog => "the server log",
             Self::Leaders => "the leaders",
+            Self::Peers => "the other brokers",
             Self::Controllers => "the other controllers",
         }
     }

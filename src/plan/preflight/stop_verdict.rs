@@ -9,8 +9,13 @@ use crate::log::{FindingCode, Severity};
 use crate::terms::Order;
 
 /// What SAFE TO STOP needs.
-const STOP_SOURCES: &[CheckSource] =
-    &[CheckSource::LogDirs, CheckSource::Metadata, CheckSource::Configuration, CheckSource::Controllers];
+const STOP_SOURCES: &[CheckSource] = &[
+    CheckSource::LogDirs,
+    CheckSource::Metadata,
+    CheckSource::Peers,
+    CheckSource::Configuration,
+    CheckSource::Controllers,
+];
 
 /// Whether the broker can be stopped, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,7 +83,11 @@ pub(crate) fn judge_stop(evidence: StopEvidence) -> StopReport {
     }
     for Problem { finding, .. } in &missing {
         let verdict = if finding.severity > Severity::Routine { StopVerdict::Unknown } else { StopVerdict::WithCare };
-        reasons.push((verdict, finding.statement().to_owned()));
+        let reason = match finding.code {
+            FindingCode::Unreadable => "krescue could not read some files, so it cannot tell whether stopping is safe.",
+            _ => finding.statement(),
+        };
+        reasons.push((verdict, reason.to_owned()));
     }
     reasons.extend(reason_of_rules(&by_rules));
     reasons.order_by_key(|(verdict, _)| *verdict);

@@ -73,7 +73,12 @@ impl TestHost {
     /// Starts the broker's process. Its port accepts connections, and answers nothing.
     pub(super) fn start(&mut self) {
         let port = TcpListener::bind("127.0.0.1:0").unwrap();
-        self.configure(&format!("listeners=PLAINTEXT://{}", port.local_addr().unwrap()));
+        let controller = self.controllers.first().map(|own| format!(",CONTROLLER://{}", own.local_addr().unwrap()));
+        self.configure(&format!(
+            "listeners=PLAINTEXT://{}{}",
+            port.local_addr().unwrap(),
+            controller.unwrap_or_default()
+        ));
         let log = self.path(SERVER_LOG);
         self.process = Some(FakeBroker::with_open_files(&self.path(CONFIG), OwnedFd::from(port), &[&log]));
         self.keep_metadata_current();

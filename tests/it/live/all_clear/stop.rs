@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use krescue::terms::Uuid;
 
-use super::host::{Blindness, CONFIG, METADATA_LOG, TestHost, file};
+use super::host::{Blindness, CONFIG, METADATA_LOG, TestHost, WATERMARKS, file};
 use super::{AllClear, Fault};
 use crate::live::scripted::{int, list, long, metadata_batch, short, text};
 use crate::support::fixture::{TOPIC_ID, set_modified};
@@ -109,6 +109,16 @@ const FAULTS: &[Fault] = &[
         shown_by: &[file(METADATA_LOG)],
     },
     Fault {
+        name: "the cluster no longer lists a broker of the ISR",
+        cause: |host| host.cluster.script().listed = 1,
+        shown_by: &[Blindness::FrozenBroker(2), Blindness::OtherCluster],
+    },
+    Fault {
+        name: "the broker would not start again",
+        cause: |host| host.cluster.tree.write(WATERMARKS, "x"),
+        shown_by: &[file(WATERMARKS)],
+    },
+    Fault {
         name: "min.insync.replicas needs this broker",
         cause: |host| host.configure("min.insync.replicas=3"),
         shown_by: &[file(CONFIG), Blindness::NoConfiguration],
@@ -132,8 +142,8 @@ fn a_node_with_a_fault_is_never_safe_to_stop() {
 #[ignore = "slow"]
 fn an_open_port_does_not_show_that_a_voter_is_up() {
     for answering in [0, 2] {
-        let ran = voter(answering, [60_000; 3]).run("preflight --stop --json");
-        assert!(ran.summary()["verdict_text"].as_str().unwrap().starts_with("STOP WITH CARE"), "{ran:?}");
+        let ran = voter(answering, [60_000; 3]).run("preflight --stop --json").exits(3);
+        assert!(ran.summary()["verdict_text"].as_str().unwrap().starts_with("UNKNOWN"), "{ran:?}");
         assert!(ran.finding("not_looked_at")["text"].as_str().unwrap().contains("controller 3"), "{ran:?}");
     }
 }
