@@ -4,6 +4,7 @@
 
 pub(crate) mod activity;
 mod allocator;
+mod container_data;
 mod deleted;
 mod direct;
 mod error;
@@ -47,6 +48,7 @@ mod workers;
 
 pub(crate) use allocator::release_free_memory;
 
+pub(crate) use container_data::ContainerData;
 pub(crate) use deleted::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use direct::PAGE_BYTES;
 pub use error::{DiskAction, DiskError};
@@ -61,7 +63,7 @@ pub use lock::{LOCK_FILE, LockError, LockState, LogDirLock, lock_state};
 pub use log_dir::{LogDirListing, SubDir};
 pub(crate) use log_dir_proof::{CHECK_LOG_DIRS, NamedBy, is_log_dir, not_a_log_dir_text};
 pub use mounts::{Mount, mount_of, read_mounts};
-pub(crate) use mounts::{mounts_seen_from_here, parse_mount};
+pub(crate) use mounts::{dirs_mounted_by_containers, mounts_seen_from_here, parse_mount};
 pub(crate) use new_owner::{BrokerUser, NewOwner, may_give_to_group};
 pub use open_files::{DeletedOpenFile, Writer, deleted_open_files, users_in, writers_in};
 pub use ownership::{Inheritance, Ownership};
@@ -74,7 +76,7 @@ pub use rate_limit::ReadRateLimiter;
 pub(crate) use rate_limit::sleep_unless_stopped;
 pub(crate) use read_tally::ReadTally;
 pub use reclaimable::reclaimable_files;
-pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, other_files};
+pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, deletable_files, other_files};
 pub use segment_bytes::{ReadOptions, SegmentBytes, WINDOW, WindowBuffer};
 pub use session::{changes_forbidden, forbid_changes};
 pub(crate) use session::{confine_changes, confined_to};

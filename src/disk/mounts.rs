@@ -46,18 +46,8 @@ pub fn mount_of<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> {
 ///
 /// The path is on one of this process's own mounts if possible, because `/proc/PID/root` ends with the other process.
 pub(crate) fn mounts_seen_from_here(dir: &Path) -> Vec<(PathBuf, PathBuf)> {
-    use std::os::unix::fs::MetadataExt as _;
-    let table = |dir: &Path| -> Vec<(Mount, PathBuf)> {
-        let text = std::fs::read(dir.join("mountinfo")).unwrap_or_default();
-        let with_root = |line: &[u8]| {
-            let root = unescape(line.split(|byte| *byte == b' ').nth(3)?);
-            Some((parse_mount(line)?, OsString::from_vec(root).into()))
-        };
-        text.split(|byte| *byte == b'\n').filter_map(with_root).collect()
-    };
-    let identity = |path: &Path| std::fs::metadata(path).map(|it| (it.dev(), it.ino())).ok();
-    let ours = table(Path::new("/proc/self"));
-    let theirs = table(dir).into_iter().map(|(mount, root)| {
+    let ours = mounts_with_roots(Path::new("/proc/self"));
+    let theirs = mounts_with_roots(dir).into_iter().map(|(mount, root)| {
         let point = mount.mount_point;
         let through_proc = dir.join("root").join(point.strip_prefix("/").unwrap_or(&point));
         let here = (ours.iter().filter(|(ours, _)| ours.device == mount.device))
@@ -66,6 +56,47 @@ pub(crate) fn mounts_seen_from_here(dir: &Path) -> Vec<(PathBuf, PathBuf)> {
         (point, here.unwrap_or(through_proc))
     });
     theirs.collect()
+}
+
+/// Returns the mounts of the process at `dir`, each with the directory of its file system that it shows.
+fn mounts_with_roots(dir: &Path) -> Vec<(Mount, PathBuf)> {
+    let text = std::fs::read(dir.join("mountinfo")).unwrap_or_default();
+    let with_root = |line: &[u8]| {
+        let root = unescape(line.split(|byte| *byte == b' ').nth(3)?);
+        Some((parse_mount(line)?, OsString::from_vec(root).into()))
+    };
+    text.split(|byte| *byte == b'\n').filter_map(with_root).collect()
+}
+
+fn identity(path: &Path) -> Option<(u64, u64)> {
+    use std::os::unix::fs::MetadataExt as _;
+    std::fs::metadata(path).map(|it| (it.dev(), it.ino())).ok()
+}
+
+/// Returns the directories of the volume at `mount_point` that running containers of any engine have mounted.
+///
+/// It compares mount tables and opens none of the mounts, because a network mount of a container may hang.
+pub(crate) fn dirs_mounted_by_containers(mount_point: &Path) -> Vec<PathBuf> {
+    let ours = mounts_with_roots(Path::new("/proc/self"));
+    let Some((volume, volume_root)) = ours.iter().rfind(|(mount, _)| mount.mount_point == mount_point) else {
+        return Vec::new();
+    };
+    let mut seen_roots = Vec::from_iter(identity(Path::new("/")));
+    let mut found = Vec::new();
+    for process in std::fs::read_dir("/proc").into_iter().flatten().flatten() {
+        match identity(&process.path().join("root")) {
+            Some(root) if !seen_roots.contains(&root) => seen_roots.push(root),
+            _ => continue,
+        }
+        for (mount, root) in mounts_with_roots(&process.path()) {
+            if mount.device == volume.device
+                && let Ok(inside) = root.strip_prefix(volume_root)
+            {
+                found.push(mount_point.join(inside));
+            }
+        }
+    }
+    found
 }
 
 /// Returns the mount point that `/etc/fstab` lists for `path` if nothing is mounted there.

@@ -1,6 +1,6 @@
 //! Finds the files on a volume that are not Kafka's: heap dumps, core files, rotated logs and other large files.
 
-use super::pool_of;
+use super::{ContainerData, pool_of};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -25,13 +25,15 @@ pub(crate) struct OtherFile {
     pub(crate) kind: OtherFileKind,
     pub(crate) allocated: u64,
     pub(crate) links: u64,
+    pub(crate) uid: u32,
     pub(crate) modified: Timestamp,
 }
 
 /// Returns heap dumps, core files and rotated or compressed logs on the volume mounted at `mount`, outside the
 /// partition directories of `log_dir`. Each comes with its allocated bytes, largest first.
 pub fn reclaimable_files(mount: &Path, log_dir: &Path) -> Vec<(PathBuf, u64)> {
-    let files = other_files(mount, &[log_dir.to_owned()], &[]).into_iter();
+    let log_dirs = [log_dir.to_owned()];
+    let files = deletable_files(mount, &log_dirs, &[], ContainerData::new(log_dirs.to_vec(), Vec::new())).into_iter();
     files
         .filter(|it| it.kind != OtherFileKind::Unknown && it.allocated >= MIN_RECLAIMABLE_BYTES)
         .filter(|it| it.links == 1)
@@ -40,10 +42,25 @@ pub fn reclaimable_files(mount: &Path, log_dir: &Path) -> Vec<(PathBuf, u64)> {
         .collect()
 }
 
+/// Works like [`other_files`], without the dirs in `excluded` and the files of images and of other containers.
+pub(crate) fn deletable_files(
+    mount: &Path,
+    log_dirs: &[PathBuf],
+    excluded: &[PathBuf],
+    mut containers: ContainerData,
+) -> Vec<OtherFile> {
+    let mut files = other_files(mount, log_dirs, &mut |dir| {
+        !excluded.iter().any(|it| it == dir) && (containers.leads_to_own(dir) || !containers.is_foreign(dir))
+    });
+    // A container can also mount a single file.
+    files.retain(|file| !containers.is_foreign(&file.dir.join(&file.name)));
+    files
+}
+
 /// Returns the files on the volume mounted at `mount`, largest first. Only rotated logs are returned at any size.
 ///
-/// The search does not go below `log_dirs` or the log dir of any other broker, and does not enter `excluded`.
-pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], excluded: &[PathBuf]) -> Vec<OtherFile> {
+/// The search does not go below `log_dirs` or the log dir of any other broker, and asks `enters` about each other dir.
+pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn FnMut(&Path) -> bool) -> Vec<OtherFile> {
     let Ok(device) = std::fs::metadata(mount).map(|metadata| metadata.dev()) else {
         return Vec::new();
     };
@@ -66,12 +83,18 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], excluded: &[PathBu
                 continue;
             }
             if metadata.is_dir() {
-                if depth < MAX_DEPTH && name != ZOOKEEPER_DATA && !excluded.contains(&entry.path()) {
+                if depth < MAX_DEPTH && name != ZOOKEEPER_DATA && enters(&entry.path()) {
                     dirs.push_back((entry.path(), depth + 1));
                 }
                 continue;
             }
-            let (kind, allocated) = (OtherFileKind::of(&name), metadata.blocks().saturating_mul(512));
+            let is_executable = metadata.mode() & 0o111 != 0;
+            let kind = match OtherFileKind::of(&name) {
+                // A program can have the name of a core file.
+                OtherFileKind::CoreDump if is_executable => OtherFileKind::Unknown,
+                kind => kind,
+            };
+            let allocated = metadata.blocks().saturating_mul(512);
             let counts = allocated >= MIN_RECLAIMABLE_BYTES || kind == OtherFileKind::OldLogs;
             if counts && metadata.is_file() {
                 found.push(OtherFile {
@@ -80,6 +103,7 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], excluded: &[PathBu
                     kind,
                     allocated,
                     links: metadata.nlink(),
+                    uid: metadata.uid(),
                     modified: Timestamp(metadata.mtime().saturating_mul(1000)),
                 });
             }

@@ -32,6 +32,13 @@ impl OtherFileKind {
     }
 }
 
+/// Checks whether a rotated log has a name that Kafka's log4j configuration, a distribution or the JVM gives it.
+pub(crate) fn is_broker_log(name: &str) -> bool {
+    const NAMES: [&str; 5] = ["server", "controller", "state-change", "log-cleaner", "gc"];
+    let stem = name.split_once('.').map_or(name, |(stem, _)| stem);
+    NAMES.contains(&stem) || stem.starts_with("kafka")
+}
+
 #[cfg(test)]
 mod tests {
     use super::OtherFileKind::{self, CoreDump, HeapDump, OldLogs, Unknown};

@@ -336,6 +336,7 @@ impl RecoveryPlan {
             Verdict::Ask(ask) if ask.accepted => Some(Class::C),
             Verdict::Truncate(cut) if cut.lost_bytes > 0 || cut.asked.uses_checkpoint() => Some(Class::C),
             Verdict::Delete(_) if plan.purged_plan().is_some() => Some(Class::B),
+            Verdict::Delete(_) if plan.deletes_unrecognized() => Some(Class::C),
             Verdict::Delete(deletion) => Some(deletion.cost.class()),
             Verdict::Salvage(salvage) if salvage.lost_records() > 0 => Some(Class::C),
             Verdict::Salvage(salvage) => {

@@ -202,6 +202,9 @@ impl Confirmation {
                 };
                 Some(format!("{} {amount}", object(&names)))
             }
+            Some(Class::C) if plan.partitions().any(crate::plan::PartitionPlan::deletes_unrecognized) => {
+                Some(format!("delete {}", text::bytes(PlanSummary::of(plan).freed_bytes)))
+            }
             Some(Class::B) => {
                 Some(changed_partitions(plan)).filter(|names| !names.is_empty()).map(|names| object(&names))
             }

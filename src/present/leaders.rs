@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::confirm::{Phrase, class_word};
+use super::confirm::Phrase;
 use super::loss::names_text;
 use super::plan_line::{PlanLine, Tone, line};
 use super::replicas::ids;
@@ -103,12 +103,13 @@ pub(super) fn nothing_text(plan: &ClusterPlan) -> &'static str {
     }
 }
 
-pub(super) fn risk_label(plan: &ClusterPlan) -> &'static str {
+/// Returns the label of a risk that its class does not describe.
+pub(super) fn risk_label(plan: &ClusterPlan) -> Option<&'static str> {
     match plan.class {
         // The partition may have lost records with its last leader.
-        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => "Adds no loss",
-        Class::B => "Overwrites offsets",
-        class => class_word(Some(class)),
+        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => Some("Adds no loss"),
+        Class::B => Some("Overwrites offsets"),
+        _ => None,
     }
 }
 

@@ -34,6 +34,8 @@ pub(crate) struct Risk {
     /// The class in the JSON output and in the host's policy.
     pub(super) class: Option<Class>,
     pub(super) explanation: Option<&'static str>,
+    /// The evidence that an all-clear lacks.
+    pub(super) not_checked: Option<PlanLine>,
 }
 
 /// The text that a plan dialog shows before its details are unfolded.
@@ -92,12 +94,15 @@ impl<'a> PlanReview<'a> {
     /// Returns the whole review as a table. With `lists_entries`, the loss has one row for each entry.
     pub(crate) fn rows(&self, lists_entries: bool) -> Vec<PlanLine> {
         let risk = line("Risk", self.risk.tone, self.risk.text());
-        let loss = match self.plan {
+        let mut loss = match self.plan {
             ReviewedPlan::Admin(_) if !lists_entries || self.loss.is_empty() => account::admin_lines(self.loss),
             ReviewedPlan::Offline(_) if !lists_entries && self.ends_deleted_topic => account::lines(self.loss),
             ReviewedPlan::Offline(plan) if !lists_entries => offline::review::loss_lines(plan, self.loss),
             _ => account::detail_lines(self.loss),
         };
+        if !lists_entries {
+            loss.extend(self.risk.not_checked.clone());
+        }
         match self.plan {
             ReviewedPlan::Offline(plan) => offline::review::rows(plan, risk, loss),
             ReviewedPlan::Admin(plan) => admin::review::rows(plan, risk, loss),

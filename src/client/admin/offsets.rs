@@ -58,6 +58,10 @@ impl OffsetSpec {
     }
 }
 
+/// The isolation levels of a request.
+const READ_UNCOMMITTED: i8 = 0;
+const READ_COMMITTED: i8 = 1;
+
 /// An offset or the broker's error. `Ok(None)` means that no record matches.
 pub type OffsetResult = Result<Option<Offset>, KafkaError>;
 
@@ -76,7 +80,16 @@ impl Client {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        self.list(id, special, partitions).await.map(convert)
+        self.list(id, special, READ_UNCOMMITTED, partitions).await.map(convert)
+    }
+
+    /// Asks the leader `id` for the offset up to which a `read_committed` consumer can read each of `partitions`.
+    pub(crate) async fn last_stable_offsets(
+        &self,
+        id: i32,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, OffsetResult>, ClientError> {
+        self.list(id, OffsetSpec::HighWatermark, READ_COMMITTED, partitions).await.map(convert)
     }
 
     /// Returns the largest timestamp of each of `partitions`, from their leader `id`. Empty partitions and partitions
@@ -103,7 +116,7 @@ impl Client {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let response = self.list(id, special, partitions).await?;
+        let response = self.list(id, special, READ_UNCOMMITTED, partitions).await?;
         let mut found = BTreeMap::new();
         for topic in response.topics {
             for it in topic.partitions {
@@ -120,6 +133,7 @@ impl Client {
         &self,
         id: i32,
         special: OffsetSpec,
+        isolation_level: i8,
         partitions: &[TopicPartition],
     ) -> Result<ListOffsetsResponse, ClientError> {
         if special == OffsetSpec::Newest
@@ -145,7 +159,10 @@ impl Client {
                     .with_name(TopicName(StrBytes::from_string(name.to_owned())))
                     .with_partitions(partitions.iter().map(partition).collect())
             });
-            ListOffsetsRequest::default().with_replica_id(BrokerId(special.replica())).with_topics(topics.collect())
+            ListOffsetsRequest::default()
+                .with_replica_id(BrokerId(special.replica()))
+                .with_isolation_level(isolation_level)
+                .with_topics(topics.collect())
         };
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         Ok(response)

@@ -37,6 +37,9 @@ pub(super) fn add_ways(
             }
             WayAction::Files { dir, names, .. } if is_first => {
                 let planned = outside(plan, dir, UsageKind::Foreign, way.freed);
+                if way.is_unrecognized() {
+                    planned.mark_unrecognized();
+                }
                 for name in names {
                     let stat = storage.stat(&dir.join(name))?;
                     let action = StepAction::Remove { len: stat.len };

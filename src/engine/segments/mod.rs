@@ -16,6 +16,7 @@ pub(crate) use frontier::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segm
 pub(crate) use index_end::last_timed_offset;
 pub(in crate::engine) use index_end::{last_position_before, last_written_time};
 pub(in crate::engine) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
+pub(crate) use open_transactions::read_split_transaction;
 pub(crate) use read_logs::read_retention_with_times;
 pub use read_logs::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 #[cfg(feature = "tui")]

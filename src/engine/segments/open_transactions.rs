@@ -3,17 +3,60 @@
 //! The snapshot alone is not enough. Kafka writes one when a segment rolls, and a transaction that was open then has
 //! usually ended a moment later.
 
-use super::log_facts::{Files, LogContext, LogRead};
-use crate::disk::{EntryKind, Listed};
+use std::path::Path;
+
+use super::log_facts::{Files, LogContext, LogFiles, LogRead, group};
+use crate::disk::{EntryKind, Listed, ReadRateLimiter, Storage};
 use crate::engine::read::dir_facts::read_whole;
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
-use crate::log::{Finding, FindingCode, OpenTransactions, Severity};
+use crate::log::{Finding, FindingCode, OpenTransactions, SegmentParser as _, Severity};
+use crate::plan::loss::SplitTransaction;
 use crate::plan::retention::OpenTransaction;
 use crate::terms::{Offset, limits};
 
 /// The size of a snapshot without producers, which need not be opened.
 const EMPTY_SNAPSHOT: u64 = 10;
+
+/// What the files of a partition show about the transactions that a deletion splits.
+pub(crate) struct SplitReading {
+    pub(crate) oldest: Option<SplitTransaction>,
+    /// If not, the transaction is split all the same, but it may have ended in a batch that was not read.
+    pub(crate) is_complete: bool,
+}
+
+/// Finds the oldest open transaction of the partition in `dir` that begins before `new_start`; `None` if that fails.
+///
+/// It reads the newest snapshot, and batches only if that leaves the answer open. Those bytes are taken from `budget`.
+pub(crate) fn read_split_transaction(
+    storage: &dyn Storage,
+    dir: &Path,
+    new_start: Offset,
+    budget: &mut u64,
+) -> Option<SplitReading> {
+    let files = LogFiles { storage, pace: &ReadRateLimiter::unlimited(), is_live: false, is_wanted: &|| true };
+    let mut reader = LogRead::new(&files, dir);
+    let listed = storage.list(dir).ok()?;
+    let (groups, _) = group(&listed);
+    let mut open = reader.at_newest_snapshot(&listed, None, Offset::ZERO, false)?;
+    let (deleted, kept) = groups.split_at(groups.partition_point(|group| group.base_offset < new_start));
+    if open.since < new_start {
+        open.adds_new = true;
+        reader.follow(&mut open, deleted, None, budget)?;
+        open.adds_new = false;
+    }
+    open.by_producer.retain(|_, (first_offset, _)| *first_offset < new_start);
+    let is_complete = reader.follow(&mut open, kept, None, budget).is_some();
+    let oldest = oldest(open)
+        .map(|open| SplitTransaction { first_offset: open.first_offset, producer_id: Some(open.producer_id) });
+    Some(SplitReading { oldest, is_complete })
+}
+
+fn oldest(open: OpenTransactions) -> Option<OpenTransaction> {
+    let all = open.by_producer.into_iter();
+    all.map(|(producer_id, (first_offset, timestamp))| OpenTransaction { producer_id, first_offset, timestamp })
+        .min_by_key(|open| open.first_offset)
+}
 
 impl LogRead<'_> {
     /// Returns the oldest transaction that is open at `log_end`, or `None` if there is none or that is unknown.
@@ -24,6 +67,21 @@ impl LogRead<'_> {
         log_end: Option<Offset>,
         context: &LogContext,
     ) -> Option<OpenTransaction> {
+        let mut open = self.at_newest_snapshot(listed, log_end, groups.last()?.base_offset, context.is_compacted)?;
+        open.adds_new = context.finds_new_transactions;
+        let mut budget = u64::MAX;
+        self.follow(&mut open, groups, log_end, &mut budget)?;
+        oldest(open)
+    }
+
+    /// Returns the transactions that are open at the newest snapshot. Without a snapshot, none is open at `otherwise`.
+    fn at_newest_snapshot(
+        &mut self,
+        listed: &[Listed],
+        log_end: Option<Offset>,
+        otherwise: Offset,
+        is_compacted: bool,
+    ) -> Option<OpenTransactions> {
         let snapshots =
             listed.iter().filter(|entry| entry.stat.kind == EntryKind::File && entry.is_utf8).filter_map(|entry| {
                 match PartitionFile::parse(&entry.name) {
@@ -34,26 +92,45 @@ impl LogRead<'_> {
         // Kafka deletes a snapshot that is past the log end offset.
         let snapshots = snapshots.filter(|(offset, _)| log_end.is_none_or(|end| *offset <= end));
         let (since, entries) = match snapshots.max_by_key(|(offset, _)| *offset) {
-            Some((offset, file)) => (offset, self.snapshot(file, context.is_compacted)?),
-            None => (groups.last()?.base_offset, Vec::new()),
+            Some((offset, file)) => (offset, self.snapshot(file, is_compacted)?),
+            None => (otherwise, Vec::new()),
         };
         let started = entries.iter().filter_map(|entry| {
             let first_offset = entry.current_txn_first_offset?;
             Some((entry.producer_id, (first_offset, entry.timestamp)))
         });
-        let mut open =
-            OpenTransactions { since, by_producer: started.collect(), adds_new: context.finds_new_transactions };
+        Some(OpenTransactions { since, by_producer: started.collect(), adds_new: false })
+    }
+
+    /// Applies the later batches to `open`. Returns `None` if they are unreadable, or need more than `budget` bytes.
+    fn follow(
+        &mut self,
+        open: &mut OpenTransactions,
+        groups: &[Files],
+        log_end: Option<Offset>,
+        budget: &mut u64,
+    ) -> Option<()> {
+        let since = open.since;
         let first = groups.partition_point(|group| group.base_offset <= since);
         for group in groups.iter().skip(first.saturating_sub(1)) {
             if open.is_settled() || log_end == Some(since) || !(self.files.is_wanted)() {
                 break;
             }
             let len = group.log.map_or(0, |stat| stat.len);
-            self.parse(group, &mut open.walk(len))?;
+            let allowed = len.min(*budget);
+            // New transactions can begin anywhere, so a part of the segment would prove nothing.
+            if allowed < len && (open.adds_new || allowed == 0) {
+                return None;
+            }
+            let mut walk = open.walk(allowed);
+            self.parse(group, &mut walk)?;
+            *budget = budget.saturating_sub(walk.position().0);
+            drop(walk);
+            if allowed < len && !open.is_settled() {
+                return None;
+            }
         }
-        let all = open.by_producer.into_iter();
-        all.map(|(producer_id, (first_offset, timestamp))| OpenTransaction { producer_id, first_offset, timestamp })
-            .min_by_key(|open| open.first_offset)
+        Some(())
     }
 
     fn snapshot(&mut self, file: &Listed, is_compacted: bool) -> Option<Vec<SnapshotEntry>> {

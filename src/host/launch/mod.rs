@@ -6,6 +6,7 @@ mod docker;
 mod files;
 mod image;
 mod installation;
+mod neighbors;
 mod network;
 mod remembered;
 mod removal;

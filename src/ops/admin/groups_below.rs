@@ -23,11 +23,16 @@ pub(crate) struct GroupsBelow {
 }
 
 /// Returns the groups with a committed offset below a new log start offset. `cuts` is `None` if those are unknown.
+/// It asks for the commits unless they are `known`.
 ///
 /// # Errors
 ///
 /// No broker answers.
-pub(crate) async fn groups_below(client: &Client, cuts: Option<&DeletedRanges>) -> Result<GroupsBelow, ClientError> {
+pub(crate) async fn groups_below(
+    client: &Client,
+    cuts: Option<&DeletedRanges>,
+    known: Option<GroupCommits>,
+) -> Result<GroupsBelow, ClientError> {
     let mut found = GroupsBelow::default();
     let Some(cuts) = cuts else {
         let text = "it is unknown which records will be deleted, and so which groups have not read them";
@@ -39,9 +44,12 @@ pub(crate) async fn groups_below(client: &Client, cuts: Option<&DeletedRanges>) 
     if partitions.is_empty() {
         return Ok(found);
     }
-    let commits = group_commits(client, &partitions).await?;
+    let commits = match known {
+        Some(commits) => commits,
+        None => group_commits(client, &partitions).await?,
+    };
     for (partition, groups) in commits.committed {
-        let cut = cuts.get(&partition).map(|(_, cut)| *cut);
+        let cut = cuts.get(&partition).filter(|(start, cut)| cut > start).map(|(_, cut)| *cut);
         let below = groups.into_iter().filter(|(_, at)| Some(*at) < cut);
         found.below.extend(below.map(|(group, committed)| GroupBelow {
             group,

@@ -85,18 +85,42 @@ impl Settings<'_> {
         self.before(TIERED) == Some("true")
     }
 
+    fn is_changed(&self, key: &str) -> bool {
+        self.changes.iter().any(|change| change.key == key)
+    }
+
+    /// Returns the cleanup policy before and after the change. If a changed one is unknown, the worst is assumed.
+    fn policies(&self) -> (&str, &str) {
+        if self.is_changed(POLICY) {
+            return (self.before(POLICY).unwrap_or(""), self.after(POLICY).unwrap_or("compact,delete"));
+        }
+        let policy = self.before(POLICY).unwrap_or("delete");
+        (policy, policy)
+    }
+
+    /// Checks whether the change turns compaction on.
+    pub(super) fn starts_compaction(&self) -> bool {
+        let (before, after) = self.policies();
+        has(after, "compact") && !has(before, "compact")
+    }
+
+    /// Checks whether the limit `key` may keep less after the change than before it.
+    pub(super) fn lowers(&self, key: &str) -> bool {
+        let (before, after) = self.policies();
+        let new = number(self.after(key));
+        // A negative limit means none.
+        if !has(after, "delete") || new.is_some_and(i64::is_negative) {
+            return false;
+        }
+        if !has(before, "delete") {
+            return true;
+        }
+        self.is_changed(key) && number(self.before(key)).zip(new).is_none_or(|(old, new)| old < 0 || new < old)
+    }
+
     fn limits(&self) -> Limits {
         let mut limits = Limits::default();
-        // If the broker reports no policy, Kafka's default applies.
-        let before = self.before(POLICY).unwrap_or("delete");
-        let after = match self.after(POLICY) {
-            Some(text) => text,
-            None if self.before(POLICY).is_none() => before,
-            // The inherited policy is unknown, so assume the worst.
-            None => "compact,delete",
-        };
-        let has = |policy: &str, word: &str| policy.split(',').any(|it| it.trim() == word);
-        let number = |text: Option<&str>| text?.trim().parse::<i64>().ok();
+        let (before, after) = self.policies();
         let mut rolls_sooner = false;
         let mut compacts_sooner = !has(before, "compact");
         for key in self.changes.iter().map(|change| change.key.as_str()) {
@@ -110,7 +134,10 @@ impl Settings<'_> {
                 "delete.retention.ms"
                 | "min.cleanable.dirty.ratio"
                 | "min.compaction.lag.ms"
-                | "max.compaction.lag.ms" => compacts_sooner = true,
+                | "max.compaction.lag.ms" => {
+                    compacts_sooner = true;
+                    limits.is_partial |= self.after(POLICY).is_none();
+                }
                 _ => limits.is_partial |= !HARMLESS.iter().any(|it| key.starts_with(it)),
             }
         }
@@ -118,15 +145,12 @@ impl Settings<'_> {
         if !has(after, "delete") {
             return limits;
         }
-        // A roll releases the records that are past an unchanged limit, and that only the active segment has kept.
-        let counts_unchanged = rolls_sooner || !has(before, "delete");
         for (key, limit) in [("retention.ms", &mut limits.time), ("retention.bytes", &mut limits.size)] {
-            if counts_unchanged || self.changes.iter().any(|change| change.key == key) {
-                // -1 means unlimited.
-                let old = number(self.before(key)).filter(|old| *old >= 0 && !counts_unchanged);
+            // A roll releases the records that are past an unchanged limit, and that only the active segment has kept.
+            if rolls_sooner || self.lowers(key) {
                 let new = number(self.after(key));
                 limits.is_partial |= new.is_none();
-                *limit = new.filter(|new| *new >= 0 && old.is_none_or(|old| *new < old));
+                *limit = new.filter(|new| *new >= 0);
             }
         }
         // Brokers do not report the size of the data in remote storage.
@@ -165,6 +189,14 @@ impl Settings<'_> {
     }
 }
 
+fn has(policy: &str, word: &str) -> bool {
+    policy.split(',').any(|it| it.trim() == word)
+}
+
+fn number(text: Option<&str>) -> Option<i64> {
+    text?.trim().parse().ok()
+}
+
 /// Returns the most that `changes` delete. `values` is the topic's current config.
 ///
 /// # Errors
@@ -181,6 +213,8 @@ pub(crate) async fn loss_of(
     // A partition without a leader loses an unknown amount once it has a leader again.
     let mut deletions: BTreeMap<_, Option<Deletion>> = metadata.partitions.keys().map(|it| (it, None)).collect();
     let Limits { time, size, is_partial } = settings.limits();
+    // ACLs can hide the partitions of a topic whose config they show.
+    let is_partial = is_partial || (deletions.is_empty() && time.or(size).is_some());
     let mut found = Loss { notes: settings.notes(), is_estimated: size.is_some(), is_partial, ..Loss::default() };
     if time.is_some() || size.is_some() {
         // A negative timestamp has another meaning in a request.

@@ -16,6 +16,7 @@ mod other_files;
 mod planning;
 mod refill;
 mod space;
+pub(crate) mod split_transactions;
 mod stale_files;
 mod ways;
 

@@ -2,12 +2,14 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::inspection::device_of;
-use crate::disk::{HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, other_files, users_in};
+use crate::disk::{HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, deletable_files, users_in};
 use crate::engine::{JobOutcome, list_backups};
-use crate::format::other_file::OtherFileKind;
+use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES};
+use crate::format::other_file::{OtherFileKind, is_broker_log};
 use crate::host::Host;
 use crate::ops::Context;
 use crate::plan::cleanup::{Way, WayAction};
@@ -40,7 +42,8 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
     ways
 }
 
-/// Returns the files on the volume of `dir` that are not Kafka's and that no process has open, largest first.
+/// Returns the files on the volume of `dir` that are not Kafka's and that no process has open: first those that
+/// krescue recognizes and then the others, each largest first.
 ///
 /// `warnings` gets a sentence for the largest files whose deletion would free nothing.
 pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Way> {
@@ -53,13 +56,16 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
     let quarantine = context.quarantine(&host.log_dirs).ok().flatten();
     let own: Vec<_> = state_dir.iter().chain(&quarantine).filter_map(real).collect();
     let is_shared = SHARED_MOUNTS.iter().any(|it| mount_point == Path::new(it));
-    let (logs, mut single): (Vec<_>, Vec<_>) =
-        other_files(&mount_point, &log_dirs, &own).into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
+    let broker = BrokerFiles::new(&log_dirs);
+    let mut found = deletable_files(&mount_point, &log_dirs, &own, host.launch.container_data(&mount_point, &log_dirs));
+    broker.separate_other_logs(&mut found);
+    let (logs, mut single): (Vec<_>, Vec<_>) = found.into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
     single.retain(|it| {
         let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| it.name.ends_with(end));
         it.kind != OtherFileKind::Unknown || !may_be_needed
     });
     let linked: Vec<_> = single.extract_if(.., |it| it.links > 1).collect();
+    single.order_by_key(|it| !broker.recognizes(it));
     single.truncate(MAX_ROWS);
     single.extend(linked.into_iter().take(MAX_WARNINGS));
     single.order_by_key(|it| Reverse(it.allocated));
@@ -73,11 +79,48 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
         by_dir.entry(log.dir.clone()).or_default().push(log);
     }
     let groups = single.into_iter().map(|it| vec![it]);
-    let ways = groups.chain(by_dir.into_values()).filter_map(way_of);
+    let ways = groups.chain(by_dir.into_values()).filter_map(|files| way_of(files, &broker));
     let mut ways: Vec<Way> = ways.filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES).collect();
-    ways.order_by_key(|it| Reverse(it.freed));
+    ways.order_by_key(|it| (it.is_unrecognized(), Reverse(it.freed)));
     ways.truncate(MAX_ROWS);
     ways
+}
+
+/// Decides which files are the broker's own dumps and rotated logs. Only those may be part of a next step.
+struct BrokerFiles<'a> {
+    log_dirs: &'a [PathBuf],
+    /// The users as which the broker has written to its log dirs.
+    uids: HashSet<u32>,
+}
+
+impl<'a> BrokerFiles<'a> {
+    fn new(log_dirs: &'a [PathBuf]) -> Self {
+        // The broker replaces the checkpoint every few seconds, while another user may have formatted the dir.
+        let written = log_dirs.iter().filter_map(|dir| {
+            [HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES].iter().find_map(|name| dir.join(name).symlink_metadata().ok())
+        });
+        Self { log_dirs, uids: written.map(|file| file.uid()).collect() }
+    }
+
+    fn recognizes(&self, file: &OtherFile) -> bool {
+        let has_known_name = match file.kind {
+            OtherFileKind::HeapDump | OtherFileKind::CoreDump => true,
+            OtherFileKind::OldLogs => is_broker_log(&file.name),
+            OtherFileKind::Unknown => false,
+        };
+        has_known_name && (self.uids.contains(&file.uid) || self.log_dirs.contains(&file.dir))
+    }
+
+    /// The rotated logs of a directory are one row. Where the broker has some, the others become single files.
+    fn separate_other_logs(&self, files: &mut [OtherFile]) {
+        let own_logs = files.iter().filter(|file| file.kind == OtherFileKind::OldLogs && self.recognizes(file));
+        let dirs: HashSet<PathBuf> = own_logs.map(|file| file.dir.clone()).collect();
+        for file in files {
+            if file.kind == OtherFileKind::OldLogs && dirs.contains(&file.dir) && !self.recognizes(file) {
+                file.kind = OtherFileKind::Unknown;
+            }
+        }
+    }
 }
 
 /// Lowers each size to what the deletion frees, and drops the files whose space stays in use. Returns their warnings.
@@ -126,13 +169,16 @@ fn drop_open_files(files: &mut Vec<OtherFile>) {
 }
 
 /// Returns the row for files of one kind in one directory.
-fn way_of(files: Vec<OtherFile>) -> Option<Way> {
+fn way_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Way> {
     let first = files.first().filter(|it| it.dir.to_str().is_some())?;
     let (dir, kind) = (first.dir.clone(), first.kind);
+    let user = nix::unistd::User::from_uid(first.uid.into()).ok().flatten();
+    let owner = user.map_or_else(|| format!("uid {}", first.uid), |user| user.name);
+    let is_recognized = files.iter().all(|file| broker.recognizes(file));
     let freed = files.iter().map(|it| it.allocated).sum();
     let modified = files.iter().map(|it| it.modified).max()?;
     let mut names: Vec<String> = files.into_iter().map(|it| it.name).collect();
     names.sort();
-    let action = WayAction::Files { dir, names, kind, modified };
+    let action = WayAction::Files { dir, names, kind, modified, owner, is_recognized };
     Some(Way::new(action, freed))
 }

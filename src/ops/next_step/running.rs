@@ -22,6 +22,7 @@ use crate::plan::cleanup::{Inflow, LiveStep, LiveWay, LiveWays};
 use crate::plan::preflight::ProblemKind;
 use crate::plan::volumes::Cause;
 use crate::present::cleanup::lasting::lasts_text;
+use crate::present::cleanup::list::unrecognized_text;
 use crate::present::cleanup::{live, size};
 use crate::present::findings::code_name;
 use crate::present::text::{bytes, sentence};
@@ -151,10 +152,14 @@ impl Advisor<'_> {
         let lasts = inflow.and_then(|it| lasts_text(&it.without_files(files), way.freed - files));
         let action = live::action(way) + &lasts.map(|it| format!(" and {it}")).unwrap_or_default();
         if let LiveStep::Files(files) = &way.action {
+            if files.is_unrecognized() {
+                let text = unrecognized_text(files, self.context.now, &self.list_command(ways));
+                return Some(NextStep::outside(Some(NextStep::OTHER_FILES), text).into());
+            }
             let mut proposal = self.propose(files_request(&ways.dir, files), &action, None)?;
             if let Some(command) = proposal.shown.command() {
                 proposal.shown.code = Some(NextStep::OTHER_FILES.to_owned());
-                // Only the operator knows whether such a file is still needed, so this step has no command.
+                // Only the operator knows whether a backup is still needed, so this step has no command.
                 if way.may_be_needed() {
                     let list = self.list_command(ways);
                     let text = format!(

@@ -22,7 +22,7 @@ use crate::plan::cleanup::{
 };
 use crate::plan::preflight::{StartupFacts, missing_inodes};
 use crate::present::cleanup::lasting::lasts_text;
-use crate::present::cleanup::list::files_text;
+use crate::present::cleanup::list::{files_text, unrecognized_text};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
 use crate::present::findings::code_name;
@@ -298,6 +298,13 @@ impl Advisor<'_> {
 
     /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
     fn ask_about_files(&self, dir: &Path, needed: u64, files: &[Way], mut choices: Choices) -> Proposal {
+        if let Some(first) = files.first()
+            && first.is_unrecognized()
+        {
+            let list = self.cleanup_request(dir, CleanupAsk::Free(needed), choices).command_line(&self.context);
+            let text = unrecognized_text(first, self.context.now, &list.to_string());
+            return NextStep::outside(Some(NextStep::OTHER_FILES), text).into();
+        }
         // The promise is no larger than the file, and the command deletes no record for the rest.
         let needed = files.first().map_or(0, Way::gain).min(needed);
         let command = |choices| {

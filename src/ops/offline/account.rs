@@ -8,6 +8,7 @@ use crate::host::Host;
 use crate::host::cluster::ClusterEvidence;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
+use crate::ops::cleanup::split_transactions::name_split_transactions;
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
@@ -59,6 +60,7 @@ impl DiskReading {
         let mut account = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
         if plan.act == PlanKind::CleanUp {
             account.merge(books.cuts_after(plan).unwrap_or_default());
+            name_split_transactions(host, plan, &mut account);
         }
         if account.deleted_by_plan().next().is_some() {
             books.name_groups(&mut account, Some(plan));

@@ -104,7 +104,8 @@ fn written_folders(log_dirs: &[PathBuf]) -> Vec<PathBuf> {
     };
     let real: Vec<PathBuf> = log_dirs.iter().filter_map(|it| it.canonicalize().ok()).collect();
     let since = clock::now().0 - WRITING_MS;
-    let written = other_files(&volume.mount_point, &real, &[]).into_iter().filter(|it| it.modified.0 >= since);
+    let written =
+        other_files(&volume.mount_point, &real, &mut |_| true).into_iter().filter(|it| it.modified.0 >= since);
     written.map(|it| it.dir).take(MAX_FOLDERS).collect()
 }
 

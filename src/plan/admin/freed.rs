@@ -116,7 +116,7 @@ impl LivePlan {
     /// only one is affected. Returns `None` if the plan deletes no segments.
     pub fn frees(&self) -> Option<(&str, Option<i32>)> {
         match &self.act {
-            LiveAction::TopicConfigs { topic, .. } if !self.loses_nothing() => Some((topic.as_str(), None)),
+            LiveAction::TopicConfigs { topic, .. } if !self.deletes_nothing_now() => Some((topic.as_str(), None)),
             LiveAction::DeleteRecords { partition, .. } => Some((partition.topic.as_str(), Some(partition.partition))),
             _ => None,
         }

@@ -6,6 +6,7 @@ mod combined;
 mod freed;
 mod groups;
 mod lasting;
+mod later_loss;
 mod mirrors;
 mod moves;
 mod plan;

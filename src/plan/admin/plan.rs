@@ -191,9 +191,14 @@ impl LivePlan {
         }
     }
 
-    /// Returns whether the plan is known to delete no data.
+    /// Returns whether the plan is known to delete no data, neither now nor later by a lower limit.
     pub fn loses_nothing(&self) -> bool {
-        self.loss.bytes == Some(0)
+        self.deletes_nothing_now() && !self.deletes_later()
+    }
+
+    /// Checks whether all records are known to be within the new limits at planning time.
+    pub(crate) fn deletes_nothing_now(&self) -> bool {
+        self.loss.bytes == Some(0) && self.loss.records.unwrap_or(0) == 0
     }
 
     /// Checks whether the cluster already is as the plan would leave it. A restore always drops its saved values.

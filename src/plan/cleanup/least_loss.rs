@@ -493,7 +493,14 @@ mod tests {
     }
 
     fn file(name: &str, kind: OtherFileKind, freed: u64) -> Way {
-        let action = WayAction::Files { dir: "/".into(), names: vec![name.to_owned()], kind, modified: Timestamp(0) };
+        let action = WayAction::Files {
+            dir: "/".into(),
+            names: vec![name.to_owned()],
+            kind,
+            modified: Timestamp(0),
+            owner: "kafka".to_owned(),
+            is_recognized: kind != OtherFileKind::Unknown,
+        };
         Way::new(action, freed)
     }
 

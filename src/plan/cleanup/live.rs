@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use super::{Way, WayAction};
-use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::retention::{RetainedLog, is_internal};
 use crate::plan::volumes::{Change, Fit, Pressure};
@@ -90,6 +89,14 @@ pub(crate) struct LiveWays {
 impl LiveWays {
     pub(crate) fn best_way(&self) -> Option<&LiveWay> {
         self.ways.get(self.best?)
+    }
+
+    /// Returns the row that a front end may recommend. An unrecognized file is only worth a question.
+    pub(crate) fn recommended(&self) -> Option<usize> {
+        match &self.best_way()?.action {
+            LiveStep::Files(files) if files.is_unrecognized() => None,
+            _ => self.best,
+        }
     }
 }
 
@@ -182,7 +189,7 @@ impl LiveWay {
 
     /// Checks whether it deletes a file that another program may need, or a backup that may be the only copy.
     pub(crate) fn may_be_needed(&self) -> bool {
-        matches!(&self.action, LiveStep::Files(way) if matches!(way.action, WayAction::Files { kind: OtherFileKind::Unknown, .. } | WayAction::Backup { .. }))
+        matches!(&self.action, LiveStep::Files(way) if way.is_unrecognized() || matches!(way.action, WayAction::Backup { .. }))
     }
 
     /// Checks whether it is known to free space and to lose nothing that is needed.

@@ -8,6 +8,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
 use super::DeletionCost;
+use crate::format::other_file::OtherFileKind;
 use crate::log::UsageKind;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
 
@@ -30,6 +31,26 @@ impl PartitionPlan {
     /// Checks whether the file `name` of its directory belongs to the plan.
     pub(crate) fn owns(&self, name: &str) -> bool {
         !self.is_outside() || self.steps.iter().any(|step| step.file == name)
+    }
+
+    /// Records that a deleted file may be another program's data. The stored format says so with an unknown loss.
+    pub(crate) fn mark_unrecognized(&mut self) {
+        if let Verdict::Delete(deletion) = &mut self.verdict {
+            deletion.lost_offsets = None;
+        }
+    }
+
+    /// Checks whether this deletes a file that may be another program's data.
+    pub(crate) fn deletes_unrecognized(&self) -> bool {
+        let Verdict::Delete(deletion) = &self.verdict else {
+            return false;
+        };
+        if deletion.cost != DeletionCost::Leftover(UsageKind::Foreign) {
+            return false;
+        }
+        // A stored plan of an earlier release has no mark.
+        deletion.lost_offsets.is_none()
+            || self.steps.iter().any(|step| OtherFileKind::of(&step.file) == OtherFileKind::Unknown)
     }
 
     /// Returns the hash of the plan whose backup this deletes.

@@ -7,15 +7,14 @@
 //! Other topics follow only once those are down to a quarter. A move leaves its destination the space to start, to
 //! catch up and to grow for an hour.
 
-use super::{Also, Candidates, Choices, FreeableLog, Marks, Way, WayAction};
-use crate::format::other_file::OtherFileKind;
+use super::{Also, Candidates, Choices, FreeableLog, Marks, Way};
 
 /// What krescue proposes for a volume that lacks space.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Proposal {
     pub(crate) target: u64,
     pub(crate) choices: Choices,
-    /// The files to ask the operator about before any valid record is deleted, largest first.
+    /// The files to ask the operator about before any valid record is deleted, the recognized ones first.
     pub(crate) files: Vec<Way>,
 }
 
@@ -118,12 +117,11 @@ impl Candidates<'_> {
         logs.map(newest).sum()
     }
 
-    /// Returns the files that are not Kafka's. One of an unknown kind may be needed, so it is worth a question only if
+    /// Returns the files that are not Kafka's. An unrecognized one may be needed, so it is worth a question only if
     /// it spares all records.
     fn files_for(&self, missing: u64) -> Vec<Way> {
         let files = self.others.ways.iter().filter(|it| it.also().is_none());
         let is_enough = files.clone().map(Way::gain).sum::<u64>() >= missing;
-        let is_unknown = |it: &Way| matches!(it.action, WayAction::Files { kind: OtherFileKind::Unknown, .. });
-        files.filter(|it| is_enough || !is_unknown(it)).cloned().collect()
+        files.filter(|it| is_enough || !it.is_unrecognized()).cloned().collect()
     }
 }

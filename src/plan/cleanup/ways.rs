@@ -49,6 +49,10 @@ pub(crate) enum WayAction {
         kind: OtherFileKind,
         /// The last write to any of them.
         modified: Timestamp,
+        /// The user who owns the largest of them.
+        owner: String,
+        /// Whether they are the broker's own dumps or rotated logs.
+        is_recognized: bool,
     },
     /// Moves a partition to a log dir on another volume.
     Move {
@@ -106,8 +110,13 @@ impl Way {
         self.partition().is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
     }
 
+    /// Checks whether it deletes files that may be another program's data. No next step selects such a way.
+    pub(crate) fn is_unrecognized(&self) -> bool {
+        matches!(self.action, WayAction::Files { is_recognized: false, .. })
+    }
+
     pub(crate) fn is_heap_dump(&self) -> bool {
-        matches!(self.action, WayAction::Files { kind, .. } if kind == OtherFileKind::HeapDump)
+        matches!(self.action, WayAction::Files { kind: OtherFileKind::HeapDump, is_recognized: true, .. })
     }
 
     /// Checks whether it is a move.

@@ -4,8 +4,10 @@
 //! the account is stored beside its plan.
 
 mod accepted;
+mod claim;
 mod holders;
 mod lost_writes;
+mod lower_limit;
 mod of_admin;
 mod of_finding;
 mod of_plan;
@@ -16,15 +18,17 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, edited_at};
+pub(crate) use self::claim::{LossClaim, LossEvidence};
 pub(crate) use self::holders::Holders;
 pub(crate) use self::lost_writes::signs_of_lost_writes;
+pub(crate) use self::lower_limit::{DeletionStart, GroupLag, LowerLimit};
 pub(crate) use self::of_admin::DeletedHead;
 pub(crate) use self::of_finding::has_lost_tail;
 pub(crate) use self::of_plan::Outlook;
 use super::PartitionPlan;
 use super::cleanup::GroupCommits;
 use crate::format::file_name::DirName;
-use crate::terms::{Offset, Order};
+use crate::terms::{Offset, Order, ProducerId};
 
 /// The records that are gone or will go, and what could not be checked.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -32,6 +36,9 @@ pub(crate) struct LossAccount {
     pub(crate) entries: Vec<LossEntry>,
     /// The kinds of loss that the entries may lack.
     pub(crate) unchecked: BTreeSet<Unchecked>,
+    /// The topics from which Kafka will delete sooner than before.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) lower_limits: Vec<LowerLimit>,
 }
 
 /// A range of one partition that is lost for one cause.
@@ -71,6 +78,17 @@ pub(crate) struct LossEntry {
     /// The first offset of a transaction before these records whose marker may be among them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) open_transaction: Option<Offset>,
+    /// The oldest open transaction that loses its first records with this range.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) split_transaction: Option<SplitTransaction>,
+}
+
+/// An open transaction that begins before a new log start offset. If it commits, consumers read only the rest of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SplitTransaction {
+    pub(crate) first_offset: Offset,
+    /// `None` if the leader has reported only its last stable offset.
+    pub(crate) producer_id: Option<ProducerId>,
 }
 
 /// A replica that Kafka does not serve, and so deletes no segment of.
@@ -256,6 +274,8 @@ pub(crate) enum Unchecked {
     RecordSizes,
     /// A new leader did not report its open transactions.
     Transactions,
+    /// The open transactions of a partition that loses its oldest records are unknown.
+    SplitTransactions,
 }
 
 impl LossEntry {
@@ -285,6 +305,7 @@ impl LossEntry {
             on_leader: false,
             offline_replicas: Vec::new(),
             open_transaction: None,
+            split_transaction: None,
         }
     }
 
@@ -322,7 +343,7 @@ impl LossAccount {
 
     /// Checks whether nothing is lost and everything was checked. Only then is it true that no record is lost.
     pub(crate) fn is_empty(&self) -> bool {
-        self.entries.is_empty() && self.unchecked.is_empty()
+        LossEvidence::of_account(self).claim() == LossClaim::NoLoss
     }
 
     pub(crate) fn of_cause(&self, cause: Cause) -> impl Iterator<Item = &LossEntry> + Clone {

@@ -27,7 +27,7 @@ impl LossAccount {
                 };
                 return Self::of_heads(plan, &[head]);
             }
-            LiveAction::TopicConfigs { .. } if plan.loses_nothing() && plan.loss.records.unwrap_or(0) == 0 => {}
+            LiveAction::TopicConfigs { .. } if plan.loses_nothing() => {}
             LiveAction::TopicConfigs { topic, .. } => {
                 let records = plan.loss.records.filter(|records| *records > 0);
                 let entry = everywhere(&format!("{topic}-*"), (None, None), RecordState::Valid);

@@ -52,7 +52,7 @@ impl LossAccount {
 }
 
 /// Checks whether startup reads batches of a partition that the plan did not read.
-fn is_unread(log: &PartitionPlan) -> bool {
+pub(super) fn is_unread(log: &PartitionPlan) -> bool {
     let was_read =
         !matches!(log.verdict, Verdict::Refused { .. } | Verdict::Unreadable { .. } | Verdict::Skipped { .. });
     let name = || DirName::parse(&log.dir_name);

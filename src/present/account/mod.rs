@@ -1,7 +1,9 @@
 //! The text of a loss account. Every statement about lost records comes from here.
 
 pub(crate) mod brief;
+pub(crate) mod claim;
 mod groups;
+mod lower_limit;
 mod outlook;
 
 use std::cmp::Reverse;
@@ -15,6 +17,7 @@ use super::text::{self, capitalized, plural};
 use crate::plan::loss::{Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::terms::{CommandLine, Order};
 
+const DELETES_LATER: &str = "Kafka deletes records once they pass the new limit.";
 const NO_HIGH_WATERMARK: &str = "Whether the partitions without a checkpointed high watermark have lost their ends.";
 
 /// Returns a number of records with its certainty: `at least 100 records`.
@@ -155,7 +158,8 @@ fn lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
 
 /// Returns what may be lost beyond the entries.
 fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
-    let mut lines = Vec::new();
+    let mut lines = lower_limit::lines(account);
+    lines.extend(split_line(account));
     lines.extend(may_hang(account).map(|what| {
         let text = format!(
             "{}, if its marker is lost. Ending it discards its records too. {when}, run {}.",
@@ -170,10 +174,27 @@ fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     } else if account.unchecked.contains(&Unchecked::LogEnds) && !account.entries.is_empty() {
         lines.push(line("Unknown", Tone::Warn, NO_HIGH_WATERMARK));
     }
-    let shown = [Unchecked::Config, Unchecked::RecordSizes, Unchecked::Transactions].into_iter();
+    let shown =
+        [Unchecked::Config, Unchecked::RecordSizes, Unchecked::Transactions, Unchecked::SplitTransactions].into_iter();
     let shown = shown.filter(|it| account.unchecked.contains(it));
     lines.extend(shown.map(|it| line("Unknown", Tone::Warn, unchecked_text(it))));
     lines
+}
+
+/// Names the open transactions that lose their first records.
+fn split_line(account: &LossAccount) -> Option<PlanLine> {
+    let split: Vec<_> = account.entries.iter().filter(|entry| entry.split_transaction.is_some()).collect();
+    let (entry, others) = split.split_first()?;
+    let transaction = entry.split_transaction?;
+    let producer = transaction.producer_id.map(|id| format!("producer {}, ", id.0)).unwrap_or_default();
+    let others =
+        if others.is_empty() { String::new() } else { format!(" The same holds in {}.", partitions_of(others)) };
+    let text = format!(
+        "An open transaction in {} ({producer}from offset {}). If it commits, consumers get only a part of it.{others}",
+        entry.partition,
+        text::offset(transaction.first_offset)
+    );
+    Some(line("Splits", Tone::Danger, text))
 }
 
 /// Names the transactions whose marker may be among the lost records.
@@ -269,6 +290,7 @@ fn unchecked_text(unchecked: Unchecked) -> String {
         Unchecked::LogEnds => NO_HIGH_WATERMARK,
         Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
         Unchecked::Transactions => "Whether a transaction loses its marker and hangs.",
+        Unchecked::SplitTransactions => "Whether this splits an open transaction.",
         Unchecked::Leader => "Where replicas will truncate to their leaders.",
         Unchecked::Retention => "What retention deletes from topics with unknown settings.",
         Unchecked::Config => "How much the new config deletes in total.",
@@ -295,7 +317,8 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
     });
     let unchecked = account.unchecked.iter();
     let unchecked = unchecked.map(|it| line("Unknown", Tone::Plain, unchecked_text(*it)));
-    (entries.chain(offline_lines(account)).chain(unchecked)).collect()
+    let effects = lower_limit::lines(account).into_iter().chain(split_line(account));
+    entries.chain(offline_lines(account)).chain(effects).chain(unchecked).collect()
 }
 
 /// Returns the [`detail_lines`] without the entries that [`lines`] describes one by one.
@@ -377,11 +400,12 @@ pub(crate) fn plan_warning(account: &LossAccount) -> Option<String> {
 
 /// Returns what has been lost once a plan is applied, in full sentences.
 pub(crate) fn result_text(account: &LossAccount) -> String {
-    if account.is_empty() && account.unchecked.is_empty() {
+    if account.is_empty() {
         return "No record is lost.".to_owned();
     }
     let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
     let by_plan = match deleted.as_slice() {
+        [] if !account.lower_limits.is_empty() => DELETES_LATER.to_owned(),
         [] => "This plan deleted no record.".to_owned(),
         // The brokers may delete the segments only at their next retention check.
         entries if entries.iter().all(|it| it.on_all_replicas) => {

@@ -14,7 +14,6 @@ use jiff::tz::TimeZone;
 
 use super::account;
 use super::balance::{move_text, pace_notes};
-use super::confirm::class_word;
 use crate::plan::loss::LossAccount;
 use crate::plan::{BrokerFreed, BrokerResult, Class, LiveAction, LiveMirrors, LivePlan};
 use crate::present::admin::freeing::Freeing;
@@ -117,7 +116,7 @@ pub(crate) fn deletion_notes(plan: &LivePlan) -> Vec<String> {
     let whole_segments = (plan.loss.bytes > Some(0))
         .then_some("Each replica frees at most this size, because Kafka deletes whole segments only.");
     let is_delayed = matches!(&plan.act, LiveAction::TopicConfigs { changes, .. }
-        if !plan.loses_nothing() && changes.iter().all(|it| it.key != "file.delete.delay.ms"));
+        if !plan.deletes_nothing_now() && changes.iter().all(|it| it.key != "file.delete.delay.ms"));
     let delay = is_delayed.then_some(
         "Kafka removes the files 60 s after its retention check, by default. To skip the wait, also set \
          file.delete.delay.ms=0.",
@@ -171,13 +170,13 @@ pub(crate) fn what_if_command(plan: &LivePlan) -> Option<CommandLine> {
         .then(|| CommandLine::segments().partition(format!("{topic}-0")).what_if(limits.join(",")).build())
 }
 
-/// Returns the risk of a plan as a short label.
-fn risk_label(plan: &LivePlan) -> &'static str {
+/// Returns the label of a risk that its class does not describe.
+fn risk_label(plan: &LivePlan) -> Option<&'static str> {
     match (plan.class(), &plan.act) {
-        (Class::B, LiveAction::ProducerQuota { .. }) => "Affects all clients",
-        (Class::B, LiveAction::GroupPositions(_)) => "Overwrites offsets",
-        (Class::B, _) => "Kafka will delete data",
-        (class, _) => class_word(Some(class)),
+        (Class::B, LiveAction::ProducerQuota { .. }) => Some("Affects all clients"),
+        (Class::B, LiveAction::GroupPositions(_)) => Some("Overwrites offsets"),
+        (Class::B, _) => Some("Kafka will delete data"),
+        _ => None,
     }
 }
 

@@ -2,9 +2,9 @@
 
 use super::combined;
 use super::report::{change_text, changed_values, plan_effects, plan_title};
-use crate::plan::loss::LossAccount;
+use crate::plan::loss::{LossAccount, LossEvidence};
 use crate::plan::{AdminChange, AdminPlan, Class, ClusterPlan, CombinedPlan, LiveAction, LivePlan};
-use crate::present::account::brief;
+use crate::present::account::{brief, claim};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::Confirmation;
 use crate::present::plan_line::{PlanLine, Tone, first_few, line};
@@ -60,17 +60,19 @@ pub(crate) fn nothing_text(plan: &AdminPlan) -> Option<&'static str> {
 }
 
 pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
-    let label = match Layout::of(plan) {
+    let claim = LossEvidence::of_admin(plan).claim();
+    let special = match Layout::of(plan) {
         Layout::Live(live) => admin::risk_label(live),
         Layout::Cluster(cluster) => leaders::risk_label(cluster),
-        Layout::Topics(all) => all.parts.iter().max_by_key(|it| it.class()).map_or("", admin::risk_label),
+        Layout::Topics(all) => all.parts.iter().max_by_key(|it| it.class()).and_then(admin::risk_label),
     };
     let tone = match plan.class() {
         Class::A => Tone::Good,
         Class::B => Tone::Warn,
         Class::C => Tone::Danger,
     };
-    Risk { label, tone, class: Some(plan.class()), explanation: None }
+    let label = special.unwrap_or_else(|| claim::label(&claim));
+    Risk { label, tone, class: Some(plan.class()), explanation: None, not_checked: claim::not_checked_line(&claim) }
 }
 
 pub(in crate::present) fn confirmation(plan: &AdminPlan, host: &str) -> Confirmation {

@@ -73,6 +73,7 @@ impl Row<'_> {
             },
             Self::Way(_, way) => match way.action {
                 WayAction::Backup { .. } => ("ends an undo", Class::B),
+                WayAction::Files { is_recognized: false, .. } => ("MAY BE NEEDED", Class::C),
                 WayAction::Files { .. } => ("not Kafka's", Class::B),
                 WayAction::Move { .. } => LOSSLESS,
                 WayAction::Replica { .. } => ("fetched again", Class::B),
@@ -192,6 +193,7 @@ impl<'a> List<'a> {
             Row::Way(_, way) => way,
         };
         Some(match &way.action {
+            WayAction::Files { is_recognized: false, owner, .. } => format!("owner {owner}"),
             WayAction::Backup { at, .. } | WayAction::Files { modified: at, .. } => age(*at, self.now),
             WayAction::Move { to, .. } => {
                 let from = way.partition().and_then(|(from, _)| from.file_name());
@@ -269,19 +271,29 @@ fn kind_text(kind: OtherFileKind, count: usize) -> String {
 
 /// Names files that are not Kafka's, with their kind, size and age.
 pub(crate) fn files_text(way: &Way, now: Timestamp) -> String {
-    let WayAction::Files { dir, names, kind, modified } = &way.action else {
+    let WayAction::Files { dir, names, kind, modified, owner, is_recognized } = &way.action else {
         return way.name().to_string();
     };
     let path = match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
         Some(name) => dir.join(name),
         None => dir.clone(),
     };
+    let owner = if *is_recognized { String::new() } else { format!(", owner {owner}") };
     format!(
-        "{} ({}, {}, written {})",
+        "{} ({}, {}{owner}, written {})",
         shell::quote(path),
         kind_text(*kind, names.len()),
         bytes(way.freed),
         age(*modified, now)
+    )
+}
+
+/// Returns the next step if only files that krescue does not recognize would make room. It selects none of them.
+pub(crate) fn unrecognized_text(largest: &Way, now: Timestamp, list_command: &str) -> String {
+    format!(
+        "Ask the owner of {} to move it, or enlarge the volume. krescue does not recognize it, and another program \
+         may need it. This lists all ways to free space: {list_command}",
+        files_text(largest, now)
     )
 }
 
@@ -291,14 +303,11 @@ fn way_details(way: &Way, now: Timestamp) -> Vec<(&'static str, String)> {
             format!("the undo of plan {}, and the bytes that it removed", short_hash(plan)),
             "Kafka starts as usual".to_owned(),
         ),
-        WayAction::Files { kind, .. } => (
+        WayAction::Files { is_recognized, .. } => (
             format!("no record, only {}", files_text(way, now)),
             format!(
                 "{}a backup moves it to the quarantine, and without one it is deleted",
-                match kind {
-                    OtherFileKind::Unknown => "krescue does not know whether another program needs it; ",
-                    _ => "",
-                }
+                if *is_recognized { "" } else { "krescue does not know whether another program needs it; " }
             ),
         ),
         WayAction::Move { partition, to, .. } => (

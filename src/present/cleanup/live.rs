@@ -2,7 +2,7 @@
 
 use super::list::Row;
 use crate::plan::Class;
-use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
+use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays, WayAction};
 use crate::plan::volumes::{Fit, FitTopic, Protection};
 use crate::present::pressure::rough_duration;
 use crate::present::text::{self, duration, plural};
@@ -15,7 +15,12 @@ pub(crate) fn what(way: &LiveWay) -> String {
     match &way.action {
         LiveStep::Files(files) => {
             let row = Row::Way(0, files);
-            format!("delete {} ({})", row.place(), row.what())
+            match &files.action {
+                WayAction::Files { is_recognized: false, owner, .. } => {
+                    format!("delete {} ({}, owner {owner})", row.place(), row.what())
+                }
+                _ => format!("delete {} ({})", row.place(), row.what()),
+            }
         }
         LiveStep::Balance { moves, .. } => {
             format!("move {} to other log dirs", plural(*moves, "partition", "partitions"))

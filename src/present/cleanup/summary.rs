@@ -7,6 +7,8 @@ use super::short_dir;
 use crate::log::UsageKind;
 use crate::plan::Class;
 use crate::plan::cleanup::{CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, Obstacle, StaleFiles, StaleProof};
+use crate::plan::loss::LossClaim;
+use crate::present::account::claim::{DELETED_BACKUP, UNRECOGNIZED_FILE};
 use crate::present::text::{bytes, plural};
 use crate::terms::{Order, shell};
 
@@ -139,14 +141,15 @@ pub(crate) fn record_class(plan: &CleanupPlan, stale: &[StaleFiles]) -> Class {
 }
 
 /// Returns the answer for a plan that frees `freed` bytes.
-pub(crate) fn headline(freed: u64, class: Option<Class>) -> String {
+pub(crate) fn headline(freed: u64, claim: &LossClaim) -> String {
     let freed = bytes(freed);
-    match class {
-        None | Some(Class::A) => format!("This plan frees {freed} with no data loss."),
-        Some(Class::B) => {
-            format!("This plan frees {freed}. It deletes only what Kafka would delete too.")
-        }
-        Some(Class::C) => format!("DATA LOSS: this plan frees {freed} and deletes valid records."),
+    match claim {
+        LossClaim::NoLoss => format!("This plan frees {freed} with no data loss."),
+        LossClaim::NotChecked(_) | LossClaim::OtherLoss => format!("This plan frees {freed} and deletes no record."),
+        LossClaim::DeletesBackup => format!("This plan frees {freed}. {DELETED_BACKUP}"),
+        LossClaim::DeletesUnrecognized => format!("POSSIBLE DATA LOSS: this plan frees {freed}. {UNRECOGNIZED_FILE}"),
+        LossClaim::Risk(Class::C) => format!("DATA LOSS: this plan frees {freed} and deletes valid records."),
+        LossClaim::Risk(_) => format!("This plan frees {freed}. It deletes only what Kafka would delete too."),
     }
 }
 

@@ -34,6 +34,7 @@ pub(in crate::present) fn review(
         line("", Tone::Warn, text)
     });
     let mut effect = lines(plan, own);
+    effect.extend(risk.not_checked.clone());
     if context.tries_limits {
         effect.push(line("Setting", Tone::Plain, "Unchanged: that needs a running broker."));
     }
@@ -109,7 +110,7 @@ fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<Str
     let names: BTreeSet<_> = others.map(|it| it.partition.as_str()).collect();
     let names = Vec::from_iter(names);
     let others = (!names.is_empty()).then(|| format!("a loss in {} from another cause", named(&names)));
-    (LossAccount { entries, unchecked }, others)
+    (LossAccount { entries, unchecked, ..LossAccount::default() }, others)
 }
 
 fn lines(plan: &RecoveryPlan, mut own: LossAccount) -> Vec<PlanLine> {

@@ -32,16 +32,14 @@ pub(crate) fn restored_strays(plan: &RecoveryPlan) -> u64 {
     repairs.filter(|repair| repair.name().ends_with("-stray")).count() as u64
 }
 
-/// Returns the label, the tone and the explanation of a method's risk.
-pub(crate) fn risk(method: MetadataMethod) -> (&'static str, Tone, &'static str) {
+/// Returns the label, the tone and the explanation of a method's risk. `harmless` labels one that loses nothing.
+pub(crate) fn risk(method: MetadataMethod, harmless: &'static str) -> (&'static str, Tone, &'static str) {
     match method.class() {
         Class::C => (
             "METADATA LOSS",
             Tone::Danger,
             "Settings and access rules may be lost. The plan deletes no record of a topic.",
         ),
-        Class::A | Class::B => {
-            ("No data loss", Tone::Good, "Only the metadata log and the names of stray dirs change.")
-        }
+        Class::A | Class::B => (harmless, Tone::Good, "Only the metadata log and the names of stray dirs change."),
     }
 }

@@ -3,8 +3,9 @@
 use super::effect::{caveats, effect, next_startup, remains};
 use super::{has_work, metadata};
 use crate::plan::cleanup::DeletionCost;
-use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
+use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEvidence, RecordState};
 use crate::plan::{Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Step, TruncationTarget, Verdict, WayBack};
+use crate::present::account::claim;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
 use crate::present::loss::{decision, partitions};
@@ -82,19 +83,20 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
     let class = plan.class();
     let any = |matches: fn(&PartitionPlan) -> bool| plan.partitions().any(matches);
     let deleted = || loss.of_cause(Cause::Plan);
-    let (safe, like_kafka) = (class_word(Some(Class::A)), class_word(Some(Class::B)));
-    let good = |explanation| (safe, Tone::Good, explanation);
+    let claim = LossEvidence::of_offline(plan, loss).claim();
+    let like_kafka = class_word(Some(Class::B));
+    let good = |explanation| (claim::label(&claim), Tone::Good, explanation);
     let data_loss = |explanation| (class_word(Some(Class::C)), Tone::Danger, explanation);
     let (label, tone, explanation) = match (class, plan.act) {
         _ if !has_work(plan) => ("No changes", Tone::Good, "The plan changes nothing."),
         _ if plan.undoes.is_some() => ("Restores files", Tone::Warn, "The files come from the backup."),
         _ if plan.accepts_losses() => data_loss("The records are gone already. Starting the broker makes that final."),
         (None, _) => good("Only checkpoints and shutdown markers change."),
-        (_, PlanKind::Metadata(method)) => metadata::risk(method),
+        (_, PlanKind::Metadata(method)) => metadata::risk(method, claim::label(&claim)),
         _ if plan.evacuation().is_some() => good("The source is only read."),
         (Some(Class::C), PlanKind::Move) => ONLY_COPY,
         (_, PlanKind::Move) => good(MOVED),
-        (_, PlanKind::CleanUp) => cleanup_risk(plan),
+        (_, PlanKind::CleanUp) => cleanup_risk(plan, &claim),
         (Some(Class::A), _) if any(|log| log.verdict.salvage().is_some()) => good("The damaged bytes are repaired."),
         (Some(Class::A), PlanKind::Mend) => good("No record is touched."),
         (Some(Class::A), _) => good("Only files that can be rebuilt change, such as indexes."),
@@ -121,11 +123,10 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
         }
         (Some(Class::C), _) => data_loss("Valid records are deleted from this broker."),
     };
-    // The lines under the label list losses that the plan does not cause.
-    let has_losses = loss.entries.iter().any(LossEntry::is_data_loss);
-    let is_overstated = has_losses && label == class_word(Some(Class::A));
+    let is_forward = has_work(plan) && plan.undoes.is_none();
     Risk {
-        label: if is_overstated { "Adds no loss" } else { label },
+        label,
+        not_checked: if is_forward { claim::not_checked_line(&claim) } else { None },
         tone,
         class: class.or(plan.undoes.as_ref().map(|_| Class::A)),
         explanation: Some(explanation),
@@ -145,9 +146,9 @@ const DROPS_REPLICA: RiskText = (
 );
 
 /// Returns the risk of the worst thing that a cleanup does.
-fn cleanup_risk(plan: &RecoveryPlan) -> RiskText {
-    let [safe, like_kafka, loss] = [Class::A, Class::B, Class::C].map(|it| class_word(Some(it)));
-    let good = |explanation| (safe, Tone::Good, explanation);
+fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
+    let [like_kafka, loss] = [Class::B, Class::C].map(|it| class_word(Some(it)));
+    let good = |explanation| (claim::label(claim), Tone::Good, explanation);
     let of_log = |log: &PartitionPlan| -> Option<(u8, RiskText)> {
         let cost = match &log.verdict {
             Verdict::Move(it) if it.last_copy => return Some((5, ONLY_COPY)),
@@ -156,9 +157,13 @@ fn cleanup_risk(plan: &RecoveryPlan) -> RiskText {
             _ => return None,
         };
         Some(match cost {
+            _ if log.deletes_unrecognized() => {
+                (7, (claim::label(&LossClaim::DeletesUnrecognized), Tone::Danger, claim::UNRECOGNIZED_FILE))
+            }
+            _ if *claim == LossClaim::DeletesBackup => (3, (claim::label(claim), Tone::Warn, claim::DELETED_BACKUP)),
             _ if log.drops_replica() => (6, DROPS_REPLICA),
             DeletionCost::Records | DeletionCost::Stray => {
-                (7, (loss, Tone::Danger, "Valid records are deleted from this broker."))
+                (8, (loss, Tone::Danger, "Valid records are deleted from this broker."))
             }
             DeletionCost::PastRetention => {
                 let explanation = "These segments are past retention, or their leader has deleted them.";

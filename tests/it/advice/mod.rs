@@ -18,6 +18,8 @@ mod hand_over;
 mod judge;
 mod logs;
 mod lost_metadata;
+mod no_data_loss;
+mod other_files;
 mod replicas;
 mod space;
 mod states;

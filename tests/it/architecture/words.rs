@@ -29,6 +29,7 @@ const STORED_SENTENCES: &[&str] = &[
     "dashboard/state/logs/row.rs",
     "compat/live_apply.rs",
     "log/finding.rs",
+    "plan/admin/later_loss.rs",
     "plan/salvage/refusal.rs",
     "plan/version_source.rs",
     "present/admin/next_check.rs",

@@ -157,3 +157,14 @@ fn a_quota_that_is_half_set_is_restored_and_cannot_be_kept() {
     apply(&cluster, "quota --restore").exits(0);
     assert_eq!(quotas(&cluster), json!({"user": 900.0}));
 }
+
+#[test]
+fn one_lower_limit_among_several_topics_ends_the_all_clear() {
+    let cluster = with_quotas(&[]);
+    cluster.script().several.as_mut().unwrap().topics.insert("b".to_owned(), "-1".to_owned());
+    let planned = cluster.run("retention a b c --set retention.ms=300d --json").exits(3).summary();
+    assert_eq!(planned["class"], "B");
+    assert_eq!(planned["loss_account"]["entries"], json!([]));
+    let limits = planned["loss_account"]["lower_limits"].as_array().unwrap();
+    assert_eq!(limits.iter().map(|limit| limit["topic"].clone()).collect::<Vec<_>>(), ["b"]);
+}

@@ -8,6 +8,7 @@ macro_rules! fields {
 mod all_clear;
 mod cluster_changes;
 mod combined;
+mod consequences;
 mod controller;
 mod copies;
 pub(crate) mod groups;

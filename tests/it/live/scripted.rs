@@ -111,6 +111,13 @@ pub(crate) struct Script {
     pub(crate) log_start: i64,
     /// The answer to a search by timestamp, instead of the log end offset.
     pub(crate) first_since: Option<i64>,
+    /// The timestamp in every answer about an offset.
+    pub(super) timestamp: i64,
+    /// The last stable offset, if a transaction is open.
+    pub(super) stable_offset: Option<i64>,
+    /// The requests for an offset that get an error, counted from 0, and how many there have been.
+    pub(super) failing_offsets: std::ops::Range<usize>,
+    pub(super) offset_requests: usize,
     pub(crate) replica_bytes: i64,
     /// What retention leaves of them after the next report of the sizes.
     pub(crate) later_bytes: Option<i64>,
@@ -169,6 +176,10 @@ impl Scripted {
             leader: 3,
             log_start: 0,
             first_since: None,
+            timestamp: -1,
+            stable_offset: None,
+            failing_offsets: 0..0,
+            offset_requests: 0,
             replica_bytes: 500_000,
             later_bytes: None,
             retention: None,
@@ -325,16 +336,7 @@ impl Script {
                 self.replicas.retain(|it| *it != id);
                 of_t(fields![int(0), short(NOT_LEADER), [0xff; 20]])
             }
-            LIST_OFFSETS => {
-                let offset = if tail(11).starts_with(&long(-2)) {
-                    self.log_start
-                } else if let Some(first) = self.first_since.filter(|_| tail(11)[0] == 0) {
-                    first
-                } else {
-                    self.ends[usize::from(id == 3)]
-                };
-                of_t(fields![int(0), short(0), long(-1), long(offset), int(1)])
-            }
+            LIST_OFFSETS => self.offset(id, request),
             EPOCH_END => {
                 self.epoch_requests += 1;
                 let (code, end) = self.epoch_end.map_or((NOT_LEADER, -1), |end| (0, end));
@@ -389,6 +391,27 @@ impl Script {
     pub(super) fn change(&mut self, id: i32) -> i16 {
         self.changes.push(id);
         (self.on_change)()
+    }
+
+    fn offset(&mut self, id: i32, request: &[u8]) -> Vec<u8> {
+        let fails = self.failing_offsets.contains(&self.offset_requests);
+        self.offset_requests += 1;
+        if fails {
+            return of_t(fields![int(0), short(STORAGE_ERROR), [0xff; 20]]);
+        }
+        let asked = &request[request.len() - 11..];
+        let is_read_committed = body(request)[4] == 1;
+        let end = self.ends[usize::from(id == 3)];
+        let offset = if asked.starts_with(&long(-2)) {
+            self.log_start
+        } else if asked[0] == 0 {
+            self.first_since.unwrap_or(end)
+        } else if is_read_committed {
+            self.stable_offset.unwrap_or(end)
+        } else {
+            end
+        };
+        of_t(fields![int(0), short(0), long(self.timestamp), long(offset), int(1)])
     }
 
     fn metadata(&self, named: Option<Vec<String>>) -> Vec<u8> {

@@ -121,6 +121,14 @@ pub(crate) struct OtherLine {
     loses: String,
     modified: Option<String>,
     to: Option<String>,
+    #[serde(flatten)]
+    files: Option<FileFields>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FileFields {
+    owner: String,
+    recognized: bool,
 }
 
 fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
@@ -141,6 +149,12 @@ fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
         loses: loses.map(|(_, text)| text).unwrap_or_default(),
         modified: modified.map(Timestamp::rfc3339),
         to,
+        files: match &way.action {
+            WayAction::Files { owner, is_recognized, .. } => {
+                Some(FileFields { owner: owner.clone(), recognized: *is_recognized })
+            }
+            _ => None,
+        },
     }
 }
 

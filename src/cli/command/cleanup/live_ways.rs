@@ -84,7 +84,7 @@ pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays
                 allocated: way.freed,
                 within_ms: way.within_ms,
                 brokers: &way.brokers,
-                best: list.best == Some(at),
+                best: list.recommended() == Some(at),
                 fit: way.fit().map(FitFields::of),
                 command: way_command(context, &list.dir, way).arguments(),
             },

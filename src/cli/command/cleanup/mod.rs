@@ -177,13 +177,16 @@ fn write_offer(
     Ok(())
 }
 
-/// Returns the finding that names a dump or a file of an unknown kind, with the command that deletes it.
+/// Returns the finding that names a file. Only one of the broker's dumps comes with the command that deletes it.
 fn file_finding(way: &Way) -> Option<Finding> {
     let RowName::File(path) = way.name() else {
         return None;
     };
     let text = format!("{} is used by {path}, which is not Kafka's", bytes(way.freed));
     let finding = Finding::new(FindingCode::Volume, Severity::Routine, text);
+    if way.is_unrecognized() {
+        return Some(finding.next("Ask its owner whether it is still needed."));
+    }
     Some(finding.next(format!("rm {}", shell::quote(&path))))
 }
 

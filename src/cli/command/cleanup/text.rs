@@ -8,6 +8,7 @@ use crate::engine::CleanupDraft;
 use crate::log::Finding;
 use crate::plan::Class;
 use crate::plan::cleanup::DeletionCost;
+use crate::plan::loss::LossEvidence;
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::request::CleanupAsk;
@@ -46,8 +47,8 @@ impl CleanupText<'_> {
             output::verdict::write(out, Style::Heading, answer)?;
         } else {
             let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
-            let answer = headline(made.chosen.freed, Some(class));
-            output::verdict::write(out, risk_style(class), answer)?;
+            let claim = LossEvidence::of_selection(class, self.list.ways.iter().filter(|way| way.is_marked)).claim();
+            output::verdict::write(out, risk_style(claim.class()), headline(made.chosen.freed, &claim))?;
         }
         if let CleanupAsk::Free(_) | CleanupAsk::Marked(_) = self.ask {
             write_list(out, &self.list)?;

@@ -8,8 +8,10 @@ use crate::ops::admin::account::{LiveDraft, name_offline_replicas};
 use crate::ops::admin::facts::{key_change, topic_values};
 use crate::ops::admin::groups_below::groups_below;
 use crate::ops::admin::inherited::resolve_inherited;
-use crate::ops::admin::loss::loss_of;
+use crate::ops::admin::loss::{Settings, loss_of};
+use crate::ops::admin::lower_limit::lower_limit;
 use crate::ops::admin::mirrors::mirrors_below;
+use crate::ops::admin::split_transactions::name_split_transactions;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::loss::{LossAccount, Unchecked};
 use crate::plan::{KeyChange, LiveAction, LivePlan};
@@ -58,17 +60,19 @@ async fn plan(
     reject_duplicates(&changes)?;
     resolve_inherited(client, &mut values, &changes).await;
     let deleted = loss_of(client, &metadata, &values, &changes, clock::now()).await?;
+    let settings = Settings { values: &values, changes: &changes };
+    let (lowered, commits) = lower_limit(client, &metadata, topic, &settings, &deleted).await?.unzip();
     let inherited = changes.iter().filter(|it| it.removes_own_value());
     let inherited = inherited.filter_map(|it| Some(inherited_text(&it.key, values.get(&it.key)?.weaker.as_ref()?)));
     let notes = inherited.chain(deleted.notes).collect();
     let complete = deleted.ranges.as_ref().filter(|_| !deleted.is_partial);
     let mirrors = mirrors_below(client, topic, complete).await?;
-    let mut groups = groups_below(client, deleted.ranges.as_ref()).await?;
+    let mut groups = groups_below(client, deleted.ranges.as_ref(), commits).await?;
     if deleted.is_partial && deleted.ranges.is_some() {
         let text = "the config can delete further records, which other groups may not have read";
         groups.unchecked.push(text.to_owned());
     }
-    let plan = LivePlan {
+    let mut plan = LivePlan {
         schema: 1,
         topic_id: None,
         made_anew: false,
@@ -90,6 +94,11 @@ async fn plan(
         loss = LossAccount::of_admin_plan(&plan);
     }
     loss.unchecked.extend(deleted.is_partial.then_some(Unchecked::Config));
+    if let Some(limit) = lowered {
+        plan.note_lower_limit();
+        loss.lower_limits.push(limit);
+    }
+    name_split_transactions(client, &metadata, &mut loss).await;
     name_offline_replicas(client, &metadata, &mut loss).await;
     Ok(LiveDraft { plan, loss })
 }

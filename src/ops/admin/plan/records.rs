@@ -6,6 +6,7 @@ use crate::ops::admin::facts::{sizes, unknown_partition};
 use crate::ops::admin::groups_below::groups_below;
 use crate::ops::admin::loss::DeletedRanges;
 use crate::ops::admin::mirrors::mirrors_below;
+use crate::ops::admin::split_transactions::name_split_transactions;
 use crate::ops::{OpError, clock};
 use crate::plan::loss::Unchecked;
 use crate::plan::retention::surprise::USUAL_SKEW_MS;
@@ -56,9 +57,10 @@ pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: Record
         u64::try_from(part).unwrap_or(u64::MAX)
     };
     let cuts = DeletedRanges::from([(partition.clone(), (log_start, before))]);
-    let groups = groups_below(client, Some(&cuts)).await?;
+    let groups = groups_below(client, Some(&cuts), None).await?;
     let future = OffsetSpec::Since(clock::now().0.saturating_add(USUAL_SKEW_MS));
-    let future = offset(client, leader, future, partition).await?;
+    // A search by time fails on a corrupt batch, which may be what this plan is meant to delete.
+    let future = offset(client, leader, future, partition).await.ok().flatten();
     let unblocks = future.filter(|it| *it < before && before < high_watermark);
     let mut made = LiveDraft::from(LivePlan {
         schema: 1,
@@ -85,10 +87,12 @@ pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: Record
         ));
         made.loss.unchecked.insert(Unchecked::Retention);
     }
+    name_split_transactions(client, &metadata, &mut made.loss).await;
     name_offline_replicas(client, &metadata, &mut made.loss).await;
     Ok(made)
 }
 
+/// Returns `None` only if the leader says that no record matches.
 async fn offset(
     client: &Client,
     leader: i32,
@@ -97,7 +101,7 @@ async fn offset(
 ) -> Result<Option<Offset>, OpError> {
     let one = std::slice::from_ref(partition);
     let mut answers = client.offsets(leader, special, one).await?;
-    Ok(answers.remove(partition).and_then(|answer| answer.ok().flatten()))
+    answers.remove(partition).and_then(Result::ok).ok_or_else(|| no_offsets(leader, partition))
 }
 
 async fn known_offset(
@@ -107,8 +111,10 @@ async fn known_offset(
     partition: &TopicPartition,
 ) -> Result<Offset, OpError> {
     let answer = offset(client, leader, special, partition).await?;
-    answer.ok_or_else(|| {
-        OpError::failed(format!("broker {leader} did not report the offsets of {partition}"))
-            .hint("The leader may be changing. Run this command again.")
-    })
+    answer.ok_or_else(|| no_offsets(leader, partition))
+}
+
+fn no_offsets(leader: i32, partition: &TopicPartition) -> OpError {
+    OpError::failed(format!("broker {leader} did not report the offsets of {partition}"))
+        .hint("The leader may be changing. Run this command again.")
 }

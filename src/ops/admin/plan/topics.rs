@@ -23,6 +23,7 @@ pub(crate) async fn plan_topics(
             parts.push(draft.plan);
             loss.merge(draft.loss.entries);
             loss.unchecked.extend(draft.loss.unchecked);
+            loss.lower_limits.extend(draft.loss.lower_limits);
         }
     }
     if parts.is_empty() {

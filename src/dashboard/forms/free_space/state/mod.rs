@@ -196,7 +196,7 @@ impl FreeDialog {
     /// Returns the highest risk among the marked lines.
     pub fn class(&self) -> Option<Class> {
         let marked = self.lines.iter().filter(|line| line.marked > 0);
-        let ways = self.marked_ways().map(|_| Class::A);
+        let ways = self.marked_ways().map(|way| if way.is_unrecognized() { Class::C } else { Class::A });
         marked.map(|line| line.cost.class()).chain(ways).max()
     }
 
@@ -351,7 +351,7 @@ impl FreeDialog {
             LiveList { all, marked: BTreeSet::new(), amount, asked: amount.filter(|_| self.fields.is_given) };
         let marks = &self.fields.marks;
         let rows = list.all.ways.iter().enumerate().filter(|(at, way)| match marks.as_slice() {
-            [] => list.all.best == Some(*at) && may_select(way),
+            [] => list.all.recommended() == Some(*at) && may_select(way),
             marks => marks.iter().any(|mark| self.is_live_way_in(mark, way)),
         });
         // Of the rows that exclude each other, the one with the least loss comes last and stays.
@@ -360,7 +360,7 @@ impl FreeDialog {
         }
         let is_used = |mark| list.selected().any(|way| self.is_live_way_in(mark, way));
         let used: Vec<bool> = marks.iter().map(is_used).collect();
-        let way = list.marked.first().copied().or(list.all.best);
+        let way = list.marked.first().copied().or(list.all.recommended());
         let focused = list.rows().position(|it| matches!(it, LiveRow::Way(at, _) if Some(at) == way));
         let is_typing = self.fields.target != amount;
         self.fields.focus = if list.all.ways.is_empty() || is_typing {

@@ -32,7 +32,7 @@ impl FreeDialog {
         self.propose(Some(proposal.target));
         self.fields.choices = proposal.choices;
         let mut ways = all.others.ways.iter();
-        if let Some(at) = ways.position(|it| Some(it) == proposal.files.first()) {
+        if let Some(at) = ways.position(|it| Some(it) == proposal.files.first() && !it.is_unrecognized()) {
             self.fields.focus = FreeFocus::Way(at);
         }
     }

@@ -10,8 +10,9 @@ use crate::dashboard::kit::view::canvas::cut_middle;
 use crate::dashboard::kit::view::drawn::Target;
 use crate::plan::Class;
 use crate::plan::cleanup::{LiveStep, LiveWay};
+use crate::plan::loss::{LossClaim, LossEvidence};
+use crate::present::account::claim::{self, DELETED_BACKUP, UNRECOGNIZED_FILE};
 use crate::present::cleanup::live::{brokers, fit_topic_text, frees, needed_size_text, risk, what, when};
-use crate::present::confirm::class_word;
 use crate::present::text::bytes;
 
 impl Page<'_> {
@@ -81,26 +82,29 @@ impl Page<'_> {
         if list.amount != self.form.fields.target {
             dialog.pinned.text("Press Enter to list the ways for this amount.", theme.title);
         } else if !list.marked.is_empty() {
-            let (class, loss) = if list.selected().any(LiveWay::loses_records) {
+            let class = if list.selected().any(LiveWay::loses_records) {
                 dialog.border = Some(theme.danger);
-                let is_later = list.selected().all(LiveWay::deletes_only_later);
-                (
-                    Class::C,
-                    if is_later {
-                        "No record here is that old yet. All will expire sooner."
-                    } else {
-                        "Every replica loses valid records."
-                    },
-                )
+                Class::C
             } else if list.selected().any(|it| matches!(it.action, LiveStep::Roll { .. })) {
-                (Class::B, "Only expired or replaced records are deleted.")
+                Class::B
             } else {
-                (Class::A, "No record is lost.")
+                Class::A
+            };
+            let claim = LossEvidence::of_selection(class, self.form.marked_ways()).claim();
+            let is_later = list.selected().all(LiveWay::deletes_only_later);
+            let loss = match claim {
+                LossClaim::NoLoss => "No record is lost.",
+                LossClaim::NotChecked(_) | LossClaim::OtherLoss => "No record is deleted.",
+                LossClaim::DeletesBackup => DELETED_BACKUP,
+                LossClaim::DeletesUnrecognized => UNRECOGNIZED_FILE,
+                LossClaim::Risk(Class::C) if is_later => "No record here is that old yet. All will expire sooner.",
+                LossClaim::Risk(Class::C) => "Every replica loses valid records.",
+                LossClaim::Risk(_) => "Only expired or replaced records are deleted.",
             };
             let only = list.selected().next().filter(|_| list.marked.len() == 1);
             let freed = only.map_or_else(|| bytes(self.form.freed()), frees);
-            let style = risk_style(class, theme);
-            dialog.badge = Some(Span::styled(class_word(Some(class)), style));
+            let style = risk_style(claim.class(), theme);
+            dialog.badge = Some(Span::styled(claim::label(&claim), style));
             dialog.pinned.line(vec![Span::styled(format!("Frees {freed}. "), theme.title), Span::styled(loss, style)]);
         } else if !list.all.ways.is_empty() {
             dialog.pinned.text("Nothing is selected. Press Space to select a row.", theme.title);

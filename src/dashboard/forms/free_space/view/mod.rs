@@ -33,13 +33,14 @@ use crate::dashboard::kit::view::{Dialog, KeyHint, Prose, Theme};
 use crate::dashboard::state::State;
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
+use crate::plan::loss::{LossClaim, LossEvidence};
+use crate::present::account::claim::{self, DELETED_BACKUP, UNRECOGNIZED_FILE};
 use crate::present::cleanup as words;
 use crate::present::cleanup::Note;
 use crate::present::cleanup::backup::obstacle_text;
 use crate::present::cleanup::lasting::shared_cost_text;
 use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
-use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
 use crate::present::text::{self, finding_sentence};
 
@@ -67,7 +68,7 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
     if let Some(preview) = &preview {
         forecast::view::add(&mut page.dialog.pinned, preview, tall, theme);
     }
-    page.dialog.badge = form.class().map(|it| Span::styled(class_word(Some(it)), risk_style(it, theme)));
+    page.dialog.badge = claim_of(form).map(|it| Span::styled(claim::label(&it), risk_style(it.class(), theme)));
     page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
     if let Some(list) = &form.fields.live {
         page.live_rows(list, rest);
@@ -286,7 +287,7 @@ impl Page<'_> {
     fn effect(&mut self, offer: &FreeOffer) {
         let (form, theme) = (self.form, self.theme);
         let pinned: &mut Prose = &mut self.dialog.pinned;
-        let Some(class) = form.class() else {
+        let Some(claim) = claim_of(form) else {
             let text = match form.fields.focus {
                 FreeFocus::Way(_) => format!("Nothing is selected. {ADD_WAY}"),
                 _ if offer.target > 0 || !form.fields.marks.is_empty() => "Nothing is selected.".to_owned(),
@@ -298,14 +299,16 @@ impl Page<'_> {
             return;
         };
         let (freed, gain) = (form.freed(), form.gain());
-        let loss = match class {
-            Class::A => "No record is deleted.".to_owned(),
-            Class::B => "Only records past retention are deleted.".to_owned(),
-            Class::C => format!("{} of valid records are lost.", text::bytes(form.lost())),
+        let loss = match claim {
+            LossClaim::NoLoss | LossClaim::NotChecked(_) | LossClaim::OtherLoss => "No record is deleted.".to_owned(),
+            LossClaim::DeletesBackup => DELETED_BACKUP.to_owned(),
+            LossClaim::DeletesUnrecognized => UNRECOGNIZED_FILE.to_owned(),
+            LossClaim::Risk(Class::C) => format!("{} of valid records are lost.", text::bytes(form.lost())),
+            LossClaim::Risk(_) => "Only records past retention are deleted.".to_owned(),
         };
         let mut spans = vec![
             Span::styled(format!("Frees {}. ", text::bytes(freed)), theme.title),
-            Span::styled(loss, risk_style(class, theme)),
+            Span::styled(loss, risk_style(claim.class(), theme)),
         ];
         let all = form.fields.candidates.as_ref();
         let blocking = all.filter(|it| it.missing > 0).map(|it| it.blocking);
@@ -359,4 +362,12 @@ impl Page<'_> {
             pinned.text(obstacle_text(obstacle), self.theme.warn);
         }
     }
+}
+
+/// Returns what may be said about the loss of the selection; `None` if nothing is selected.
+fn claim_of(form: &FreeDialog) -> Option<LossClaim> {
+    form.class()?;
+    let marked = form.lines.iter().filter(|line| line.marked > 0);
+    let class = marked.map(|line| line.cost.class()).max().unwrap_or(Class::A);
+    Some(LossEvidence::of_selection(class, form.marked_ways()).claim())
 }
