@@ -134,7 +134,7 @@ fn no_record_is_invented_no_outcome_changes_and_each_loss_is_reported() {
 /// A wrong base offset among the batches before other damage, and foreign files that almost fit.
 #[test]
 fn one_coincidence_does_not_decide_whose_batches_a_segment_has() {
-    assert_right(&[222, 521_564, 521_212, 521_875, 530_517]);
+    assert_right(&[222, 1563, 521_564, 521_212, 521_875, 530_517]);
 }
 
 #[test]

@@ -284,14 +284,14 @@ impl<'a> Reader<'a> {
                 reported = end;
             }
         }
-        self.end_piece(&walk, visit)
+        self.end_piece(&walk, &mut file, visit)
     }
 
     /// Reports the offsets that were lost between the segment of a finished walk and the next one.
-    fn end_piece(&mut self, walk: &BatchWalk<'_>, visit: &mut Visit<'_>) -> Result<(), Stop> {
+    fn end_piece(&mut self, walk: &BatchWalk<'_>, file: &mut SegmentFile, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let next = self.source.pieces.get(self.next);
         if let Some(next) = next.filter(|_| self.overlapping == 0)
-            && walk.lacks_end()
+            && walk.lacks_end(file)
             && let Some(lost) = self.missing_before(next.base_offset)
         {
             self.next_offset = Some(next.base_offset);

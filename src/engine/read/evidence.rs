@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::dir_facts::read_whole;
 use super::segment_file::{SegmentFile, segment_context};
@@ -47,6 +47,7 @@ pub(super) fn read_witnesses(storage: &dyn Storage, dir: &Path, base: Offset, en
         times: time_index::decode(&times).take_while(rises).collect(),
         aborts: txn_index::decode(&aborts).take_while(is_valid).collect(),
         producers,
+        misfits: OnceLock::new(),
     }
 }
 
@@ -120,7 +121,22 @@ pub(in crate::engine) fn is_compaction_gap(
         return false;
     };
     let log = SegmentContext { leftovers: Arc::clone(leftovers), ..SegmentContext::default() };
-    !segment_context(storage, dir, around, &log).names_offset_from(from) && was_compacted(storage, dir, segments, *next)
+    !is_gap_named(storage, dir, around, &log, from) && was_compacted(storage, dir, segments, *next)
+}
+
+/// Checks whether a file names an offset between `from` and the second of `segments`.
+pub(in crate::engine) fn is_gap_named(
+    storage: &dyn Storage,
+    dir: &Path,
+    segments: &[(Offset, u64)],
+    log: &SegmentContext,
+    from: Offset,
+) -> bool {
+    let segment = segment_context(storage, dir, segments, log);
+    match SegmentFile::open(storage, &dir.join(segment_file_name(segment.base_offset, FileKind::Log)), segment.len) {
+        Ok(mut file) => segment.names_offset_from(&mut file, from),
+        Err(_) => segment.names_offset_from(&mut [0_u8; 0].as_slice(), from),
+    }
 }
 
 /// Checks the start of a segment. A wrong base offset leaves a gap too, but also an overlap.
@@ -159,5 +175,5 @@ pub(in crate::engine) fn has_lost_end(
             return false;
         }
     }
-    file.check().is_ok() && walk.lacks_end()
+    file.check().is_ok() && walk.lacks_end(&mut file)
 }

@@ -6,8 +6,7 @@ use std::path::Path;
 use super::index_end::last_timed_offset;
 use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
 use crate::disk::{EntryKind, Listed, ReadRateLimiter, Storage};
-use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, leftovers};
-use crate::engine::read::segment_file::segment_context;
+use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, is_gap_named, leftovers};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::offset_index;
 use crate::log::{GapSearch, HeaderTimes, OffsetGap, SegmentContext, TimeWalk, gap_suspects};
@@ -117,7 +116,7 @@ pub(in crate::engine) fn compacted_gaps(
     gaps.retain(|gap| {
         let segments = [gap.after, gap.to].map(with_len);
         gap.after == gap.from
-            || segment_context(storage, dir, &segments, &log).names_offset_from(gap.from)
+            || is_gap_named(storage, dir, &segments, &log, gap.from)
             || gap.to >= dirty_from && has_lost_end(storage, dir, segments, &log, is_wanted)
     });
     GapSearch { gaps, unread: 0 }

@@ -148,7 +148,7 @@ impl<'a> BatchWalk<'a> {
 
     /// Checks, after the last part, whether a file proves that the offsets up to the next segment were lost and not
     /// compacted away.
-    pub(crate) fn lacks_end(&self) -> bool {
+    pub(crate) fn lacks_end(&self, source: &mut impl SegmentSource) -> bool {
         let (segment, end) = (self.segment, self.next_offset);
         if segment.next_base.is_none_or(|it| it <= end) {
             return false;
@@ -162,7 +162,7 @@ impl<'a> BatchWalk<'a> {
             let mut producers = self.producers.iter();
             producers.any(|(id, it)| it.open.is_some_and(|record| !is_open(id, record)))
         });
-        segment.names_offset_from(end) || lacks_marker
+        lacks_marker || segment.names_offset_from(source, end)
     }
 
     fn note_producer(&mut self, header: &BatchHeader) {

@@ -11,6 +11,8 @@
 //! | Speak against it | Foreign | Ambiguous |
 //!
 //! A run that starts the segment at its base offset is foreign only if two files speak against it.
+//!
+//! An index has no vote if it contradicts batches that fill their segment without an unexplained seam. It is stale.
 
 use std::ops::Range;
 
@@ -112,7 +114,7 @@ impl<'a> Survey<'a> {
             left = Seam::abrupt(position, next);
         }
         let mut continues_log = position > 0 && left.is_bridge;
-        let mut runs = Vec::new();
+        let mut found = Vec::new();
         while let Some(first) = left.next {
             let mut run = Run {
                 range: left.end..left.end,
@@ -122,6 +124,13 @@ impl<'a> Survey<'a> {
                 votes: Votes::default(),
             };
             let right = self.follow(source, &mut run)?;
+            found.push((left, run, right));
+            left = right;
+        }
+        let stale = self.stale_indexes(&found);
+        let mut runs = Vec::new();
+        for (left, mut run, right) in found {
+            run.votes.ignore_indexes(stale);
             let origin =
                 if std::mem::take(&mut continues_log) { Origin::Own } else { self.judge(source, &run, &left, &right) };
             // A damaged first batch has the origin of the run that it leads to.
@@ -129,7 +138,6 @@ impl<'a> Survey<'a> {
                 run.range.start = position;
             }
             runs.push((run, origin));
-            left = right;
         }
         if position == 0 && self.is_foreign_file(&runs) {
             for (_, origin) in runs.iter_mut().filter(|it| it.1 != Origin::Foreign) {
@@ -137,6 +145,35 @@ impl<'a> Survey<'a> {
             }
         }
         Some(self.settle(&runs, expected))
+    }
+
+    /// Returns whether the offset index and the time index are stale. Each run is between its two seams.
+    fn stale_indexes(&self, runs: &[(Seam, Run, Seam)]) -> [bool; 2] {
+        let segment = self.segment;
+        let (Some((_, first, _)), Some((_, last, _))) = (runs.first(), runs.last()) else {
+            return [false; 2];
+        };
+        let are_plausible = runs
+            .iter()
+            .all(|(left, run, right)| left.is_explained && right.is_explained && run.votes.fits_other_files());
+        let may_be_cleaned = !segment.is_gapless && segment.next_base.is_some();
+        let starts_right = first.range.start > 0
+            || segment.starts_with(&first.first)
+            || !segment.is_gapless && first.first.base_offset >= segment.base_offset;
+        let ends_right = match segment.next_base {
+            Some(next) => next == last.next_offset,
+            None => !segment.continued_after(last.next_offset),
+        };
+        // The cleaner can have removed the last records of the segment.
+        let last_timed = segment.witnesses.times.last().map(|it| segment.absolute(it.relative_offset));
+        let ends_as_cleaned = may_be_cleaned
+            && last.range.end == segment.len
+            && Some(last.next_offset) < segment.next_base
+            && (last.votes.fits_earlier_cleaning() || last_timed == Some(last.next_offset.plus(-1)));
+        if are_plausible && starts_right && (ends_right || ends_as_cleaned) {
+            return last.votes.opposing_indexes();
+        }
+        [false; 2]
     }
 
     /// Checks whether no file speaks for any run, and the segment ends exactly with batches that a file contradicts.

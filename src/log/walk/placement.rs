@@ -99,11 +99,16 @@ impl Placed<'_> {
         if room.is_empty() || room == (stored..=stored) {
             return Placement::Unopposed;
         }
-        let mut named = self.named_offsets(&room, following.is_some());
-        if named.contains(&stored) {
+        let mut named = self.named_offsets(&room);
+        let indexed = self.indexed_offsets(following.is_some());
+        if named.contains(&stored) || indexed.contains(&Some(stored)) {
             return Placement::Confirmed;
         }
-        named.retain(|it| room.contains(it) && differ_in_one_bit(it.0, stored.0));
+        let is_alternative = |it: &Offset| room.contains(it) && differ_in_one_bit(it.0, stored.0);
+        if indexed.iter().flatten().any(is_alternative) && !self.segment.misfits(source).are_stale() {
+            named.extend(indexed.into_iter().flatten());
+        }
+        named.retain(is_alternative);
         let overlaps = !room.contains(&stored);
         let by_sequence = self.by_sequence(source, room);
         match (named.as_slice(), by_sequence) {
@@ -117,26 +122,33 @@ impl Placed<'_> {
         }
     }
 
-    /// Returns the base offset that each file gives the batch. The snapshot has a checksum, so it counts twice.
-    fn named_offsets(&self, room: &RangeInclusive<Offset>, is_bounded: bool) -> Vec<Offset> {
+    /// Returns the base offset that the snapshot and the transaction index give the batch. The snapshot has a checksum,
+    /// so it counts twice.
+    fn named_offsets(&self, room: &RangeInclusive<Offset>) -> Vec<Offset> {
         let (segment, header) = (self.segment, self.header);
         let delta = i64::from(header.last_offset_delta);
         let [first, last] = [room.start(), room.end()].map(|it| it.plus(delta));
         let mut entries = segment.last_batches(first, last);
         let snapshot = entries.find(|it| describes(it, header));
         let snapshot = snapshot.map(|it| it.last_offset);
+        let aborts = &segment.witnesses.aborts;
+        let abort = aborts.get(aborts.partition_point(|it| it.last_offset < first));
+        let abort = abort.filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
+        let last_offsets = [snapshot, snapshot, abort.map(|it| it.last_offset)];
+        let last_offsets = last_offsets.into_iter().flatten();
+        last_offsets.map(|it| it.plus(-delta)).collect()
+    }
+
+    /// Returns the base offsets that the offset index and the time index give the batch.
+    fn indexed_offsets(&self, is_bounded: bool) -> [Option<Offset>; 2] {
+        let (segment, header) = (self.segment, self.header);
         // An entry names the last batch of an append, so it is about this batch only if it names no later one.
         let is_before = |position: i32| u64::from(position.unsigned_abs()) <= self.position;
         let entries = segment.index.partition_point(|it| is_before(it.position));
         let indexed = entries.checked_sub(1).and_then(|at| segment.index.get(at));
         let indexed = indexed.map(|it| segment.absolute(it.relative_offset));
         let indexed = indexed.filter(|it| is_bounded || *it == header.last_offset());
-        let aborts = &segment.witnesses.aborts;
-        let abort = aborts.get(aborts.partition_point(|it| it.last_offset < first));
-        let abort = abort.filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
-        let last_offsets = [snapshot, snapshot, indexed, segment.timed_offset(header), abort.map(|it| it.last_offset)];
-        let last_offsets = last_offsets.into_iter().flatten();
-        last_offsets.map(|it| it.plus(-delta)).collect()
+        [indexed, segment.timed_offset(header)].map(|last| Some(last?.plus(-i64::from(header.last_offset_delta))))
     }
 
     /// Compares the batch with the producer's previous and next one.

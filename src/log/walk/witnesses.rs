@@ -1,14 +1,21 @@
 //! Compares batches with what the other files of their segment recorded about them.
 //!
 //! A checksum shows that bytes are a batch, but not that the batch belongs here. The indexes and the producer snapshot
-//! were written when the batch was appended, so they can show that.
+//! were written when the batch was appended, so they can show that. But an index can also be stale: a copy of a log dir
+//! can have one from before a cleaning or a truncation.
 
+use std::sync::OnceLock;
+
+use super::source::{SegmentSource, valid_at};
 use super::{SegmentContext, span};
 use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::record_batch::BatchHeader;
 use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::terms::{Offset, Timestamp};
+
+/// How much of a segment is read to see whether its indexes are stale.
+const COMPARED_BYTES: u64 = 4 << 20;
 
 /// The files that describe a segment, other than its `.index`.
 #[derive(Debug, Clone, Default)]
@@ -19,6 +26,8 @@ pub(crate) struct Witnesses {
     pub(crate) aborts: Vec<AbortedTxn>,
     /// The snapshot at its end, sorted by last offset; `None` if there is no valid one.
     pub(crate) producers: Option<Vec<SnapshotEntry>>,
+    /// It is filled when an index first speaks against an intact batch.
+    pub(crate) misfits: OnceLock<Misfits>,
 }
 
 impl SegmentContext {
@@ -42,19 +51,53 @@ impl SegmentContext {
     }
 
     /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
-    pub(crate) fn names_offset_from(&self, end: Offset) -> bool {
+    ///
+    /// The index of a truncated segment fits the batches that are left. One from before a cleaning does not.
+    pub(crate) fn names_offset_from(&self, source: &mut impl SegmentSource, end: Offset) -> bool {
         let missing = end..self.next_base.unwrap_or(end);
         let Witnesses { times, aborts, .. } = &self.witnesses;
+        let leftover = self.leftovers.get(self.leftovers.partition_point(|it| *it < end));
+        if leftover.into_iter().chain(aborts.last().map(|it| &it.last_offset)).any(|it| missing.contains(it)) {
+            return true;
+        }
+        let is_missing = |relative| missing.contains(&self.absolute(relative));
         let is_past_end = |position: i32| u64::from(position.unsigned_abs()) >= self.len;
-        let indexed = self.index.last().filter(|it| is_past_end(it.position));
-        let named = [
-            indexed.map(|it| self.absolute(it.relative_offset)),
-            times.last().map(|it| self.absolute(it.relative_offset)),
-            aborts.last().map(|it| it.last_offset),
-        ];
-        let leftover = self.leftovers.partition_point(|it| *it < end);
-        let mut named = named.iter().flatten().chain(self.leftovers.get(leftover));
-        named.any(|it| missing.contains(it))
+        let is_named = self.index.last().is_some_and(|it| is_past_end(it.position) && is_missing(it.relative_offset))
+            || times.last().is_some_and(|it| is_missing(it.relative_offset));
+        is_named && (self.is_gapless || self.misfits(source) == Misfits::default())
+    }
+
+    /// Compares the indexes with the first batches of the segment. If those are damaged, they disprove no entry.
+    pub(super) fn misfits(&self, source: &mut impl SegmentSource) -> Misfits {
+        *self.witnesses.misfits.get_or_init(|| {
+            let mut votes = Votes::default();
+            let mut position = 0;
+            while position < self.len.min(COMPARED_BYTES) {
+                let Some(header) = valid_at(source, position, self.len) else {
+                    return Misfits::default();
+                };
+                votes.add(self, position, &header);
+                position += header.size();
+            }
+            votes.end(self, position);
+            Misfits { index: votes.index.misses, times: votes.times.misses, is_misaligned: votes.misaligned > 0 }
+        })
+    }
+}
+
+/// How many entries of a segment's indexes do not fit its intact batches.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Misfits {
+    index: u32,
+    times: u32,
+    /// Whether an entry of the offset index points into a batch.
+    is_misaligned: bool,
+}
+
+impl Misfits {
+    /// Checks whether the indexes are stale, because one wrong base offset cannot explain the entries.
+    pub(super) fn are_stale(self) -> bool {
+        self.index > 1 || self.times > 1 || self.is_misaligned
     }
 }
 
@@ -96,6 +139,10 @@ pub(super) struct Votes {
     first: Option<BatchHeader>,
     /// How many batches have a leader epoch that is listed for other offsets.
     other_epochs: u32,
+    /// How many entries of the offset index point into a batch.
+    misaligned: u32,
+    /// How many batches have a timestamp that the time index rules out, even if it is from before a cleaning.
+    too_new: u32,
 }
 
 impl Votes {
@@ -203,6 +250,7 @@ impl Votes {
                 self.indexed = Some(offset);
             } else if at < position + header.size() {
                 self.index.misses += 1;
+                self.misaligned += 1;
             }
         }
         if let Some(offset) = self.indexed.take_if(|it| *it <= header.last_offset()) {
@@ -214,6 +262,13 @@ impl Votes {
     /// Compares a batch with the entries for the offsets from `first` to its last one.
     fn add_times(&mut self, segment: &SegmentContext, first: Offset, header: &BatchHeader) {
         let last = header.last_offset();
+        let times = &segment.witnesses.times;
+        let covering = times.get(times.partition_point(|it| segment.absolute(it.relative_offset) < last));
+        if let Some(entry) = covering {
+            // An entry names the first batch that has reached its timestamp.
+            let is_tied = entry.timestamp == header.max_timestamp && segment.absolute(entry.relative_offset) > last;
+            self.too_new += u32::from(entry.timestamp < header.max_timestamp || is_tied);
+        }
         if let Some(offset) = segment.timed_offset(header) {
             self.times.hits += u32::from(offset == last);
             let shift = offset.0.wrapping_sub(last.0);
@@ -222,7 +277,6 @@ impl Votes {
                 return;
             }
         }
-        let times = &segment.witnesses.times;
         let at = times.partition_point(|it| segment.absolute(it.relative_offset) < first);
         if let Some(entry) = times.get(at) {
             let offset = segment.absolute(entry.relative_offset);
@@ -241,6 +295,30 @@ impl Votes {
             let times = &segment.witnesses.times;
             let later = times.partition_point(|it| segment.absolute(it.relative_offset) <= offset);
             self.times.misses += u32::from(times.get(later).is_some_and(|it| it.timestamp < time));
+        }
+    }
+
+    /// Checks whether neither the snapshot, nor the leader epochs, nor the segment names speak against the batches.
+    pub(super) fn fits_other_files(&self) -> bool {
+        !self.is_out_of_place && self.snapshot.misses == 0
+    }
+
+    /// Checks whether the time index can be that of these batches and of others that the cleaner has removed.
+    pub(super) fn fits_earlier_cleaning(&self) -> bool {
+        self.too_new == 0
+    }
+
+    /// Returns whether the offset index and the time index speak against the batches.
+    pub(super) fn opposing_indexes(&self) -> [bool; 2] {
+        [self.index, self.times].map(|it| it.misses > it.hits)
+    }
+
+    /// Drops the votes of the offset index and of the time index, where they are `stale`.
+    pub(super) fn ignore_indexes(&mut self, stale: [bool; 2]) {
+        for (count, is_stale) in [&mut self.index, &mut self.times].into_iter().zip(stale) {
+            if is_stale {
+                *count = Count::default();
+            }
         }
     }
 

@@ -124,6 +124,21 @@ pub(super) fn end_not_found(target: Offset, base: Offset, len: u64, file: &str) 
     .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()))
 }
 
+/// Returns the finding for the offset `index` of an intact last segment, by which Kafka cannot find the log end.
+pub(super) fn stale_last_entry(index: &str, fails_startup: bool) -> Finding {
+    let (severity, effect) = if fails_startup {
+        (Severity::Fatal, "fail to load the partition")
+    } else {
+        (Severity::Loss, "take the segment for empty, and give its offsets to new records")
+    };
+    let text = format!(
+        "The last entry of the offset index leads to no batch. The records are intact, but Kafka would {effect}."
+    );
+    Finding::new(FindingCode::IndexCorrupt, severity, text)
+        .file(index)
+        .next(format!("Rebuild the index with {}.", CommandLine::verify().fix()))
+}
+
 /// Returns the finding for a deleted later segment, with its valid bytes and records.
 pub(super) fn segment_dropped(
     scan: Option<&SegmentScan>,

@@ -14,9 +14,9 @@ use super::truncate::Ends;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT};
 use crate::format::offset_index;
 use crate::format::quantity::size_text;
-use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, Severity, WalkUntil};
+use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
-use crate::plan::{Content, LossReason};
+use crate::plan::{Content, LossReason, OnLoss};
 use crate::terms::{Offset, Position};
 
 impl Recovery {
@@ -166,6 +166,16 @@ impl Recovery {
             until: WalkUntil::End,
         };
         let walked = self.facts.walk(request)?;
+        let has_failed = walked.fatal.is_some() || walked.next_offset.is_none() && segment.len > 0;
+        if has_failed
+            && (from, target) != (Position(0), base)
+            && let Some(end) = self.end_of_intact_segment(state, base)?
+        {
+            state.findings.push(findings::stale_last_entry(&index, walked.fatal.is_some()));
+            if walked.fatal.is_none() {
+                return Ok(end);
+            }
+        }
         if let Some(cause) = &walked.fatal {
             let Some(scan) = self.facts.scan(base) else {
                 let scan = self.scan_request(state, base).into_iter().collect();
@@ -198,6 +208,19 @@ impl Recovery {
             return Ok(base);
         };
         Ok(end)
+    }
+
+    /// Returns the end of a cleanly closed segment that lacks nothing, unless Kafka's exact result was requested.
+    fn end_of_intact_segment(&self, state: &mut State, base: Offset) -> Result<Option<Offset>, Interrupt> {
+        let inputs = &self.inputs;
+        if !inputs.is_clean() || inputs.on_loss != OnLoss::Ask || inputs.truncation.is_some() {
+            return Ok(None);
+        }
+        let Some(scan) = self.facts.scan(base) else {
+            return Err(Interrupt::Need(Need::Scan(self.scan_request(state, base).into_iter().collect())));
+        };
+        let is_intact = scan.stop == ScanStop::EndOfFile && !scan.goes_back && !scan.signs.has_odd_header;
+        Ok((is_intact && Some(scan.next_offset) == inputs.recovery_point).then_some(scan.next_offset))
     }
 
     fn check_high_watermark(&self, state: &mut State, log_end: Offset) {

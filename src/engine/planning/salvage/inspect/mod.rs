@@ -240,7 +240,8 @@ impl<'a> Inspection<'a> {
             segment.file.check()?;
         }
         self.kept.extend(walk.kept().map(|it| (name.clone(), it)));
-        self.on_end(&mut segment, walk.lacks_end(), &name)?;
+        let lacks_end = walk.lacks_end(&mut segment.file);
+        self.on_end(&mut segment, lacks_end, &name)?;
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
         self.reader.pace.acquire(len - counted);
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
