@@ -64,8 +64,9 @@ pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_
 pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
+pub(crate) use read::txn_indexes::wrong_txn_indexes;
 pub(crate) use segments::{
-    EndNeed, Frontier, UNREAD_END, last_timed_offset, read_log_end, read_retention_with_times, read_segment_time,
+    AgeCheck, EndNeed, Frontier, UNREAD_END, last_timed_offset, read_log_end, read_retention_with_times, read_segment_time,
     read_split_transaction,
 };
 #[cfg(feature = "tui")]

@@ -159,6 +159,9 @@ impl Host {
             };
             let tail = reach.tail_bytes(&disk, &log_dirs);
             let known = match (tail, reads.all_commits.get()) {
+                (Some(_), None) if reach == CommitReach::Newest => {
+                    return read_commits(&disk, request, partitions, tail);
+                }
                 (Some(_), None) => &reads.recent_commits,
                 _ => &reads.all_commits,
             };

@@ -20,16 +20,20 @@ pub(crate) enum CommitReach {
     All,
     /// Of a large topic, only the end of each partition is read. It has the groups that were consuming.
     Recent,
+    /// The same, but so little is read that every check can afford it.
+    Newest,
 }
 
 impl CommitReach {
     /// Returns how many bytes to read at the end of each partition, or `None` for all.
     pub(crate) fn tail_bytes(self, storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<u64> {
-        if self == Self::All {
-            return None;
-        }
+        let limit = match self {
+            Self::All => return None,
+            Self::Recent => MAX_RECENT_BYTES,
+            Self::Newest => MAX_CHEAP_BYTES,
+        };
         let (partitions, bytes) = topic_size(storage, log_dirs)?;
-        (bytes > MAX_RECENT_BYTES).then(|| MAX_RECENT_BYTES / 2 / partitions)
+        (bytes > limit).then(|| limit / 2 / partitions)
     }
 
     /// Checks whether the commits are so few that even a check or a lossless plan may name the groups.

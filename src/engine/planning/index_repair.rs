@@ -155,8 +155,8 @@ fn plan_rebuild(
     for (base, len) in &target.segments {
         let of_it = [FileKind::Index, FileKind::TimeIndex].map(|kind| {
             let name = segment_file_name(*base, kind);
-            let entry = target.entry(&name).filter(|entry| entry.kind == EntryKind::File);
-            entry.filter(|_| files.contains(&name))
+            let can_write = target.entry(&name).map_or(kind == FileKind::TimeIndex, |it| it.kind == EntryKind::File);
+            (can_write && files.contains(&name)).then_some(name)
         });
         let has_wrong_txn_index = files.contains(&segment_file_name(*base, FileKind::TxnIndex));
         if of_it.iter().all(Option::is_none) && !has_wrong_txn_index {
@@ -200,11 +200,12 @@ fn plan_rebuild(
             plan.steps.extend(removal_steps(target, *base, kinds));
             continue;
         }
-        for (entry, bytes) in of_it.into_iter().zip(indexes) {
-            let Some(entry) = entry else { continue };
+        for (file, bytes) in of_it.into_iter().zip(indexes) {
+            let Some(file) = file else { continue };
+            let replaces = target.entry(&file).map(|entry| entry.stamp.len);
             plan.steps.push(Step {
-                file: entry.stamp.name.clone(),
-                action: StepAction::Write { content: content(bytes), replaces: Some(entry.stamp.len) },
+                file,
+                action: StepAction::Write { content: content(bytes), replaces },
                 quarantine: Quarantine::Keep,
                 after_sync: true,
                 reason: "rebuilt from the log".to_owned(),

@@ -7,12 +7,14 @@ use std::collections::BTreeMap;
 use super::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::LogReader;
+use crate::engine::segments::WrongAge;
 use crate::format::file_name::{DirName, FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::zeros::len_before_zeros;
 use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
 use crate::log::{Finding, FindingCode, ProducerEvent, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::ScanRequest;
+use crate::plan::retention::TimeSource;
 use crate::plan::{PartitionPlan, SegmentSummary};
 use crate::terms::{CommandLine, Offset, Position, Timestamp, lead_in, limits};
 
@@ -64,13 +66,39 @@ pub(in crate::engine) fn take_scan(
     }
     plan.findings.extend(log_finding(scan));
     let mut last_time = None;
-    plan.findings.extend(index_findings(reader, target, scan, &mut last_time));
+    let mut of_indexes: Vec<_> = index_findings(reader, target, scan, &mut last_time).collect();
+    if let Some(finding) = age_finding(target, scan, last_time)
+        && of_indexes.iter().all(|it| it.file != finding.file)
+    {
+        of_indexes.push(finding);
+    }
+    of_indexes.retain(|new| !plan.findings.iter().any(|it| it.code == new.code && it.file == new.file));
+    plan.findings.append(&mut of_indexes);
     plan.findings.extend(epochs.and_then(|known| epoch_finding(known, target, scan)));
     // Kafka ends the time index with the largest timestamp when it closes a segment.
     let is_closed = target.segments.last().map(|(base, _)| *base) != Some(scan.base_offset);
     let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
     (is_closed || target.inputs.is_clean()) && target.has(scan.base_offset, FileKind::TimeIndex) && last_time != largest
         || !lists_aborts(reader, target, scan)
+}
+
+/// Returns the finding for an intact segment that Kafka takes for older than it is. `last_time` ends its time index.
+fn age_finding(target: &LogTarget, scan: &SegmentScan, last_time: Option<Timestamp>) -> Option<Finding> {
+    let base = scan.base_offset;
+    let next = target.segments.get(target.segments.partition_point(|(other, _)| *other <= base));
+    let is_flushed =
+        target.inputs.is_clean() || next.is_some_and(|(next, _)| *next <= target.inputs.recovery_point_or_zero());
+    if !is_flushed || scan.stop != ScanStop::EndOfFile {
+        return None;
+    }
+    let (newest, _) = scan.largest_timestamp?;
+    let wrong = if let Some(indexed) = last_time.filter(|it| it.0 >= 0) {
+        WrongAge::of(indexed, TimeSource::TimeIndex, newest)
+    } else {
+        let mtime_ns = target.entry(&segment_file_name(base, FileKind::Log))?.stamp.mtime_ns;
+        WrongAge::of(Timestamp(mtime_ns.div_euclid(1_000_000)), TimeSource::FileTime, newest)
+    };
+    Some(wrong?.finding(base, Severity::Warning))
 }
 
 /// Checks whether a recovered segment that lacks an index disagrees with the leader epochs or with the snapshot after it.
@@ -211,9 +239,8 @@ fn index_findings(
                 })
             }
             Ok(bytes) => {
-                let bytes = entries(&bytes, is_active, time_index::ENTRY_LEN);
-                *last_time = time_index::decode(bytes).next_back().map(|it| it.timestamp);
-                time_index_problem(bytes, scan)
+                *last_time = time_index::decode(&bytes).next_back().map(|it| it.timestamp);
+                time_index_problem(entries(&bytes, is_active, time_index::ENTRY_LEN), scan)
             }
             Err(error) if error.is_not_found() => return None,
             Err(error) => Some((0, error.message())),

@@ -18,4 +18,5 @@ pub(in crate::engine) mod remote_logs;
 pub(in crate::engine) mod replica_ends;
 pub(in crate::engine) mod segment_file;
 pub(in crate::engine) mod startup_facts;
+pub(in crate::engine) mod txn_indexes;
 pub(in crate::engine) mod valid_batches;

@@ -2,6 +2,7 @@
 //! and on a cold disk every further time index costs a seek.
 
 use super::log_facts::{Files, LogFiles, LogRead, TimestampMethod};
+use super::segment_age::AgeCheck;
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::Reading;
 use crate::format::file_name::FileKind;
@@ -11,7 +12,7 @@ use crate::plan::retention::{LogFacts, SegmentFacts, TimeSource};
 use crate::terms::{Offset, Position, Timestamp};
 
 /// The timestamp of a segment that was not read. Such a segment never expires, and ranks as the newest.
-const UNREAD: Timestamp = Timestamp(i64::MAX);
+pub(super) const UNREAD: Timestamp = Timestamp(i64::MAX);
 
 /// The log end offset of a log whose end is read later. No closed segment's fate depends on it.
 pub(crate) const UNREAD_END: Offset = Offset(i64::MAX);
@@ -34,6 +35,9 @@ pub(crate) struct Frontier<'a> {
     /// The log start offset, if it may be greater than the checkpoint says.
     pub(crate) log_start: Offset,
     pub(crate) end: EndNeed,
+    pub(crate) ages: AgeCheck,
+    /// Whether what retention deletes depends on every segment, so that all are read.
+    pub(crate) needs_all: bool,
     /// If no batch may be read, the log is taken to end where its active segment begins.
     pub(crate) reading: Reading,
     /// What a scan has found out about the segments, sorted by base offset.
@@ -55,7 +59,22 @@ impl Frontier<'_> {
         })
     }
 
-    fn has_expired(&self, time: Timestamp) -> bool {
+    /// Checks whether the scan has found that startup rebuilds the indexes of a segment.
+    pub(super) fn is_recovered(&self, group: &Files) -> bool {
+        let at = self.scanned.binary_search_by_key(&group.base_offset, |it| it.base_offset);
+        at.ok().and_then(|at| self.scanned.get(at)).is_some_and(|it| it.scanned)
+    }
+
+    fn is_over_size(&self, bytes: u128) -> bool {
+        self.max_bytes.is_some_and(|max| bytes >= u128::from(max))
+    }
+
+    /// Checks whether the size limit or the log start offset deletes the segment before the one at `next`.
+    pub(super) fn deletes_at_any_age(&self, bytes_after: u128, next: Option<Offset>) -> bool {
+        self.is_over_size(bytes_after) || next.is_some_and(|next| next <= self.log_start)
+    }
+
+    pub(super) fn has_expired(&self, time: Timestamp) -> bool {
         self.expired_before.is_some_and(|limit| time < limit)
     }
 }
@@ -81,16 +100,15 @@ impl LogRead<'_> {
     ) -> (Vec<SegmentFacts>, Option<HeaderTimes>) {
         let mut segments: Vec<_> = groups.iter().map(unread).collect();
         let mut bytes_after: u128 = segments.iter().map(|it| u128::from(it.bytes)).sum();
-        let is_over_size = |bytes| frontier.max_bytes.is_some_and(|max| bytes >= u128::from(max));
         // Startup trims the segments that it recovers, and the size limit applies to what is left.
-        let needs_sizes = is_over_size(bytes_after);
+        let needs_sizes = frontier.is_over_size(bytes_after);
         let (mut is_reached, mut needs_end, mut end) = (true, frontier.end == EndNeed::Now, None);
         for (number, (group, segment)) in groups.iter().zip(&mut segments).enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
             let way = TimestampMethod::of(group, next, recovered_from);
             let scan = frontier.scan_of(group, next.is_none()).filter(|_| way != TimestampMethod::TimeIndex);
             bytes_after -= u128::from(segment.bytes);
-            let is_given_up = is_over_size(bytes_after) || next.is_some_and(|next| next <= frontier.log_start);
+            let is_given_up = frontier.deletes_at_any_age(bytes_after, next);
             let mut tail = scan;
             if let Some(times) = scan {
                 *segment = SegmentFacts { bytes: times.end.0, ..self.segment(group, TimestampMethod::Headers, scan) };

@@ -10,6 +10,7 @@ use crate::disk::{
     DiskAction, DiskError, EntryKind, FileStat, Listed, ReadOptions, ReadRateLimiter, SegmentBytes, Storage,
     WindowBuffer,
 };
+use crate::engine::Reading;
 use crate::format::file_name::{DELETED_SUFFIX, FileKind, PartitionFile, leading_offset};
 use crate::format::time_index;
 use crate::log::{Feed, Finding, FindingCode, HeaderTimes, SegmentParser, Severity, TimeWalk};
@@ -89,8 +90,9 @@ pub(in crate::engine) fn log_facts(
     let (groups, leftovers) = group(listed);
     let first_base = groups.first().map_or(Offset::ZERO, |group| group.base_offset);
     let log_start_offset = context.log_start_offset.unwrap_or(first_base).max(first_base);
-    let (segments, end) = if let Some(mut frontier) = frontier {
-        frontier.log_start = frontier.log_start.max(log_start_offset);
+    let limits = frontier.map(|it| Frontier { log_start: it.log_start.max(log_start_offset), ..it });
+    let frontier = limits.filter(|it| !it.needs_all);
+    let (mut segments, end) = if let Some(frontier) = frontier {
         reader.segments_up_to(frontier, &groups, context.recovered_from)
     } else {
         // Only a new read would repeat the findings.
@@ -101,6 +103,13 @@ pub(in crate::engine) fn log_facts(
         reader.findings.extend(gaps.findings());
         read
     };
+    if let Some(limits) = limits
+        && limits.expired_before.is_some()
+        && limits.reading != Reading::Structure
+        && !files.is_live
+    {
+        reader.check_ages(limits, &groups, &mut segments, context.recovered_from);
+    }
     let log_end_offset = match (end, groups.last()) {
         (Some(end), Some(active)) => Some(end.next_offset.unwrap_or(active.base_offset)),
         (None, Some(_)) => None,

@@ -11,6 +11,7 @@ mod open_transactions;
 mod read_logs;
 #[cfg(feature = "tui")]
 mod sampler;
+mod segment_age;
 
 pub(crate) use frontier::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
 pub(crate) use index_end::last_timed_offset;
@@ -21,3 +22,5 @@ pub(crate) use read_logs::read_retention_with_times;
 pub use read_logs::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 #[cfg(feature = "tui")]
 pub(crate) use sampler::{LogDirSampler, SampleRequest};
+pub(crate) use segment_age::AgeCheck;
+pub(in crate::engine) use segment_age::WrongAge;

@@ -38,11 +38,13 @@ impl BootProblem {
             | BootEvent::RecreatedEmpty { .. }
             | BootEvent::MetadataNotApplied { .. }
             | BootEvent::CleanerDead => true,
-            BootEvent::InvalidMessages { .. } => {
-                let cause = self.cause.as_deref().unwrap_or_default();
-                cause.contains("Record is corrupt") || cause.contains("Record batch is corrupt")
-            }
+            BootEvent::InvalidMessages { .. } => self.cause.as_deref().is_some_and(is_checksum_error),
             _ => false,
         }
     }
+}
+
+/// Checks whether an exception is about a whole batch that is corrupt, which no torn write explains.
+pub(super) fn is_checksum_error(exception: &str) -> bool {
+    exception.contains("Record is corrupt") || exception.contains("Record batch is corrupt")
 }

@@ -25,7 +25,7 @@ use crate::ops::preflight::split::half_splits;
 use crate::ops::scan::host_problems;
 use crate::ops::startup::last_stop::last_stop;
 use crate::plan::RecoveryPlan;
-use crate::plan::loss::{Cause, Copies, LossAccount, Outlook};
+use crate::plan::loss::{Cause, Copies, LossAccount};
 use crate::plan::preflight::{Problem, StartupFacts};
 
 /// Returns what shows without a scan: the results of the preflight rules, an interrupted job, and the last stop.
@@ -92,7 +92,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
         Reading::Structure => (Leadership::default(), Effort::Given),
         _ => (Leadership::assess(context, (host, &startup), Some(plan)), Effort::Full),
     };
-    let mut loss = books.account(Some(plan), Outlook::StartNow, effort);
+    let (mut loss, wrong_indexes) = books.account_of_start(plan, effort);
     if let Some(decisions) = scan.decisions.filter(|_| !host.presence.is_running()) {
         facts.planned = decisions.problems();
         decisions.count_in(&mut loss);
@@ -109,6 +109,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     let missing = MissingRecords::for_verdict(context, host, &startup, Some(plan), facts.last_stop.as_ref());
     let refills = refill_problems(host, &startup, &facts.pressure);
     facts.compared = [last_copies(context, Some(plan), &loss), leadership.problems, refills, missing.problems].concat();
+    facts.compared.extend(wrong_indexes);
     (evidence.compared_gaps, evidence.accepted_ends) = (missing.compared_gaps, missing.accepted_ends);
     loss.merge_compared(missing.losses);
     if let Some((problem, saved)) = copy_back(context, host, &loss) {

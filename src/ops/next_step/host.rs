@@ -224,15 +224,15 @@ impl Advisor<'_> {
         })
     }
 
-    /// Kafka cannot load a partition with an invalid transaction index, and neither can a recovery.
+    /// No recovery repairs these indexes, and by them Kafka would delete records or expose aborted ones.
     fn indexes(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let code = FindingCode::IndexCorrupt;
-        let problems = found.serious().filter(|it| it.finding.code == code);
+        let problems = found.serious().filter(|it| it.finding.code == code && is_harmful_index(&it.finding));
         let wrong = problems.filter_map(|it| {
             Some(WrongIndex {
                 log_dir: it.dir.clone()?,
                 dir_name: it.partition.clone()?,
-                file: it.finding.file.clone().filter(|it| is_txn_index(it))?,
+                file: it.finding.file.clone()?,
             })
         });
         let wrong: BTreeSet<_> = wrong.collect();
@@ -242,9 +242,13 @@ impl Advisor<'_> {
         if self.scan.is_none() {
             return Some(Candidate::Decided(self.find_repair(code).into()));
         }
+        let action = if wrong.iter().all(|it| is_index(&it.file, FileKind::TxnIndex)) {
+            "remove the invalid transaction indexes"
+        } else {
+            "rebuild the invalid indexes"
+        };
         let step = self.step(Request::RebuildIndexes(partitions.into_iter().collect::<Vec<_>>(), wrong));
-        let action = "remove the invalid transaction indexes".to_owned();
-        Some(Candidate::Try(Box::new(step), action, code))
+        Some(Candidate::Try(Box::new(step), action.to_owned(), code))
     }
 
     /// The truncation deletes only empty segments, so it needs no proof of a copy.
@@ -383,8 +387,16 @@ fn pool(path: &Path) -> Option<u64> {
     Volume::of(path).ok().map(|it| it.pool())
 }
 
-fn is_txn_index(file: &str) -> bool {
-    matches!(PartitionFile::parse(file), PartitionFile::Segment { kind, .. } if kind == FileKind::TxnIndex)
+/// A wrong offset index can wait, unless Kafka looks for the log end by it.
+fn is_harmful_index(finding: &Finding) -> bool {
+    let file = finding.file.as_deref().unwrap_or_default();
+    is_index(file, FileKind::TxnIndex)
+        || is_index(file, FileKind::TimeIndex)
+        || is_index(file, FileKind::Index) && finding.severity >= Severity::Loss
+}
+
+fn is_index(file: &str, wanted: FileKind) -> bool {
+    matches!(PartitionFile::parse(file), PartitionFile::Segment { kind, .. } if kind == wanted)
 }
 
 /// Returns the bytes that the volume of `dir` lacks. `repairs` is what the repairs before the start lack there.

@@ -112,7 +112,8 @@ pub(super) fn plan_acceptance(
     let missing = MissingRecords::find(context, host, &facts, Some(scan), last_stop.as_ref());
     let writes = facts.dirs.iter().filter_map(|dir| {
         let current = lost_tails(scan, dir, &missing).into_iter().chain(lost_files(&facts, dir));
-        let current = AcceptedLosses(current.collect());
+        let logged = missing.logged.iter().filter(|(path, _)| *path == dir.path).map(|(_, loss)| loss.clone());
+        let current = AcceptedLosses(current.chain(logged).collect());
         let stored = read_accepted_losses(&RealStorage, &dir.path);
         let write = Repair::Write {
             file: ACCEPTED_LOSSES.to_owned(),

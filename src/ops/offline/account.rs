@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::engine::{CommitReach, PlanStore, SavedFolders, damaged_partitions, list_jobs};
+use crate::engine::{CommitReach, PlanStore, SavedFolders, damaged_partitions, list_jobs, wrong_txn_indexes};
 use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::host::cluster::ClusterEvidence;
+use crate::log::{Finding, FindingCode, Severity};
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::cleanup::split_transactions::name_split_transactions;
@@ -15,7 +16,8 @@ use crate::ops::retention::host_logs::read_logs;
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked, signs_of_lost_writes};
-use crate::plan::retention::{WhatIf, WhatIfScope};
+use crate::plan::preflight::Problem;
+use crate::plan::retention::{LogFacts, WhatIf, WhatIfScope};
 use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan};
 use crate::terms::{Offset, TopicPartition};
 
@@ -48,7 +50,7 @@ impl DiskReading {
     pub(crate) fn of(context: &Context, host: &Host, plan: &RecoveryPlan) -> Self {
         let facts = host.startup();
         let lost = (plan.act == PlanKind::Recover && host.presence.is_down())
-            .then(|| MissingRecords::of_old_dirs(context, host, &facts, plan));
+            .then(|| MissingRecords::beyond_recovery(context, host, &facts, plan));
         let mut inventory = Inventory::replacing(host, facts);
         inventory.missing.extend(lost.into_iter().flatten());
         Self { inventory, logs: None }
@@ -57,7 +59,7 @@ impl DiskReading {
     /// Returns the account that holds once `plan` is applied and the broker has started.
     pub(crate) fn account_after(self, context: &Context, host: &Host, plan: &RecoveryPlan) -> LossAccount {
         let books = Books { context, host, inventory: self.inventory };
-        let mut account = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
+        let (mut account, _) = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
         if plan.act == PlanKind::CleanUp {
             account.merge(books.cuts_after(plan).unwrap_or_default());
             name_split_transactions(host, plan, &mut account);
@@ -81,16 +83,35 @@ pub(crate) struct Books<'a> {
 impl Books<'_> {
     /// Returns the account, without the consumer groups. Without `plan`, no log dir could be read.
     pub(crate) fn account(&self, plan: Option<&RecoveryPlan>, outlook: Outlook, effort: Effort) -> LossAccount {
-        self.account_with(plan, outlook, effort, None)
+        self.account_with(plan, outlook, effort, None).0
     }
 
+    /// Returns the account of a start now, and the problems of the indexes that Kafka would trust after it.
+    pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, Vec<Problem>) {
+        let (account, mut problems) = self.account_with(Some(scan), Outlook::StartNow, effort, None);
+        if effort == Effort::Full {
+            problems.extend(wrong_txn_indexes(self.host.disk(), scan));
+        }
+        // The scan has its own read errors, and repeats the warnings of an earlier verification.
+        let mut known = BTreeSet::new();
+        for log in scan.partitions() {
+            let serious = log.findings.iter().filter(|it| it.severity > Severity::Routine);
+            known.extend(serious.map(|it| (Some(log.dir_name.clone()), it.code)));
+        }
+        problems.retain(|it| {
+            it.finding.severity == Severity::Loss || !known.contains(&(it.partition.clone(), it.finding.code))
+        });
+        (account, problems)
+    }
+
+    /// Returns the account, and the problems of the time indexes that it has read.
     fn account_with(
         &self,
         plan: Option<&RecoveryPlan>,
         outlook: Outlook,
         effort: Effort,
         read: Option<HostLogs>,
-    ) -> LossAccount {
+    ) -> (LossAccount, Vec<Problem>) {
         let holders = self.host.holders();
         let mut account = plan.map_or_else(LossAccount::default, |plan| LossAccount::of_plan(plan, outlook, &holders));
         if plan.is_none() || !self.host.broken.is_empty() {
@@ -112,7 +133,7 @@ impl Books<'_> {
         }
         if effort == Effort::Given {
             account.unchecked.insert(Unchecked::Retention);
-            return account;
+            return (account, Vec::new());
         }
         let Truncations { entries, is_complete, .. } = cluster_losses::truncations(self.host, plan, &replicated);
         account.merge(entries);
@@ -121,11 +142,12 @@ impl Books<'_> {
         }
         let extent = Extent::NextPass(plan);
         let read_now = || read_logs(self.context, self.host, (None, None), extent, &|| true);
-        match read.map_or_else(read_now, Ok) {
-            Ok(read) => add_retention(&mut account, plan, &read),
-            Err(_) => account.unchecked.extend([Unchecked::Retention]),
-        }
-        account
+        let Ok(read) = read.map_or_else(read_now, Ok) else {
+            account.unchecked.insert(Unchecked::Retention);
+            return (account, Vec::new());
+        };
+        add_retention(&mut account, plan, &read);
+        (account, read.host.logs.iter().flat_map(|log| age_problems(&log.facts)).collect())
     }
 
     /// Adds the consumer groups for a check or a lossless plan, unless their commits take long to read.
@@ -247,21 +269,48 @@ fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &
     }
     let starts = offsets_of(plan, |log| log.log_start_offset);
     let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
-    let expired = read.host.logs.iter().zip(judged).filter_map(|(log, judged)| {
-        let (name, segments) = (&log.facts.dir_name, &log.facts.segments);
-        let planned = starts.get(name.as_str()).copied().unwrap_or_default();
-        let (first, end) = (log.facts.log_start_offset.max(planned), judged.log_start_offset);
+    let repairs = plan.iter().filter(|it| it.act == PlanKind::Mend).flat_map(|it| it.partitions());
+    let rebuilt: BTreeSet<_> =
+        repairs.flat_map(|log| log.steps.iter().map(|step| (&log.dir_name, Some(&step.file)))).collect();
+    let mut entries = Vec::new();
+    for (log, judged) in read.host.logs.iter().zip(judged) {
+        let facts = &log.facts;
+        if facts.findings.iter().any(|it| it.code == FindingCode::Unreadable) {
+            account.unchecked.insert(Unchecked::Retention);
+        }
+        let planned = starts.get(facts.dir_name.as_str()).copied().unwrap_or_default();
+        let first = facts.log_start_offset.max(planned);
+        let too_young = || facts.findings.iter().filter(|it| is_wrong_age(it) && it.severity == Severity::Loss);
+        // Retention stops at the first segment whose index the plan rebuilds.
+        let kept = too_young().find(|it| rebuilt.contains(&(&facts.dir_name, it.file.as_ref())));
+        let end = kept.and_then(|it| it.offset).map_or(judged.log_start_offset, |it| it.min(judged.log_start_offset));
+        let expired_end = too_young().find_map(|it| it.offset).map_or(end, |it| it.min(end));
         // A plan that raises the log start deletes the segments below it. Otherwise retention does.
-        let is_left = |base| base >= planned || planned <= log.facts.log_start_offset;
-        let inside = segments.iter().filter(|it| it.base_offset < end && is_left(it.base_offset));
-        let range = (Some(first), Some(end));
-        (first < end).then(|| LossEntry {
-            bytes: inside.map(|it| it.bytes).sum(),
-            other_copies: Copies::None,
-            ..LossEntry::new(name, range, Cause::StartupRetention, RecordState::Expired)
-        })
-    });
-    account.merge(expired);
+        let left_from = if planned > facts.log_start_offset { planned } else { Offset(i64::MIN) };
+        let parts =
+            [(left_from..expired_end, RecordState::Expired), (left_from.max(expired_end)..end, RecordState::Valid)];
+        for (bases, state) in parts {
+            let first = first.max(bases.start);
+            let inside = facts.segments.iter().filter(|it| bases.contains(&it.base_offset));
+            entries.extend((first < bases.end).then(|| LossEntry {
+                bytes: inside.map(|it| it.bytes).sum(),
+                other_copies: Copies::None,
+                ..LossEntry::new(&facts.dir_name, (Some(first), Some(bases.end)), Cause::StartupRetention, state)
+            }));
+        }
+    }
+    account.merge(entries);
+}
+
+/// Checks whether a finding of a retention reading says that the segment at its offset is younger than Kafka thinks.
+fn is_wrong_age(finding: &Finding) -> bool {
+    finding.code == FindingCode::IndexCorrupt && finding.offset.is_some()
+}
+
+/// Returns a problem for each segment whose age is wrong, or could not be read.
+fn age_problems(log: &LogFacts) -> impl Iterator<Item = Problem> {
+    let findings = log.findings.iter().filter(|it| is_wrong_age(it) || it.code == FindingCode::Unreadable);
+    findings.map(|it| Problem::of_finding(it, Some(&log.log_dir)).partition(&log.dir_name))
 }
 
 /// How complete the known commits of the consumer groups are.

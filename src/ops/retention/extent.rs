@@ -4,10 +4,10 @@ use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
 use super::EffectiveConfig;
-use crate::engine::{EndNeed, Frontier, Reading};
+use crate::engine::{AgeCheck, EndNeed, Frontier, Reading};
 use crate::ops::cluster::ReportedLogs;
 use crate::plan::retention::{BrokerRules, LogFacts, RetentionLimits, WhatIf};
-use crate::plan::{RecoveryPlan, Verdict};
+use crate::plan::{PlanKind, RecoveryPlan, Verdict};
 use crate::terms::{Timestamp, TopicPartition};
 
 /// What a reading of the partitions must answer.
@@ -27,6 +27,14 @@ pub(crate) enum Extent<'a> {
 impl<'a> Extent<'a> {
     pub(super) fn earlier(self) -> &'a [&'a LogFacts] {
         if let Self::Since(logs) = self { logs } else { &[] }
+    }
+
+    fn ages(self) -> AgeCheck {
+        match self {
+            Self::Cleanup(..) => AgeCheck::Correct,
+            Self::NextPass(Some(plan)) if plan.act == PlanKind::Recover => AgeCheck::ReportSuspects,
+            Self::NextPass(_) | Self::Everything | Self::Since(_) => AgeCheck::ReportExpired,
+        }
     }
 
     /// Returns the engine's lookup of how far to read.
@@ -71,9 +79,7 @@ impl<'a> Extent<'a> {
             };
             let max_bytes = stricter(own.retention_bytes, what_if.retention_bytes);
             // The size limit waits for a compaction that is due, and that depends on every segment.
-            if own.policy.compacts() && max_bytes.is_some() && !skips_batches {
-                return None;
-            }
+            let needs_all = own.policy.compacts() && max_bytes.is_some() && !skips_batches;
             let max_age = stricter(own.retention_ms, what_if.retention_ms);
             let log_start = live.and_then(|it| it.log_starts.get(partition));
             Some(Frontier {
@@ -81,6 +87,8 @@ impl<'a> Extent<'a> {
                 max_bytes: max_bytes.map(i64::unsigned_abs),
                 log_start: log_start.copied().unwrap_or_default(),
                 end: if let Self::Cleanup(.., end) = self { end } else { EndNeed::Never },
+                ages: self.ages(),
+                needs_all,
                 reading: if skips_batches { Reading::Structure } else { Reading::AsBoot },
                 scanned: scanned.get(dir_name).copied().unwrap_or_default(),
             })

@@ -13,7 +13,7 @@ use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::launch::DAEMON_OUTPUTS;
 use crate::log::{FindingCode, Severity};
-use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, is_about_failed_dir, paths_in};
+use crate::observe::server_log::{CauseKind, FailedStart, LastRun, LoggedLoss, RunEnd, is_about_failed_dir, paths_in};
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, SpaceNeed, StartupFacts};
 use crate::present::startup::last_stop::{CauseNow, LastStop};
@@ -27,10 +27,7 @@ const OUTPUT_DELAY_MS: i64 = 2_000;
 /// Returns the last stop of a stopped broker, and its problems. `problems` are those of the preflight rules.
 pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem]) -> Option<(LastStop, Vec<Problem>)> {
     let context = host.context();
-    // Neither a demo nor log dirs that krescue never saw in use have a server log.
-    let is_known = host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty();
-    let has_log = context.whose == DataOrigin::Broker && is_known;
-    if !has_log || !host.presence.is_down() {
+    if !may_have_log(host) || !host.presence.is_down() {
         return None;
     }
     let mut logged_at = None;
@@ -57,6 +54,40 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
         found.extend(unit.obstacles());
     }
     Some((stop, found))
+}
+
+/// Neither a demo nor log dirs that krescue never saw in use have a server log.
+fn may_have_log(host: &Host) -> bool {
+    let is_known = host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty();
+    host.context().whose == DataOrigin::Broker && is_known
+}
+
+/// Returns the log dirs as the server log names them. Brokers that share an installation also share that file.
+fn logged_dirs(host: &Host) -> Vec<PathBuf> {
+    let dirs = host.candidate.broker.log_dirs.value.iter();
+    dirs.map(|dir| real_path(&host.launch.as_seen_by_broker(dir))).collect()
+}
+
+/// Returns what the startups of this broker have deleted. [`last_stop`] reports a log that cannot be read.
+pub(crate) fn logged_losses(host: &Host) -> Vec<LoggedLoss> {
+    if !may_have_log(host) {
+        return Vec::new();
+    }
+    let by_file: Vec<_> = server_logs(host).iter().filter_map(|file| LoggedLoss::read(file).ok()).collect();
+    let mut losses = match &host.candidate.unit {
+        Some(unit) if by_file.is_empty() => LoggedLoss::of_journal(unit),
+        _ => by_file.concat(),
+    };
+    if !losses.is_empty() {
+        let ours = logged_dirs(host);
+        losses.retain(|it| ours.contains(&real_path(Path::new(&it.dir))));
+    }
+    // The JVM's output repeats the server log. Of several losses at one offset, the newest needs the acceptance.
+    losses.order_by_cached_key(|it| {
+        (it.partition.clone(), it.first_offset, std::cmp::Reverse((it.time, it.has_served_since)))
+    });
+    losses.dedup_by(|a, b| a.partition == b.partition && a.first_offset == b.first_offset);
+    losses
 }
 
 /// Returns when Kafka closed every log dir, if the log of that run shows no end. The files outrank a missing line.
@@ -139,8 +170,7 @@ pub(super) fn journal_of(unit: &str) -> String {
 /// Returns the last run in the newest log that Kafka wrote to.
 pub(super) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let candidate = &host.candidate;
-    let ours = candidate.broker.log_dirs.value.iter();
-    let ours: Vec<PathBuf> = ours.map(|dir| real_path(&host.launch.as_seen_by_broker(dir))).collect();
+    let ours = logged_dirs(host);
     let is_ours = |run: &LastRun| {
         let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
         run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))

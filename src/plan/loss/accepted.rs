@@ -43,10 +43,13 @@ pub(crate) enum AcceptedKind {
     Segment,
     /// The partition's directory is gone. The stamp is the newest of all high watermark checkpoints and `meta.properties`.
     Partition,
+    /// The server log shows that a startup truncated the log at the offset. The stamp is the time of that line, in ms.
+    Logged,
 }
 
 impl AcceptedKind {
-    const NAMES: [(Self, &str); 3] = [(Self::Tail, "tail"), (Self::Segment, "segment"), (Self::Partition, "partition")];
+    const NAMES: [(Self, &str); 4] =
+        [(Self::Tail, "tail"), (Self::Segment, "segment"), (Self::Partition, "partition"), (Self::Logged, "logged")];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

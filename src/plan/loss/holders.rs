@@ -38,7 +38,7 @@ impl Holders {
     }
 
     /// Returns the same for a tail of which no byte is left.
-    pub(super) fn copies_of_lost_tail(&self, first: Offset, end: Offset) -> Copies {
+    pub(crate) fn copies_of_lost_tail(&self, first: Offset, end: Offset) -> Copies {
         if self.proof.is_some_and(|it| it.refills(first, end)) {
             return Copies::Proved;
         }

@@ -12,9 +12,13 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
     let statement = |cause, is_proved: bool, text: fn(String) -> String| {
         let entries = account.of_cause(cause);
         let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
-        let entries: Vec<_> = entries.collect();
+        let mut entries: Vec<_> = entries.collect();
+        // What retention deletes too early is not added to what has expired.
+        if entries.iter().any(|it| it.state != RecordState::Expired) {
+            entries.retain(|it| it.cause != Cause::StartupRetention || it.state != RecordState::Expired);
+        }
         let is_first =
-            cause != Cause::StartupRetention && entries.iter().any(|it| Some(it.partition.as_str()) == first);
+            entries.iter().any(|it| it.state != RecordState::Expired && Some(it.partition.as_str()) == first);
         let is_avoidable = cause == Cause::StartupRecovery && !is_proved;
         (!entries.is_empty()).then(|| ((!is_avoidable, !is_first), text(brief(&entries))))
     };

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::broker::{Broker, HIGH_WATERMARKS, delete_segment, losses, resize};
+use super::broker::{Broker, HIGH_WATERMARKS, RECOVERY_POINTS, delete_segment, losses, resize};
 use crate::support::sweep;
 
 /// Consumer groups have committed offsets in it. It has segments at 0, 36, 70, 101 and 137, and high watermark 166.
@@ -179,4 +179,24 @@ fn records_that_startup_would_cut_cannot_be_accepted() {
     let applied = broker.run("accept-loss --apply --yes-to-all --json").summary();
     assert!(applied["job"].is_null());
     assert_eq!(broker.verdict()["verdict"], "do_not_start");
+}
+
+#[test]
+fn a_commit_on_the_disk_shows_a_loss_after_the_checkpoints_were_lowered() {
+    let broker = Broker::sole();
+    for base in [36, 70, 101, 137] {
+        delete_segment(&broker.file(CONSUMED, base, "log"));
+    }
+    for (file, offset) in [(HIGH_WATERMARKS, 166), (RECOVERY_POINTS, 113)] {
+        let file = format!("data1/{file}");
+        broker.write(&file, broker.read(&file).replace(&format!("consumed 0 {offset}"), "consumed 0 36"));
+    }
+    let verdict = broker.verdict();
+    assert_eq!(verdict["verdict"], "start_with_care");
+    let entry = only_entry(&verdict);
+    assert_eq!(json!([entry["first_offset"], entry["count"], entry["records"]]), json!([36, "at_least", 34]));
+    broker.run("accept-loss --apply --yes-to-all").exits(0);
+    let checked = broker.run("preflight --json --verbose");
+    assert_eq!(only_entry(&checked.summary())["accepted"], true);
+    assert_eq!(checked.finding("end_below_high_watermark")["severity"], "routine");
 }

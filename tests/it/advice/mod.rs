@@ -15,6 +15,7 @@ mod free_while_running;
 mod freed_space;
 mod full_broker;
 mod hand_over;
+mod indexes;
 mod judge;
 mod logs;
 mod lost_metadata;

@@ -8,6 +8,7 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -15,6 +16,7 @@ use tempfile::TempDir;
 use super::clusters::Shape;
 use super::node::Node;
 use super::reads::{Reads, sum};
+use crate::support::fixture::set_modified;
 use crate::support::test_host::{BINARY, isolated};
 use crate::support::tools::can_trace;
 use crate::support::volumes::fast_tempdir;
@@ -63,7 +65,8 @@ impl Host {
 
     fn set_time(&self, partition: &str, segment: i32, ms: i64) {
         let path = self.node.dir(partition).join(format!("{segment:020}.timeindex"));
-        fs::write(path, [&ms.to_be_bytes()[..], &[0; 4]].concat()).unwrap();
+        fs::write(&path, [&ms.to_be_bytes()[..], &[0; 4]].concat()).unwrap();
+        set_modified(&path.with_extension("log"), UNIX_EPOCH + Duration::from_millis(ms.unsigned_abs()));
     }
 
     #[track_caller]
@@ -191,6 +194,8 @@ fn time_indexes_are_opened_up_to_the_first_kept_segment() {
         let opened =
             |partition| (0..11).filter(|it| sum(&reads.opens, partition, &format!("{it:020}.timeindex")) > 0).count();
         assert_eq!((opened("/t6-0/"), opened("/t7-0/")), (4, 1), "{words}");
+        // A modification time that confirms the index spares the batches.
+        assert_eq!(sum(&reads.opens, "/t6-0/", "01.log"), 0, "{words}");
         let cause = if words == PAST_RETENTION { "plan" } else { "startup_retention" };
         assert!(losses(&output, cause).contains(&"t6-0 2".to_owned()), "{words}: {output}");
     }

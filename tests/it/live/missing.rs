@@ -20,7 +20,7 @@ const MARKER: &str = "d1/.kafka_cleanshutdown";
 const EPOCHS: &str = "d1/t-0/leader-epoch-checkpoint";
 const SET_ASIDE: &str = "recover --decide t-0=set-aside";
 
-fn follower() -> Scripted {
+pub(super) fn follower() -> Scripted {
     let cluster = Scripted::start();
     assign(&cluster, &[2, 3]);
     cluster.script().epoch_end = Some(4000);
@@ -39,7 +39,7 @@ fn without(cluster: Scripted, base: i64) -> Scripted {
     cluster
 }
 
-fn sole_replica() -> Scripted {
+pub(super) fn sole_replica() -> Scripted {
     let cluster = Scripted::start();
     cluster.script().replicas = vec![1];
     cluster.script().isr = vec![1];

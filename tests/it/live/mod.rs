@@ -13,6 +13,7 @@ mod controller;
 mod copies;
 pub(crate) mod groups;
 pub(crate) mod leaders;
+mod logged_losses;
 mod loss;
 mod missing;
 mod names;

@@ -9,6 +9,7 @@ mod lost_log;
 mod offsets;
 mod properties;
 mod sectors;
+mod stale_indexes;
 mod transactions;
 
 use std::fs;

@@ -9,10 +9,11 @@ use crate::engine::planning::log_changes::changed_segments;
 use crate::engine::planning::log_driver::LogDriver;
 use crate::engine::planning::plan_spec::Reading;
 use crate::engine::planning::salvage::{AssessedRange, assess, missing_start_finding};
-use crate::format::file_name::{DirName, FileKind, segment_file_name};
+use crate::engine::read::txn_indexes::txn_index_finding;
+use crate::format::file_name::DirName;
 use crate::log::{Damage, DamageCause, DamagedPlace, Defect, Finding, FindingCode, OffsetGap, Severity};
 use crate::plan::PartitionPlan;
-use crate::terms::{CommandLine, Offset, Position};
+use crate::terms::{Offset, Position};
 
 impl ScannedDamage {
     /// Assesses the log if its scans found a reason, and adds what they could not see.
@@ -142,12 +143,4 @@ fn lost_segment_finding(found: &AssessedRange) -> Finding {
         gap.to.plus(-1)
     );
     Finding { text, ..gap.finding() }.next(gap.next())
-}
-
-fn txn_index_finding(base: Offset) -> Finding {
-    let text = "The transaction index is missing or does not match the ABORT markers of its segment. Consumers with \
-                read_committed get aborted records, or miss committed ones. Kafka does not check this at startup.";
-    Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text)
-        .file(segment_file_name(base, FileKind::TxnIndex))
-        .next(format!("Stop the broker and run {} to rebuild it.", CommandLine::verify().fix()))
 }

@@ -44,9 +44,10 @@ pub(super) fn report(
     if partitions.is_empty() {
         return;
     }
-    // Reading the commits from the disk is too slow without a suspicion.
+    // Without a suspicion, the disk is worth only a short read.
     let commits = if old.is_empty() {
-        cluster_losses::commits(broker.context, broker.host, &partitions).unwrap_or_default()
+        cluster_losses::commits(broker.context, broker.host, &partitions)
+            .unwrap_or_else(|| broker.host.commit_reader(broker.context, Some(CommitReach::Newest))())
     } else {
         commits_within(broker.context, broker.host, &partitions, CommitReach::Recent).0
     };

@@ -2,12 +2,13 @@
 
 mod commits;
 mod head;
+mod logged;
 mod middle;
 mod old_disk;
 mod own_writes;
 
 use std::collections::{BTreeSet, HashMap};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::cluster::MetadataImage;
@@ -21,7 +22,7 @@ use crate::ops::check::rule_facts;
 use crate::ops::offline::repeated_options;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::RecoveryPlan;
-use crate::plan::loss::LossEntry;
+use crate::plan::loss::{AcceptedLoss, LossEntry};
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
 use crate::present::leaders::brokers;
 use crate::present::startup::last_stop::LastStop;
@@ -41,6 +42,8 @@ pub(crate) struct MissingRecords {
     pub(crate) compared_gaps: BTreeSet<(String, String)>,
     /// The partitions in `problems` whose log end an operator has accepted.
     pub(crate) accepted_ends: BTreeSet<String>,
+    /// What accepts each loss that the server log shows, with the log dir that keeps the acceptance.
+    pub(crate) logged: Vec<(PathBuf, AcceptedLoss)>,
 }
 
 /// The broker of this host.
@@ -91,18 +94,22 @@ impl MissingRecords {
         if !host.presence.is_down() {
             return Self::while_running(context, host, facts).unwrap_or_default();
         }
-        Self::search(context, host, facts, |broker, replicas, found| {
+        let mut found = Self::search(context, host, facts, |broker, replicas, found| {
             head::report(broker, replicas, found);
             middle::report(broker, replicas, found);
             let old = old_disk::report(broker, replicas, last_stop, found);
             if old.is_empty() {
                 let dirs = facts.dirs.iter();
                 found.problems.extend(dirs.filter_map(|dir| own_writes::problem(broker, dir, replicas, plan?)));
-                found.awaits_commits = host.has_cluster_answer();
+                found.awaits_commits = host.has_cluster_answer() || !host.skips_batches();
             } else if let Some(plan) = plan {
                 commits::report(broker, replicas, plan, &old, found);
             }
-        })
+        });
+        if let Some(plan) = plan {
+            logged::report(host, plan, &mut found);
+        }
+        found
     }
 
     /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
@@ -128,20 +135,21 @@ impl MissingRecords {
         })
     }
 
-    /// Returns the log ends that old log dirs have lost. No recovery brings them back.
-    pub(crate) fn of_old_dirs(
+    /// Returns the log ends that old log dirs and earlier startups have lost. No recovery brings them back.
+    pub(crate) fn beyond_recovery(
         context: &Context,
         host: &Host,
         facts: &StartupFacts,
         plan: &RecoveryPlan,
     ) -> Vec<LossEntry> {
-        let found = Self::search(context, host, facts, |broker, replicas, found| {
+        let mut found = Self::search(context, host, facts, |broker, replicas, found| {
             let last_stop = rule_facts(host, facts).last_stop;
             let old = old_disk::report(broker, replicas, last_stop.as_ref(), found);
             if !old.is_empty() {
                 commits::report(broker, replicas, plan, &old, found);
             }
         });
+        logged::report(host, plan, &mut found);
         found.losses
     }
 

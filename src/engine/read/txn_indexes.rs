@@ -1,0 +1,195 @@
+//! Finds wrong transaction indexes of the segments that startup does not recover.
+//!
+//! Only the markers of a segment prove its index wrong, and a check cannot read all segments. It reads each segment
+//! whose index is empty or malformed, and the ends of a few others. `verify` compares them all.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use super::dir_facts::read_whole;
+use super::segment_file::{SegmentFile, read_epochs};
+use crate::disk::{Storage, map_while_waiting};
+use crate::engine::segments::last_position_before;
+use crate::format::control_record::decode_end_txn_marker;
+use crate::format::file_name::{DirName, FileKind, leading_offset, segment_file_name};
+use crate::format::{producer_snapshot, txn_index};
+use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, valid_at};
+use crate::plan::preflight::Problem;
+use crate::plan::salvage::Aborts;
+use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::terms::{CommandLine, Offset, Order, limits};
+
+/// How many segments of a broker have their ends read without a sign of damage.
+const MAX_SAMPLES: usize = 32;
+/// About this many bytes are read of each.
+const SAMPLE_BYTES: u64 = 256 << 10;
+/// A sample is left out if the offset index leads to no batch within this many bytes of the end.
+const MAX_SAMPLE_BYTES: u64 = 2 << 20;
+
+/// Why the index of a segment may be wrong, the strongest reason first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Suspicion {
+    Malformed,
+    /// The partition has transactions, and the larger index of the two neighbors has this many bytes.
+    Missing(Reverse<u64>),
+    /// The file may lack its last entries.
+    Short,
+}
+
+struct Suspect<'a> {
+    log_dir: &'a Path,
+    log: &'a PartitionPlan,
+    offsets: Range<Offset>,
+    len: u64,
+    suspicion: Suspicion,
+}
+
+/// Returns the finding for the transaction index of the segment at `base`.
+pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
+    let text = "The transaction index is missing or does not match the ABORT markers of its segment. Consumers with \
+                read_committed get aborted records, or miss committed ones. Kafka does not check this at startup.";
+    Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text)
+        .file(segment_file_name(base, FileKind::TxnIndex))
+        .next(format!("Stop the broker and run {} to rebuild it.", CommandLine::verify().fix()))
+}
+
+/// Returns a problem for each index that is proved wrong, in the segments that `scan` has not read.
+pub(crate) fn wrong_txn_indexes(storage: &dyn Storage, scan: &RecoveryPlan) -> Vec<Problem> {
+    let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
+    let logs: Vec<_> = logs.filter(|(_, log)| is_served_and_intact(log)).collect();
+    let suspects = map_while_waiting(&logs, |&(log_dir, log)| suspects_of(storage, log_dir, log));
+    let mut suspects: Vec<_> = suspects.into_iter().flatten().collect();
+    suspects.order_by_key(|it| it.suspicion);
+    let malformed = suspects.partition_point(|it| it.suspicion == Suspicion::Malformed);
+    suspects.truncate(malformed + MAX_SAMPLES);
+    let problems = map_while_waiting(&suspects, |it| it.is_wrong(storage)?.then(|| it.problem()));
+    problems.into_iter().flatten().collect()
+}
+
+/// A salvage decides about the transactions of a damaged partition.
+fn is_served_and_intact(log: &PartitionPlan) -> bool {
+    matches!(DirName::parse(&log.dir_name), DirName::Normal(_))
+        && log.verdict.reaches_end()
+        && log.findings.iter().all(|it| it.damage.is_none())
+}
+
+/// Returns the length of each file of one kind, by its offset.
+fn lengths(log: &PartitionPlan, kind: FileKind) -> BTreeMap<Offset, u64> {
+    let files = log.stamps.iter().filter(|it| it.name.ends_with(kind.suffix()));
+    files.filter_map(|it| Some((leading_offset(&it.name)?, it.len))).collect()
+}
+
+/// The scan has just read the small files that this reads, so they are cached.
+fn suspects_of<'a>(storage: &dyn Storage, log_dir: &'a Path, log: &'a PartitionPlan) -> Vec<Suspect<'a>> {
+    let indexes = lengths(log, FileKind::TxnIndex);
+    if indexes.is_empty() && has_transactional_producer(storage, log_dir, log) != Some(true) {
+        return Vec::new();
+    }
+    let index_len = |number: usize| indexes.get(&log.segments.get(number)?.base_offset).copied();
+    let mut suspects = Vec::new();
+    for (number, segment) in log.segments.iter().enumerate() {
+        let end = log.segments.get(number + 1).map(|next| next.base_offset).or(log.log_end_offset);
+        if segment.scanned || segment.bytes == 0 {
+            continue;
+        }
+        let offsets = segment.base_offset..end.unwrap_or(segment.base_offset);
+        let mut suspect = Suspect { log_dir, log, offsets, len: segment.bytes, suspicion: Suspicion::Short };
+        if index_len(number).is_none() {
+            let neighbor = number.checked_sub(1).and_then(index_len).max(index_len(number + 1));
+            suspect.suspicion = Suspicion::Missing(Reverse(neighbor.unwrap_or(0)));
+        } else if suspect.read_index(storage).is_some_and(|bytes| is_malformed(&bytes, &suspect.offsets)) {
+            suspect.suspicion = Suspicion::Malformed;
+        }
+        suspects.push(suspect);
+    }
+    suspects
+}
+
+/// Checks whether a producer of the newest snapshot has ended a transaction.
+fn has_transactional_producer(storage: &dyn Storage, log_dir: &Path, log: &PartitionPlan) -> Option<bool> {
+    let (offset, len) = lengths(log, FileKind::Snapshot).pop_last()?;
+    if len <= producer_snapshot::HEADER_LEN as u64 || len > SAMPLE_BYTES {
+        return None;
+    }
+    let path = log_dir.join(&log.dir_name).join(segment_file_name(offset, FileKind::Snapshot));
+    let producers = producer_snapshot::decode(&read_whole(storage, &path, SAMPLE_BYTES).ok()?).ok()?;
+    Some(producers.iter().any(|it| it.coordinator_epoch >= 0))
+}
+
+/// Kafka creates the file with its first entry, and appends in the order of the markers.
+fn is_malformed(bytes: &[u8], offsets: &Range<Offset>) -> bool {
+    bytes.is_empty()
+        || !bytes.len().is_multiple_of(txn_index::ENTRY_LEN)
+        || !txn_index::decode(bytes).is_sorted_by(|a, b| a.last_offset < b.last_offset)
+        || txn_index::decode(bytes).any(|it| it.first_offset >= it.last_offset || !offsets.contains(&it.last_offset))
+}
+
+impl Suspect<'_> {
+    fn dir(&self) -> PathBuf {
+        self.log_dir.join(&self.log.dir_name)
+    }
+
+    fn path(&self, kind: FileKind) -> PathBuf {
+        self.dir().join(segment_file_name(self.offsets.start, kind))
+    }
+
+    fn problem(&self) -> Problem {
+        Problem::of_finding(&txn_index_finding(self.offsets.start), Some(self.log_dir)).partition(&self.log.dir_name)
+    }
+
+    fn read_index(&self, storage: &dyn Storage) -> Option<Vec<u8>> {
+        if let Suspicion::Missing(_) = self.suspicion {
+            return Some(Vec::new());
+        }
+        read_whole(storage, &self.path(FileKind::TxnIndex), limits::PRODUCER_SNAPSHOT.bytes()).ok()
+    }
+
+    /// Compares the index with the markers. Returns `None` if the batches are unreadable or damaged.
+    fn is_wrong(&self, storage: &dyn Storage) -> Option<bool> {
+        let (aborts, read) = self.read_aborts(storage)?;
+        // The cleaner drops the entries before the log start offset, which the leader epochs show first.
+        let first_epoch = read_epochs(storage, &self.dir()).first().map(|it| it.start_offset);
+        let log_start = first_epoch.max(self.log.log_start_offset).unwrap_or_default();
+        let compared = read.start.max(log_start)..read.end;
+        let bytes = self.read_index(storage)?;
+        let stored: Vec<_> = txn_index::decode(&bytes).filter(|it| compared.contains(&it.last_offset)).collect();
+        let listed = stored.iter().map(|it| (it.last_offset, *it)).collect();
+        Some(aborts.entries(compared, &listed, &[]) != stored)
+    }
+
+    /// Returns the aborted transactions in the part that is read, and the offsets of that part.
+    fn read_aborts(&self, storage: &dyn Storage) -> Option<(Aborts, Range<Offset>)> {
+        let mut position = self.start(storage)?;
+        let mut file = SegmentFile::open(storage, &self.path(FileKind::Log), self.len).ok()?.strict();
+        let mut aborts = Aborts::default();
+        let mut first = None;
+        let mut end = self.offsets.start;
+        while position < self.len {
+            let header = valid_at(&mut file, position, self.len)?;
+            if header.base_offset < end || header.next_offset() > self.offsets.end {
+                return None;
+            }
+            let mut marker = None;
+            if header.attributes.is_control() && header.size() <= SAMPLE_BYTES {
+                marker = decode_end_txn_marker(file.read(position, header.size())).ok()?;
+            }
+            aborts.on_batch(&header, marker);
+            first.get_or_insert(header.base_offset);
+            end = header.next_offset();
+            position += header.size();
+        }
+        Some((aborts, first?..end))
+    }
+
+    /// Returns the position from which the segment is read.
+    fn start(&self, storage: &dyn Storage) -> Option<u64> {
+        if self.suspicion == Suspicion::Malformed || self.len <= SAMPLE_BYTES {
+            return Some(0);
+        }
+        let index = storage.open(&self.path(FileKind::Index)).ok()?;
+        let start = last_position_before(index.as_ref(), index.opened_len().ok()?, self.len - SAMPLE_BYTES).ok()?.0;
+        (self.len - start <= MAX_SAMPLE_BYTES).then_some(start)
+    }
+}

@@ -1,0 +1,118 @@
+//! Reports the records that an earlier startup has deleted, according to the server log.
+//!
+//! | The log of the partition | A leader has the offsets | Otherwise |
+//! |---|---|---|
+//! | Still ends at the truncation | Kafka refetches the records | The start is forbidden: a copy can still be restored |
+//! | Has grown since | Kafka has refetched them | A warning: the offsets have new records |
+
+use std::collections::HashMap;
+
+use super::MissingRecords;
+use crate::engine::read_accepted_losses;
+use crate::format::file_name::DirName;
+use crate::host::Host;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::observe::server_log::{LoggedCause, LoggedLoss};
+use crate::ops::startup::last_stop::logged_losses;
+use crate::plan::loss::{AcceptedKind, AcceptedLoss, Cause, Copies, Holders, LossEntry, RecordState};
+use crate::plan::preflight::Problem;
+use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::terms::CommandLine;
+
+/// What has become of a partition since a truncation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Since {
+    Unchanged,
+    Grown,
+}
+
+pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecords) {
+    let losses = logged_losses(host);
+    if losses.is_empty() {
+        return;
+    }
+    let holders = host.holders();
+    for dir in &plan.log_dirs {
+        let accepted = read_accepted_losses(host.disk(), &dir.path);
+        let served = dir.partitions.iter().filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
+        let logs: HashMap<_, _> = served.map(|log| (&log.dir_name, log)).collect();
+        for loss in &losses {
+            let Some(log) = logs.get(&loss.partition) else { continue };
+            let (Some(partition), Some(since)) = (&log.topic_partition, since(loss, log)) else { continue };
+            let acceptance = AcceptedLoss {
+                kind: AcceptedKind::Logged,
+                partition: loss.partition.clone(),
+                offset: loss.first_offset,
+                stamp: loss.time.0,
+            };
+            let entry = LossEntry { accepted: accepted.covers(&acceptance), ..entry(loss, since, &holders(partition)) };
+            found.logged.push((dir.path.clone(), acceptance));
+            let is_settled = since == Since::Grown && (entry.accepted || entry.other_copies == Copies::Proved);
+            // Until the checkpoints are lowered, the scan reports the loss, and can count its records.
+            let is_reported = since == Since::Unchanged
+                && log.findings.iter().any(|it| it.code == FindingCode::EndBelowHighWatermark);
+            if is_settled || is_reported {
+                continue;
+            }
+            let problem = Problem::of_finding(&finding(loss, since, &entry), Some(&dir.path));
+            found.problems.push(Problem { rule: "logged_loss", ..problem.partition(&loss.partition) });
+            found.losses.push(entry);
+        }
+    }
+}
+
+/// Returns `None` if the partition was restored, or if the place of the truncation is no longer part of it.
+fn since(loss: &LoggedLoss, log: &PartitionPlan) -> Option<Since> {
+    let active = log.segments.last()?;
+    // A listing shows the log end offset only if the active segment is empty.
+    let end = log.log_end_offset.or((active.bytes == 0).then_some(active.base_offset));
+    if end == Some(loss.first_offset) {
+        return Some(Since::Unchanged);
+    }
+    let has_segment = log.segments.iter().any(|it| it.base_offset == loss.segment);
+    let may_have_grown = loss.has_served_since && end.is_none_or(|end| end > loss.first_offset);
+    (has_segment && may_have_grown).then_some(Since::Grown)
+}
+
+fn entry(loss: &LoggedLoss, since: Since, holders: &Holders) -> LossEntry {
+    // An entry with a first offset and no last one would include the new records.
+    let first = (since == Since::Unchanged).then_some(loss.first_offset);
+    LossEntry {
+        other_copies: holders.copies_of_lost_tail(loss.first_offset, loss.first_offset.plus(1)),
+        ..LossEntry::new(&loss.partition, (first, None), Cause::AlreadyLost, RecordState::Missing)
+    }
+}
+
+fn finding(loss: &LoggedLoss, since: Since, entry: &LossEntry) -> Finding {
+    let how = match loss.cause {
+        LoggedCause::EmptiedSegment => "emptied a segment",
+        LoggedCause::CorruptBatch => "truncated the log at a corrupt batch",
+        LoggedCause::LaterSegments => "deleted the segments after a damaged one",
+    };
+    let accept = CommandLine::accept_loss();
+    let (severity, effect, next) = match since {
+        _ if entry.other_copies == Copies::Proved => {
+            (Severity::Routine, "Kafka will refetch them from the leader", String::new())
+        }
+        Since::Unchanged => (
+            Severity::Loss,
+            "As leader, the broker would give their offsets to new records",
+            format!("Restore a copy of the partition if there is one. Otherwise run {accept}."),
+        ),
+        Since::Grown => (
+            Severity::Warning,
+            "They are lost, unless they were restored or refetched since",
+            format!("To end this warning, run {accept}."),
+        ),
+    };
+    let text = format!(
+        "An earlier startup deleted the records from offset {} on: the server log shows that Kafka {how}. {effect}.",
+        loss.first_offset
+    );
+    let finding = Finding::new(FindingCode::EndBelowHighWatermark, severity, text).offset(loss.first_offset).next(next);
+    if severity == Severity::Routine {
+        return finding;
+    }
+    let finding = finding.loses(0, None);
+    if entry.accepted { finding.accepted() } else { finding }
+}
