@@ -17,6 +17,8 @@ use crate::terms::{CommandLine, Offset, Timestamp};
 
 /// How far a producer's clock may differ from the broker's without a suspicion, in ms.
 const CLOCK_SKEW_MS: i64 = 3_600_000;
+/// A time index that ends at most this many ms too early is not worth a repair.
+const HARMLESS_MS: i64 = 500;
 /// Reading a segment of this many bytes costs less than looking up its end in the offset index.
 const SMALL_SEGMENT: u64 = 64 << 10;
 /// The size of a time index that was never trimmed, with the default `segment.index.bytes`.
@@ -44,7 +46,7 @@ pub(in crate::engine) struct WrongAge {
 impl WrongAge {
     /// Compares the timestamp that Kafka takes from `source` with that of the `newest` record.
     pub(in crate::engine) fn of(assumed: Timestamp, source: TimeSource, newest: Timestamp) -> Option<Self> {
-        let tolerance = if source == TimeSource::FileTime { CLOCK_SKEW_MS } else { 0 };
+        let tolerance = if source == TimeSource::FileTime { CLOCK_SKEW_MS } else { HARMLESS_MS };
         (newest.0.saturating_sub(assumed.0) > tolerance).then_some(Self { assumed, source, newest })
     }
 
@@ -122,6 +124,13 @@ impl LogRead<'_> {
     ) -> Result<Option<WrongAge>, DiskError> {
         if segment.largest_timestamp == UNREAD {
             segment = self.segment(group, TimestampMethod::TimeIndex, None);
+        }
+        // The last headers clear a healthy segment. Only an alarm needs the checksums, and so the whole batches.
+        if segment.bytes > SMALL_SEGMENT {
+            let tail = self.tail(group, TimestampMethod::Tail);
+            if tail.is_none_or(|it| it.end.0 == segment.bytes && it.largest_timestamp <= segment.largest_timestamp) {
+                return Ok(None);
+            }
         }
         let start = self.last_indexed_position(&segment)?;
         let mut newest = self.newest_from(&segment, start)?;

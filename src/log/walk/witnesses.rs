@@ -142,7 +142,7 @@ pub(super) struct Votes {
     /// How many entries of the offset index point into a batch.
     misaligned: u32,
     /// How many batches have a timestamp that the time index rules out, even if it is from before a cleaning.
-    too_new: u32,
+    mistimed: u32,
 }
 
 impl Votes {
@@ -267,7 +267,11 @@ impl Votes {
         if let Some(entry) = covering {
             // An entry names the first batch that has reached its timestamp.
             let is_tied = entry.timestamp == header.max_timestamp && segment.absolute(entry.relative_offset) > last;
-            self.too_new += u32::from(entry.timestamp < header.max_timestamp || is_tied);
+            // The cleaner lowers the timestamp of a batch only by removing some of its records.
+            let is_other_batch = entry.timestamp > header.max_timestamp
+                && segment.absolute(entry.relative_offset) == last
+                && i64::from(header.records_count) == span(header);
+            self.mistimed += u32::from(entry.timestamp < header.max_timestamp || is_tied || is_other_batch);
         }
         if let Some(offset) = segment.timed_offset(header) {
             self.times.hits += u32::from(offset == last);
@@ -305,7 +309,7 @@ impl Votes {
 
     /// Checks whether the time index can be that of these batches and of others that the cleaner has removed.
     pub(super) fn fits_earlier_cleaning(&self) -> bool {
-        self.too_new == 0
+        self.mistimed == 0
     }
 
     /// Returns whether the offset index and the time index speak against the batches.
