@@ -8,5 +8,7 @@ use crate::present::review::PlanReview;
 /// Returns the details of a plan.
 pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     let facts = state.view.dialogs.facts_of(shown);
-    PlanReview::of_offline(&shown.plan, &shown.hash, &facts.loss).details(&state.offline_review_context(shown))
+    PlanReview::of_offline(&shown.plan, &shown.hash, &facts.loss)
+        .with_backup(&facts.backup)
+        .details(&state.offline_review_context(shown))
 }

@@ -187,6 +187,8 @@ pub(crate) enum AppEvent {
     PlanRefused(Refused),
     /// The title of each applied plan, by hash.
     AppliedTitles(HashMap<String, String>),
+    /// For each plan that only later plans block, the one to undo first.
+    UndoOrder(HashMap<String, String>),
     /// A change to the running cluster was planned.
     ChangePlanned(Arc<CheckedPlan>),
     /// No change could be planned, for this reason.

@@ -27,6 +27,7 @@ mod store;
 mod survey;
 
 pub(crate) use apply::obstacles::{Obstacle, Shortage, check_obstacles};
+pub(crate) use apply::space::{backup_on_volume, copied_backup_bytes};
 pub(crate) use apply::unchanged::is_failed_dir;
 pub(crate) use audit::audit_file::{AuditRecord, read_audit_records, read_standing_records};
 pub(crate) use backup::saves::Save;
@@ -82,6 +83,7 @@ pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttl
 #[doc(hidden)]
 pub use crate::compat::engine::*;
 
+pub(crate) use backup::undo_order::{UndoOrder, undo_order};
 pub use error::EngineError;
 pub use event::{JobEvent, JobOutcome, Progress};
 pub use job::handle::{JobHandle, start_job};

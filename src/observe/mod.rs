@@ -46,6 +46,7 @@ pub(crate) use protected::{is_protected, protected_program};
 pub(crate) use script::Script;
 pub(crate) use script::supervisord::SupervisedProgram;
 pub(crate) use start_command::{StartCommand, jar_dirs_in};
+pub(crate) use supervisor::spare_memory;
 pub(crate) use supervisor::unit_history::{TimedPhase, UnitHistory, UnitTimeout};
 pub(crate) use supervisor::unit_state::{DependencyFault, UnitState, is_start_limit_hit};
 pub use supervisor::{Cgroup, KernelKill, Supervision, UnitLimits, supervision_of};

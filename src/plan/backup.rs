@@ -4,11 +4,60 @@ use std::path::Path;
 
 use super::RecoveryPlan;
 
-/// What an applied plan leaves for the way back.
+/// What limits the bytes in the place of a backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SpaceLimit {
+    Volume,
+    /// The kubelet evicts a pod that exceeds its `ephemeral-storage` limit, and that deletes the backup.
+    EphemeralStorage,
+    /// The same holds for the `sizeLimit` of an `emptyDir`.
+    EmptyDir,
+    /// The files of a tmpfs count against the memory limit of their writer.
+    Memory,
+}
+
+impl SpaceLimit {
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Self::Volume => "the volume's free space",
+            Self::EphemeralStorage => "the pod's ephemeral-storage limit",
+            Self::EmptyDir => "the sizeLimit of the emptyDir",
+            Self::Memory => "the memory limit",
+        }
+    }
+}
+
+/// The bytes that one limit leaves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Headroom {
+    pub(crate) limit: SpaceLimit,
+    pub(crate) bytes: u64,
+    /// Whether the limit and its usage were read. Otherwise `bytes` is only an upper bound.
+    pub(crate) is_measured: bool,
+}
+
+impl Headroom {
+    pub(crate) fn unknown(limit: SpaceLimit) -> Self {
+        Self { limit, bytes: u64::MAX, is_measured: false }
+    }
+}
+
+/// What a job and its backup need under one limit, and what that limit leaves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct BackupFit {
+    pub(crate) needed: u64,
+    pub(crate) room: Headroom,
+}
+
+/// What an applied plan leaves for the way back.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum WayBack<'a> {
-    /// Every file that the plan changes is kept in this quarantine, even one that Kafka can rebuild.
+    /// The plan can be undone: every file that it changes is kept in this quarantine, which has room for them.
     Kept(&'a Path),
+    /// The backup goes to this quarantine, but it may exceed these limits.
+    Unchecked(&'a Path, Vec<SpaceLimit>),
+    /// The backup exceeds a limit of this quarantine.
+    NoRoom(&'a Path, BackupFit),
     /// The plan is an undo, which is never undone.
     OfUndo,
     /// The plan is an evacuation, which only reads its source.
@@ -20,21 +69,37 @@ pub(crate) enum WayBack<'a> {
 }
 
 impl RecoveryPlan {
-    pub(crate) fn backup(&self) -> WayBack<'_> {
-        match &self.quarantine {
-            _ if self.undoes.is_some() => WayBack::OfUndo,
-            _ if self.evacuation().is_some() => WayBack::SourceStays,
-            _ if self.has_move() && !self.deletes_kept_data() => WayBack::MoveBack,
-            Some(dir) => WayBack::Kept(dir),
-            None => WayBack::None,
+    /// Decides whether the plan can be undone. `evidence` needs the quarantine's volume, and each other limit that may apply.
+    pub(crate) fn way_back(&self, evidence: &[BackupFit]) -> WayBack<'_> {
+        if self.undoes.is_some() {
+            return WayBack::OfUndo;
         }
+        if self.evacuation().is_some() {
+            return WayBack::SourceStays;
+        }
+        if self.has_move() && !self.deletes_kept_data() {
+            return WayBack::MoveBack;
+        }
+        let Some(dir) = &self.quarantine else {
+            return WayBack::None;
+        };
+        if let Some(exceeded) = evidence.iter().find(|fit| fit.needed > fit.room.bytes) {
+            return WayBack::NoRoom(dir, *exceeded);
+        }
+        let mut unchecked: Vec<_> =
+            evidence.iter().filter(|fit| !fit.room.is_measured).map(|fit| fit.room.limit).collect();
+        unchecked.dedup();
+        if evidence.iter().all(|fit| fit.room.limit != SpaceLimit::Volume) {
+            unchecked.push(SpaceLimit::Volume);
+        }
+        if unchecked.is_empty() { WayBack::Kept(dir) } else { WayBack::Unchecked(dir, unchecked) }
     }
 
-    /// Returns the quarantine from which the plan can be undone.
+    /// Returns the quarantine to which a job writes the backup. Only [`Self::way_back`] knows whether it fits.
     pub(crate) fn backup_dir(&self) -> Option<&Path> {
-        match self.backup() {
-            WayBack::Kept(dir) => Some(dir),
-            _ => None,
+        match self.way_back(&[]) {
+            WayBack::Kept(dir) | WayBack::Unchecked(dir, _) | WayBack::NoRoom(dir, _) => Some(dir),
+            WayBack::OfUndo | WayBack::SourceStays | WayBack::MoveBack | WayBack::None => None,
         }
     }
 
@@ -67,7 +132,13 @@ mod tests {
     #[test]
     fn a_plan_with_a_quarantine_keeps_a_backup_even_if_it_deletes_no_record() {
         assert_eq!(cleanup(Some("/kept"), None).backup_dir(), Some(Path::new("/kept")));
-        assert_eq!(cleanup(None, None).backup(), WayBack::None);
+        assert_eq!(cleanup(None, None).way_back(&[]), WayBack::None);
+    }
+
+    #[test]
+    fn a_volume_that_was_not_measured_is_named() {
+        let plan = cleanup(Some("/kept"), None);
+        assert_eq!(plan.way_back(&[]), WayBack::Unchecked(Path::new("/kept"), vec![SpaceLimit::Volume]));
     }
 
     #[test]

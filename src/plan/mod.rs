@@ -58,7 +58,7 @@ pub(crate) use admin::{
     QuotaChange, QuotaLevel, Reassignment, ReplicaOrder, Retained, TimeKept, TopicLimits, abort_command,
     kafka_abort_command, share_of,
 };
-pub(crate) use backup::WayBack;
+pub(crate) use backup::{BackupFit, Headroom, SpaceLimit, WayBack};
 pub(crate) use content::{hex, sha256};
 
 #[doc(hidden)]

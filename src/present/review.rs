@@ -8,7 +8,7 @@ use super::facts::Supervisor;
 use super::plan_line::{PlanLine, Tone, line};
 use super::{account, admin, offline};
 use crate::plan::loss::LossAccount;
-use crate::plan::{AdminPlan, Class, RecoveryPlan};
+use crate::plan::{AdminPlan, BackupFit, Class, RecoveryPlan};
 
 /// A plan with its loss account and its risk.
 pub(crate) struct PlanReview<'a> {
@@ -18,6 +18,8 @@ pub(crate) struct PlanReview<'a> {
     risk: Risk,
     /// Whether the plan ends the chance to save the records of a deleted topic.
     ends_deleted_topic: bool,
+    /// The evidence that the backup fits. Without it, the review promises no undo.
+    backup: &'a [BackupFit],
 }
 
 #[derive(Clone, Copy)]
@@ -69,12 +71,19 @@ pub(crate) struct ReviewContext<'a> {
 impl<'a> PlanReview<'a> {
     pub(crate) fn of_offline(plan: &'a RecoveryPlan, hash: &'a str, loss: &'a LossAccount) -> Self {
         let risk = offline::review::risk(plan, loss);
-        Self { plan: ReviewedPlan::Offline(plan), hash, loss, risk, ends_deleted_topic: false }
+        Self { plan: ReviewedPlan::Offline(plan), hash, loss, risk, ends_deleted_topic: false, backup: &[] }
     }
 
     pub(crate) fn of_admin(plan: &'a AdminPlan) -> Self {
         let risk = admin::review::risk(plan);
-        Self { plan: ReviewedPlan::Admin(plan), hash: &plan.hash, loss: &plan.loss, risk, ends_deleted_topic: false }
+        Self {
+            plan: ReviewedPlan::Admin(plan),
+            hash: &plan.hash,
+            loss: &plan.loss,
+            risk,
+            ends_deleted_topic: false,
+            backup: &[],
+        }
     }
 
     /// Withdraws the promise that no record is lost, because those of a deleted topic can still be saved.
@@ -85,6 +94,10 @@ impl<'a> PlanReview<'a> {
             self.risk.tone = Tone::Warn;
             self.risk.explanation = Some("The records of a deleted topic are not saved yet.");
         }
+    }
+
+    pub(crate) fn with_backup(self, backup: &'a [BackupFit]) -> Self {
+        Self { backup, ..self }
     }
 
     pub(crate) fn risk(&self) -> &Risk {
@@ -104,7 +117,7 @@ impl<'a> PlanReview<'a> {
             loss.extend(self.risk.not_checked.clone());
         }
         match self.plan {
-            ReviewedPlan::Offline(plan) => offline::review::rows(plan, risk, loss),
+            ReviewedPlan::Offline(plan) => offline::review::rows(plan, risk, loss, self.backup),
             ReviewedPlan::Admin(plan) => admin::review::rows(plan, risk, loss),
         }
     }
@@ -112,14 +125,14 @@ impl<'a> PlanReview<'a> {
     pub(crate) fn brief(&self, context: &ReviewContext<'_>) -> BriefReview {
         let risk = self.risk.clone();
         match self.plan {
-            ReviewedPlan::Offline(plan) => offline::brief::review(plan, self.loss, risk, context),
+            ReviewedPlan::Offline(plan) => offline::brief::review(plan, self.loss, risk, self.backup, context),
             ReviewedPlan::Admin(plan) => admin::review::brief(plan, risk, context),
         }
     }
 
     pub(crate) fn details(&self, context: &ReviewContext<'_>) -> Vec<PlanLine> {
         match self.plan {
-            ReviewedPlan::Offline(plan) => offline::details::lines(plan, self.hash, self.loss, context),
+            ReviewedPlan::Offline(plan) => offline::details::lines(plan, self.hash, self.loss, self.backup, context),
             ReviewedPlan::Admin(plan) => admin::review::details(plan),
         }
     }

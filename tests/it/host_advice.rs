@@ -92,8 +92,8 @@ fn a_new_volume_gets_a_chown_that_makes_it_writable() {
     if !needs_root() || !inside() {
         return;
     }
-    // The uid has no entry in /etc/passwd, as in many containers.
-    for (settings, mode) in [("User=4321\n", 0o755), ("User=4321\n", 0o555), ("", 0o755)] {
+    // The uid has no entry in /etc/passwd, as in many containers. A dynamic user is unknown until the unit starts.
+    for (settings, mode) in [("User=4321\n", 0o755), ("User=4321\n", 0o555), ("DynamicUser=yes\n", 0o755)] {
         let tree = broker("/etc/systemd/system", "new", settings);
         let dir = tree.path("new");
         mount_tmpfs(&dir, "");

@@ -70,6 +70,7 @@ mod sweeps;
 mod tiered_storage;
 mod truncation;
 mod undo;
+mod undo_order;
 mod users_text;
 mod volumes;
 

@@ -14,12 +14,13 @@ use crate::cli::report::findings::write_next;
 use crate::cli::report::{JsonReport, MAX_NAMES};
 use crate::cli::value::{HashPrefix, parse_duration, parse_hash};
 use crate::disk::DeletedSegment;
-use crate::engine::{JobOutcome, PlanBackup, purge_backup};
+use crate::engine::{JobOutcome, PlanBackup, UndoOrder, purge_backup, undo_order};
 use crate::ops::deleted::save::save;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::offline::{backups, location_options, undo_command};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
+use crate::present::offline::review::undo_first_text;
 use crate::present::text::{age, bytes, plural, topic_list, with_period};
 use crate::settings::{Flags, Quarantine, parse_rate};
 use crate::terms::{CommandLine, shell};
@@ -146,10 +147,16 @@ pub(in crate::cli) fn quarantine(
 pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
     let plans = backups::select(context, None, None)?;
+    let order = undo_order(state_dir, &plans);
     if args.json {
         let mut report = JsonReport::new(out);
         for kept in &plans {
-            report.line_of("kept", &line(context, kept, false))?;
+            let mut line = line(context, kept, false);
+            if let Some(first) = order.get(&kept.plan) {
+                line.why_not = Some(undo_first_text(first));
+                line.undo_first = Some(first.clone());
+            }
+            report.line_of("kept", &line)?;
         }
         return Ok(Exit::Ok);
     }
@@ -158,7 +165,7 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
         return Ok(Exit::Ok);
     };
     writeln!(out, "The quarantine holds {}.\n", total_text(&plans))?;
-    write_table(context, &plans, out)?;
+    write_table(context, &plans, &order, out)?;
     writeln!(out)?;
     if let Some(kept) = plans.iter().rfind(|kept| kept.why_not.is_none()) {
         writeln!(out, "To undo a plan:     {}", output::command(undo_command(context, &kept.plan)))?;
@@ -194,7 +201,7 @@ fn quarantine_purge(
     let total = total_text(&plans);
     if !args.json {
         writeln!(out, "This deletes {total} for good.\n")?;
-        write_table(context, &plans, out)?;
+        write_table(context, &plans, &backups::blocked_plans(context)?, out)?;
         writeln!(out)?;
     }
     if is_dry_run {
@@ -295,6 +302,7 @@ fn line(context: &Context, kept: &PlanBackup, purged: bool) -> BackupLine {
         state: state(kept),
         can_undo: kept.why_not.is_none() && !purged,
         why_not: kept.why_not.clone(),
+        undo_first: None,
         purged,
     }
 }
@@ -316,7 +324,7 @@ fn total_text(plans: &[PlanBackup]) -> String {
     format!("{} ({size})", plural(plans.len() as u64, "backup", "backups"))
 }
 
-fn write_table(context: &Context, plans: &[PlanBackup], out: &mut dyn Write) -> io::Result<()> {
+fn write_table(context: &Context, plans: &[PlanBackup], order: &UndoOrder, out: &mut dyn Write) -> io::Result<()> {
     let mut table = Table::new(&[
         ("PLAN", Align::Left),
         ("APPLIED", Align::Left),
@@ -335,7 +343,9 @@ fn write_table(context: &Context, plans: &[PlanBackup], out: &mut dyn Write) -> 
         if !matches!(kept.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. })) {
             table.under(format!("  The job did not finish ({}).", state(kept)));
         }
-        if let Some(why) = &kept.why_not {
+        if let Some(first) = order.get(&kept.plan) {
+            table.under(format!("  To undo it, {}.", undo_first_text(first)));
+        } else if let Some(why) = &kept.why_not {
             table.under(with_period(&format!("  Cannot be undone: {why}")));
         }
     }
@@ -360,6 +370,9 @@ pub(crate) struct BackupLine {
     pub(crate) state: &'static str,
     pub(crate) can_undo: bool,
     pub(crate) why_not: Option<String>,
+    /// The plan to undo first, if only later plans block the undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) undo_first: Option<String>,
     /// Whether this run removed it.
     pub(crate) purged: bool,
 }

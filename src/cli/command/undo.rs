@@ -7,7 +7,8 @@ use clap::Args as ClapArgs;
 use crate::cli::args::Answers;
 use crate::cli::plan_run::PlanRun;
 use crate::cli::value::{HashPrefix, parse_hash};
-use crate::engine::plan_undo;
+use crate::ops::offline::backups::{draft_undo, first_to_undo};
+use crate::ops::offline::find_plan;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Draft;
 use crate::ops::offline::request::Request;
@@ -48,7 +49,13 @@ pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Wri
         return Ok(exit);
     }
     // The plan comes first, because it names the broker.
-    let made = plan_undo(&context.state_dir()?.value, undone, context.now)?;
+    let made = match draft_undo(context, undone) {
+        Err(error) if first_to_undo(context, undone).is_some() => {
+            let host = inspect_broker_of(context, &find_plan(context, undone)?.plan)?;
+            return run.refuse(&host, None, error.into());
+        }
+        made => made?,
+    };
     let host = inspect_broker_of(context, &made.plan)?;
     check_stopped(&host)?;
     let prepared = Draft::from(made).store(context, &host)?;

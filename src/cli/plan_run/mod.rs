@@ -282,7 +282,7 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Reports a refusal with the step that leads on from it. Any other error is passed on.
-    fn refuse(&mut self, host: &Host, shown: Option<Shown<'_>>, refusal: Refusal) -> Result<Exit, OpError> {
+    pub(super) fn refuse(&mut self, host: &Host, shown: Option<Shown<'_>>, refusal: Refusal) -> Result<Exit, OpError> {
         if refusal.error.exit != Exit::Refused {
             return Err(refusal.error);
         }

@@ -10,6 +10,7 @@ use crate::cli::report::findings::write_next_step;
 use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
 use crate::host::Host;
 use crate::log::FindingCode;
+use crate::ops::offline::backup_room::backup_evidence;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
 use crate::ops::{Context, Exit, OpError, service};
@@ -73,7 +74,8 @@ impl PlanText<'_> {
             String::new()
         };
         let (hash, host_name) = (short_hash(self.hash), &self.context.host);
-        let mut review = PlanReview::of_offline(self.plan, self.hash, self.loss);
+        let backup = backup_evidence(self.context, self.plan);
+        let mut review = PlanReview::of_offline(self.plan, self.hash, self.loss).with_backup(&backup);
         if ends_deleted_topic(self.context, self.host, self.request) {
             review.note_deleted_topic();
         }

@@ -32,6 +32,8 @@ pub struct DialogsView {
     pub(crate) facts: Option<Arc<PlanFacts>>,
     /// The titles of applied plans, by hash.
     pub(crate) applied_titles: HashMap<String, String>,
+    /// For each plan that only later plans block, the one to undo first.
+    pub(crate) undo_first: HashMap<String, String>,
     /// The plans for the running cluster that this session has made, by hash.
     pub(crate) checked_plans: HashMap<String, Arc<CheckedPlan>>,
     /// Whether the open plan for the running cluster will be applied as a lasting change.

@@ -1,8 +1,8 @@
 //! What the route from a request to a job has worked out: loss accounts, the gate's answers and next steps.
 
 use crate::check::step::NextStep;
-use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
+use crate::plan::{BackupFit, RecoveryPlan};
 use crate::present::offline::options::PartitionRepairs;
 use crate::terms::Timestamp;
 
@@ -48,6 +48,8 @@ impl Refused {
 pub struct PlanFacts {
     pub(crate) hash: String,
     pub(crate) loss: LossAccount,
+    /// The evidence that the backup fits.
+    pub(crate) backup: Vec<BackupFit>,
     /// The gate's answer; `None` if the gate was not asked.
     pub(crate) gate: Option<Result<(), Refused>>,
     /// The arguments after `krescue` that make the plan, if its request is known.
@@ -57,7 +59,7 @@ pub struct PlanFacts {
 impl PlanFacts {
     /// Returns the facts of a plan that the gate was not asked about.
     pub(crate) fn of_loss(hash: &str, loss: LossAccount) -> Self {
-        Self { hash: hash.to_owned(), loss, gate: None, arguments: None }
+        Self { hash: hash.to_owned(), loss, backup: Vec::new(), gate: None, arguments: None }
     }
 
     /// Returns what a plan shows by itself. Another program's event loop may send nothing else.

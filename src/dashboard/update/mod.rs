@@ -114,6 +114,7 @@ fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
         AppEvent::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
         AppEvent::PlanRefused(refused) => forms::on_refused(state, refused, effects),
         AppEvent::AppliedTitles(titles) => dialogs.applied_titles = titles,
+        AppEvent::UndoOrder(order) => dialogs.undo_first = order,
         AppEvent::ChangePlanned(checked) => plan::admin_update::show(state, &checked, effects),
         AppEvent::ChangeNotPlanned(cause) => plan::admin_update::on_plan_failed(state, &cause, effects),
         AppEvent::ChangeEnded { hash, result } => plan::admin_update::on_applied(state, &hash, result, effects),

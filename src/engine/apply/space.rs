@@ -8,7 +8,7 @@ use super::apply_log::writes_late;
 use super::checks::Devices;
 use super::dir_files::written_checkpoints;
 use super::obstacles::{Obstacle, Shortage};
-use crate::disk::{Storage, VolumeSpace, pool_of};
+use crate::disk::{RealStorage, Storage, VolumeSpace, pool_of};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::job::record_sizes::{JOB_BYTES, LOG_DIR_BYTES, partition_bytes};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
@@ -18,8 +18,8 @@ use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::format::quantity::size_text;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{
-    Content, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair, SavedFile, Step,
-    StepAction, Verdict,
+    BackupFit, Content, HandOver, Headroom, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair,
+    SavedFile, SpaceLimit, Step, StepAction, Verdict,
 };
 
 /// The small files and directories that starting a job creates, and those that the job itself creates.
@@ -27,6 +27,7 @@ const NAMES_AT_START: u64 = 12;
 const NAMES_IN_JOB: u64 = 3;
 /// The entries of an index have no gaps, so this many zeros show that none follows.
 const INDEX_PROBE: u64 = 64;
+const USUAL_BLOCK: u64 = 4096;
 
 /// The places outside the log dirs where a job writes.
 #[derive(Debug, Clone, Copy)]
@@ -51,6 +52,12 @@ struct VolumeNeeds {
 }
 
 impl VolumeNeeds {
+    /// Returns the bytes that all of it takes on a volume with blocks of `block` bytes.
+    fn bytes(&self, block: u64) -> u64 {
+        let blocks: u64 = self.files.iter().map(|len| len.div_ceil(block)).sum();
+        (blocks + self.names).saturating_mul(block)
+    }
+
     /// Adds the backups of one directory to the quarantine at `root`. `copied` has the length of each copy, or 0 for a
     /// hard link.
     fn add_backups(&mut self, root: &Path, copied: impl Iterator<Item = u64>) {
@@ -99,6 +106,53 @@ pub(super) fn check_space(
         sum.for_records += part.for_records;
     }
     pools.values().try_for_each(check)
+}
+
+/// Compares what a job writes to the volume of `quarantine` with its free space. Returns `None` if that cannot be read.
+pub(crate) fn backup_on_volume(plan: &RecoveryPlan, quarantine: &Path, state_dir: Option<&Path>) -> Option<BackupFit> {
+    let root = existing_ancestor(quarantine);
+    let space = VolumeSpace::of(&root).ok()?;
+    let pool = pool_of(&root)?;
+    let mut devices = Devices::new();
+    for dir in &plan.log_dirs {
+        for log in applied(dir) {
+            if let Ok(stat) = RealStorage.stat(&dir.path.join(&log.dir_name)) {
+                devices.insert((dir.path.as_path(), log.dir_name.as_str()), stat.device);
+            }
+        }
+    }
+    let needs = needs_of(&RealStorage, plan, Some(quarantine), &devices).ok()?;
+    let here = needs.values().filter(|needs| pool_of(&needs.path) == Some(pool));
+    let mut needed: u64 = here.map(|needs| needs.bytes(space.block)).sum();
+    let mut free = space.free;
+    if let Some(state_dir) = state_dir
+        && pool_of(&existing_ancestor(&std::path::absolute(state_dir).ok()?)) == Some(pool)
+    {
+        needed += record_bytes(plan, Some(quarantine), pool).next_multiple_of(space.block);
+        needed += (NAMES_IN_JOB + NAMES_AT_START) * space.block;
+        if needed > free {
+            free += ScanFolder::open(state_dir).map_or(0, |scans| scans.used_bytes());
+        }
+    }
+    Some(BackupFit { needed, room: Headroom { limit: SpaceLimit::Volume, bytes: free, is_measured: true } })
+}
+
+/// Returns the size of the backup and the job's records, for a limit that counts a hard link like a copy.
+pub(crate) fn copied_backup_bytes(plan: &RecoveryPlan, quarantine: &Path) -> u64 {
+    let mut needs = VolumeNeeds::default();
+    for dir in &plan.log_dirs {
+        needs.add_backups(quarantine, dir_backup_sizes(dir, false, &written_checkpoints(dir)).into_iter());
+        needs.files.push(LOG_DIR_BYTES);
+        for log in applied(dir) {
+            let path = dir.path.join(&log.dir_name);
+            needs.add_backups(quarantine, backup_sizes(&RealStorage, &path, log, false));
+            if matches!(plan.act, PlanKind::Metadata(_)) && log.dir_name == METADATA_LOG_DIR {
+                needs.add_backups(quarantine, whole_copy_sizes(&RealStorage, &path, log, false));
+            }
+            needs.files.push(partition_bytes(&dir.path, log, Some(quarantine)));
+        }
+    }
+    JOB_BYTES + needs.bytes(USUAL_BLOCK)
 }
 
 /// Returns what a job writes to a state dir on `device` before it frees anything there.
@@ -180,9 +234,7 @@ fn check(needs: &VolumeNeeds) -> Result<(), Obstacle> {
         return Ok(());
     }
     let space = VolumeSpace::of(&needs.path).map_err(|error| error.message())?;
-    let in_blocks = |len: u64| len.div_ceil(space.block).saturating_mul(space.block);
-    let files: u64 = needs.files.iter().map(|len| in_blocks(*len)).sum();
-    let bytes = files + needs.names * space.block;
+    let bytes = needs.bytes(space.block);
     tracing::debug!(
         target: "engine",
         path = ?needs.path, needed_bytes = bytes, quarantine_bytes = needs.for_quarantine, free_bytes = space.free,
@@ -372,7 +424,6 @@ fn existing_ancestor(path: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::RealStorage;
     use crate::plan::{CheckpointEntry, PlanKind, StopState};
     use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 

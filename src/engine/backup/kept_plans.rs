@@ -75,7 +75,7 @@ pub fn list_backups(state_dir: &Path, now: Timestamp) -> Result<Vec<PlanBackup>,
             continue;
         }
         let why_not = match plan_undo(state_dir, &hash, now) {
-            Ok(_) => None,
+            Ok(_) => missing_backup(&text),
             Err(EngineError::CannotUndo { cause, .. }) => Some(cause),
             Err(error) => Some(error.sentence()),
         };
@@ -93,6 +93,22 @@ pub fn list_backups(state_dir: &Path, now: Timestamp) -> Result<Vec<PlanBackup>,
     }
     plans.order_by_key(|plan| plan.at);
     Ok(plans)
+}
+
+/// Names a file of a plan's backup that is gone or cannot be examined. The undo itself checks the contents.
+pub(super) fn missing_backup(journal: &JournalContents) -> Option<String> {
+    // An interrupted undo no longer needs what it has put back.
+    if journal.undoing {
+        return None;
+    }
+    let of_logs = journal.logs.values().flat_map(|log| log.backups.values());
+    let of_dirs = journal.dirs.values().flat_map(|dir| {
+        dir.backups.checkpoints.iter().flat_map(|checkpoint| &checkpoint.kept).chain(&dir.backups.marker)
+    });
+    let paths = of_logs.chain(of_dirs).filter_map(|saved| saved.path.as_ref());
+    let failures = paths.filter_map(|path| Some((path, path.symlink_metadata().err()?)));
+    let (path, error) = failures.min_by_key(|(path, _)| *path)?;
+    Some(format!("its backup {} cannot be read: {error}", path.display()))
 }
 
 /// Deletes a plan's backup. The plan can no longer be undone afterwards.

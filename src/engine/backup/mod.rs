@@ -5,3 +5,4 @@ pub(in crate::engine) mod kept_plans;
 pub(in crate::engine) mod original;
 pub(in crate::engine) mod quarantine;
 pub(in crate::engine) mod saves;
+pub(in crate::engine) mod undo_order;

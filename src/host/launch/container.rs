@@ -17,7 +17,7 @@ use crate::host::Candidate;
 use crate::host::pod::Pod;
 use crate::observe::server_log::ContainerExit;
 use crate::observe::{read_text, server_log_of};
-use crate::plan::preflight::StartupUser;
+use crate::plan::preflight::{ClusterIdTrace, StartupUser};
 use crate::settings::BrokerConfig;
 use crate::terms::Order;
 
@@ -200,9 +200,28 @@ impl Launch {
         self.variables.keys().find(|name| key_of(name, prefix).is_some_and(|it| it == key))
     }
 
+    /// Returns the cluster ids with which the usual images format their log dirs.
+    pub(crate) fn cluster_id_variables(&self) -> Vec<ClusterIdTrace> {
+        if !self.is_in_container() {
+            return Vec::new();
+        }
+        let trace = |name: &str| {
+            let cluster_id = self.variables.get(name).filter(|id| !id.is_empty())?.clone();
+            Some(ClusterIdTrace { cluster_id, incarnation: None, source: format!("the container's {name}") })
+        };
+        ["CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"].into_iter().filter_map(trace).collect()
+    }
+
     /// Returns the user of the container. A start script that begins as root may change to any other.
     pub(crate) fn container_user(&self) -> Option<StartupUser> {
         let (uid, gids) = match self.pod {
+            Some(pod)
+                if let Some((uid, gids)) = pod.run_as()
+                    && uid != geteuid().as_raw() =>
+            {
+                (uid, gids)
+            }
+            // The plugin gives krescue the broker's image and security context, and so also its groups.
             Some(_) => {
                 (geteuid().as_raw(), [getegid()].into_iter().chain(getgroups().ok()?).map(Gid::as_raw).collect())
             }

@@ -3,6 +3,7 @@
 //! A pod has no right to read itself, so the plugin keeps copies of its JSON and of the broker's output in a directory.
 
 pub(crate) mod command;
+mod limits;
 pub(crate) mod spec;
 
 use std::fs::File;
@@ -106,6 +107,21 @@ impl Pod {
     /// Returns the time after which the kubelet kills a broker that is shutting down.
     pub(crate) fn grace_seconds(&self) -> Option<u64> {
         self.read(|pod| pod.json.pointer("/spec/terminationGracePeriodSeconds")?.as_u64())
+    }
+
+    /// Returns the user and the groups that the pod sets for the broker, with the primary group first.
+    pub(super) fn run_as(&self) -> Option<(u32, Vec<u32>)> {
+        self.read(|pod| {
+            let id = |value: &Value| u32::try_from(value.as_u64()?).ok();
+            let setting = |name: &str| {
+                let of_pod = pod.json.pointer(&format!("/spec/securityContext/{name}"));
+                id(pod.container.pointer(&format!("/securityContext/{name}")).or(of_pod)?)
+            };
+            let mut gids = vec![setting("runAsGroup").unwrap_or(0)];
+            gids.extend(setting("fsGroup"));
+            gids.extend(items(pod.json, "/spec/securityContext/supplementalGroups").iter().filter_map(id));
+            Some((setting("runAsUser")?, gids))
+        })
     }
 
     /// Returns how the broker's container last ended.

@@ -2,6 +2,7 @@
 //! limits.
 
 mod metadata;
+mod user;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,16 +11,15 @@ use self::metadata::configured_metadata_dir;
 pub(crate) use self::metadata::metadata_log_facts;
 use super::reads::lock;
 use crate::client::Address;
-use crate::disk::{LogDirListing, read_mounts};
+use crate::disk::read_mounts;
 use crate::engine::{Reading, StartupReadProgress, StartupReader};
-use crate::format::file_name::META_PROPERTIES;
 use crate::host::Host;
 use crate::host::ports::{controllers, has_role, listeners};
 use crate::observe::{Heap, heap_of, max_map_count, mount_error, named_mounts, open_files_of, unit_setting};
 use crate::ops::preflight::Ports;
 
 use crate::plan::preflight::{
-    ConfigFacts, ExpectedMount, HostFacts, Limit, LogDirFacts, MetadataStore, PartitionFacts, StartupFacts, StartupUser,
+    ConfigFacts, ExpectedMount, HostFacts, Limit, LogDirFacts, MetadataStore, PartitionFacts, StartupFacts,
 };
 use crate::settings::{BrokerConfig, Source};
 use crate::terms::KafkaVersion;
@@ -41,19 +41,6 @@ impl Host {
             }
             facts
         })
-    }
-
-    /// Returns the user that the broker runs as.
-    pub(crate) fn broker_user(&self) -> Option<&StartupUser> {
-        let find = || {
-            let dirs = self.log_dirs.iter().cloned().chain(configured_metadata_dir(self));
-            let owners = dirs.filter_map(|dir| {
-                let owner = *LogDirListing::read(self.disk(), &dir).ok()?.file(META_PROPERTIES)?;
-                Some((dir.join(META_PROPERTIES), owner.uid, owner.gid))
-            });
-            startup_user(Path::new("/"), self.candidate.unit.as_deref(), self.candidate.pid, owners)
-        };
-        self.reads.broker_user.get_or_init(|| self.launch.container_user().or_else(find)).as_ref()
     }
 
     /// Reads the names, sizes and small files of the log dirs. `progress` can cancel the reading.
@@ -189,50 +176,6 @@ fn config_facts(
 pub(crate) fn is_dynamic_controller(broker: &BrokerConfig) -> bool {
     has_role(broker, "controller")
         && (broker.properties.get("controller.quorum.voters")).is_none_or(|voters| voters.trim().is_empty())
-}
-
-/// Finds the user that the broker runs as: from the process, the unit, or the first of the `owners` of a
-/// `meta.properties`, each with its path, user and group.
-pub(crate) fn startup_user(
-    root: &Path,
-    unit: Option<&str>,
-    pid: Option<u32>,
-    mut owners: impl Iterator<Item = (PathBuf, u32, u32)>,
-) -> Option<StartupUser> {
-    use std::os::unix::fs::MetadataExt as _;
-    let of_process = pid.and_then(|pid| {
-        let stat = std::fs::metadata(root.join(format!("proc/{pid}"))).ok()?;
-        Some(named_user(stat.uid(), format!("the user of process {pid}")))
-    });
-    let of_file = || {
-        let (file, uid, gid) = owners.next()?;
-        let mut user = named_user(uid, format!("the owner of {}", file.display()));
-        if user.gids.is_empty() {
-            user.gids.push(gid);
-        }
-        Some(user)
-    };
-    of_process.or_else(|| unit_user(root, unit?)).or_else(of_file)
-}
-
-/// Returns the user that `User=` of a unit names.
-fn unit_user(root: &Path, unit: &str) -> Option<StartupUser> {
-    let setting = unit_setting(root, unit, "User")?;
-    let of_name = || Some(nix::unistd::User::from_name(&setting.value).ok()??.uid.as_raw());
-    Some(named_user(setting.value.parse().ok().or_else(of_name)?, setting.source("User")))
-}
-
-fn named_user(uid: u32, source: String) -> StartupUser {
-    let user = nix::unistd::User::from_uid(nix::unistd::Uid::from_raw(uid)).ok().flatten();
-    let mut gids = Vec::new();
-    if let Some(user) = &user {
-        gids.push(user.gid.as_raw());
-        let groups = std::ffi::CString::new(user.name.as_str())
-            .ok()
-            .and_then(|name| nix::unistd::getgrouplist(&name, user.gid).ok());
-        gids.extend(groups.into_iter().flatten().map(nix::unistd::Gid::as_raw));
-    }
-    StartupUser { uid, gids, name: user.map_or_else(|| uid.to_string(), |user| user.name), source }
 }
 
 /// Finds the broker's limit on open files: from the process, the unit, or else krescue's own limit.

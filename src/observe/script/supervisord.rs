@@ -17,6 +17,8 @@ pub(crate) struct SupervisedProgram {
     pub(crate) configs: Vec<PathBuf>,
     /// How long a stop may take before supervisord kills the process.
     pub(crate) stop_seconds: u64,
+    /// The name or the id in `user=`, of the program or else of supervisord itself.
+    pub(crate) user: Option<String>,
 }
 
 /// A section such as `[program:kafka]`.
@@ -62,7 +64,10 @@ impl SupervisedProgram {
             reader.run(file, &as_script(file, &text));
         });
         let stop_seconds = section.value("stopwaitsecs").and_then(|it| it.parse().ok());
+        let inherited_user =
+            || all.iter().find(|it| it.kind == "supervisord")?.value("user").filter(|user| *user != "root");
         Some(Self {
+            user: section.value("user").or_else(inherited_user).map(str::to_owned),
             // By itself, `all` means every program.
             name: if *group == process && process != "all" { process } else { format!("{group}:{process}") },
             configs: script.found.into_iter().filter_map(|it| it.config).collect(),
@@ -75,7 +80,7 @@ fn sections(file: &Path) -> Vec<IniSection<'_>> {
     let text = format!("\n{}", read_text(file).unwrap_or_default());
     let parsed = text.split("\n[").skip(1).filter_map(|part| {
         let (heading, body) = part.split_once(']')?;
-        let (kind, name) = heading.split_once(':')?;
+        let (kind, name) = heading.split_once(':').unwrap_or((heading, ""));
         Some(IniSection { file, kind: kind.to_owned(), name: name.trim().to_owned(), body: body.to_owned() })
     });
     parsed.collect()

@@ -1,7 +1,7 @@
 //! Reads the memory limit and the CPU quota of a process's cgroup, v1 or v2.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +38,41 @@ pub(super) fn cgroup_of(root: &Path, text: &str) -> Option<Cgroup> {
         }
     }
     found
+}
+
+/// Returns the memory that this process's cgroups leave for files in a tmpfs; `None` if they have no limit.
+///
+/// The page cache is not counted as used, because the kernel reclaims it.
+pub(crate) fn spare_memory(root: &Path) -> io::Result<Option<u64>> {
+    let number = |text: &str| text.trim().parse::<u64>().map_err(io::Error::other);
+    let mut spare = Vec::new();
+    let groups = match fs::read_to_string(root.join("proc/self/cgroup")) {
+        // This kernel has no cgroups.
+        Err(error) if error.kind() == io::ErrorKind::NotFound && root.join("proc/self").exists() => return Ok(None),
+        groups => groups?,
+    };
+    for line in groups.lines() {
+        let (mount, path, limit_file, counters) = match *line.splitn(3, ':').collect::<Vec<_>>() {
+            [_, "", path] => ("sys/fs/cgroup", path, "memory.max", ["anon", "shmem"]),
+            [_, "memory", path] => {
+                ("sys/fs/cgroup/memory", path, "memory.limit_in_bytes", ["total_rss", "total_shmem"])
+            }
+            _ => continue,
+        };
+        for group in Path::new(path.trim_start_matches('/')).ancestors() {
+            let dir = root.join(mount).join(group);
+            let limit = match fs::read_to_string(dir.join(limit_file)) {
+                // The root group has no such file, nor has a group without the memory controller.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                Ok(text) if text.trim() == "max" => continue,
+                text => number(&text?)?,
+            };
+            let stat = fs::read_to_string(dir.join("memory.stat"))?;
+            let used = stat.lines().filter_map(|line| line.split_once(' ')).filter(|(name, _)| counters.contains(name));
+            spare.push(limit.saturating_sub(used.map(|(_, bytes)| number(bytes)).sum::<io::Result<u64>>()?));
+        }
+    }
+    Ok(spare.into_iter().min())
 }
 
 /// Returns the smallest CPU quota, in cores, of the cgroup of process `pid` and its ancestors; `None` if there is no

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 pub use cgroup::Cgroup;
 pub(super) use cgroup::cpu_quota_of;
+pub(crate) use cgroup::spare_memory;
 pub use kernel::KernelKill;
 pub use systemd::UnitLimits;
 

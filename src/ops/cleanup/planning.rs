@@ -19,6 +19,7 @@ use crate::{
     engine::make_cleanup,
     log::UsageKind,
     ops::cleanup::inspection::cleanup_spec,
+    ops::offline::backup_room::usable_bytes,
     plan::cleanup::CleanupChoice,
     plan::volumes::{DirProblem, VolumeFacts},
     present::cleanup::request::{CleanupAsk, CleanupRequest, Copies},
@@ -158,8 +159,11 @@ fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupPlace {
 /// Returns where the backup of a cleanup goes.
 #[cfg(feature = "tui")]
 pub(crate) fn backup_place(context: &Context, host: &Host) -> BackupPlace {
-    let quarantine = context.quarantine(&host.log_dirs).ok().flatten();
-    quarantine.map(|dir| place_of(&dir, &host.log_dirs)).unwrap_or_default()
+    let Ok(Some(dir)) = context.quarantine(&host.log_dirs) else {
+        return BackupPlace::default();
+    };
+    let place = place_of(&dir, &host.log_dirs);
+    BackupPlace { free: usable_bytes(context, &dir, place.free), ..place }
 }
 
 /// Refuses to apply a cleanup with `--now`.

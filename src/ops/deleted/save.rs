@@ -14,6 +14,7 @@ use crate::format::file_name::DirName;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::host::hung_dirs::check_answering;
 use crate::host::{find_candidates, only_candidate, presence_of};
+use crate::ops::offline::backup_room::usable_bytes;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::present::text::bytes;
@@ -77,7 +78,7 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
     let earlier = Save::list(state_dir);
     let (mut saved, to_copy): (Vec<_>, Vec<_>) = held.iter().partition(|it| save.link(&it.segment, &earlier));
     let needed = to_copy.iter().map(|it| it.segment.stat.len).sum();
-    if let Err(error) = check_space(&quarantine, needed) {
+    if let Err(error) = check_space(context, &quarantine, needed) {
         if saved.is_empty() {
             let _ = files::remove_dir_all(&save.dir);
             return Err(error);
@@ -132,9 +133,10 @@ fn hold(log_dirs: &[PathBuf], open: &[DeletedSegment], topic: Option<&str>) -> (
     (held, errors)
 }
 
-fn check_space(quarantine: &Path, needed: u64) -> Result<(), OpError> {
+fn check_space(context: &Context, quarantine: &Path, needed: u64) -> Result<(), OpError> {
     let spare =
         VolumeSpace::of(quarantine).map_or(needed, |it| it.free_user.saturating_sub(MAX_RESERVE.min(it.total / 20)));
+    let spare = usable_bytes(context, quarantine, spare);
     if needed <= spare {
         return Ok(());
     }

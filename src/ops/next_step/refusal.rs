@@ -4,10 +4,12 @@ use super::{Advisor, Proposal, Step};
 use crate::ops::ErrorCode;
 use crate::ops::cleanup::{CleanupInspection, ways_for};
 use crate::ops::metadata::{Sources, recommended_request};
+use crate::ops::offline::backups::first_to_undo;
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::cleanup::{Also, Choices, DeletionCost, RowName};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
+use crate::present::command_line::short_hash;
 
 impl Advisor<'_> {
     /// Returns the step that leads on from the refusal of `request`.
@@ -30,6 +32,11 @@ impl Advisor<'_> {
                 };
                 self.repair(recovery).filter(|it| it.step.as_ref().is_some_and(decides))
             }
+            Request::Undo(plan) if refusal.error.code == ErrorCode::CannotUndo => first_to_undo(&self.context, plan)
+                .and_then(|first| {
+                    let code = Some(refusal.error.code.name().to_owned());
+                    self.propose(Request::Undo(short_hash(&first).to_owned()), "undo the later plan first", code)
+                }),
             Request::Metadata(_, sources) if *sources == Sources::default() => {
                 let better = recommended_request(&self.context, self.host).ok();
                 let request = better.filter(|it| it != request);

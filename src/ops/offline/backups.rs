@@ -1,8 +1,10 @@
-//! Selects the backups in the quarantine and the saves of deleted segments.
+//! Selects the backups in the quarantine and the saves of deleted segments, and plans the undo from a backup.
 
 use super::location_options;
-use crate::engine::{PlanBackup, Save, list_backups};
+use crate::engine::{DraftPlan, EngineError, PlanBackup, Save, UndoOrder, list_backups, plan_undo, undo_order};
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::present::command_line::short_hash;
+use crate::present::offline::review::undo_first_text;
 use crate::terms::CommandLine;
 use crate::terms::Order as _;
 
@@ -38,4 +40,28 @@ pub(crate) fn select(
         backups.retain(|backup| age_seconds(context, backup) > seconds);
     }
     Ok(backups)
+}
+
+/// Returns the plan to undo first, for each plan that only later plans block.
+pub(crate) fn blocked_plans(context: &Context) -> Result<UndoOrder, OpError> {
+    let state_dir = &context.state_dir()?.value;
+    Ok(undo_order(state_dir, &list_backups(state_dir, context.now)?))
+}
+
+/// Returns the plan that must be undone before the one whose hash starts with `prefix`.
+pub(crate) fn first_to_undo(context: &Context, prefix: &str) -> Option<String> {
+    let mut blocked = blocked_plans(context).ok()?.into_iter();
+    blocked.find(|(plan, _)| plan.starts_with(prefix)).map(|(_, first)| first)
+}
+
+/// Plans an undo. If only later plans block it, the refusal names the one to undo first.
+pub(crate) fn draft_undo(context: &Context, prefix: &str) -> Result<DraftPlan, OpError> {
+    let planned = plan_undo(&context.state_dir()?.value, prefix, context.now);
+    if let Err(EngineError::CannotUndo { plan, .. }) = &planned
+        && let Some(first) = first_to_undo(context, plan)
+    {
+        let message = format!("plan {} cannot be undone yet: {}", short_hash(plan), undo_first_text(&first));
+        return Err(OpError::refused(message).code(ErrorCode::CannotUndo));
+    }
+    Ok(planned?)
 }

@@ -3,16 +3,14 @@
 //! A job needs a [`Token`], and only [`pass`] makes one. The job itself takes the locks, and checks that no file changed
 //! since the plan was made.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use super::backup_room::check_container_limits;
 use super::copies::check_copies;
 use super::stored::log_dirs_of;
 use super::version::check_version;
-use crate::disk::Storage as _;
 use crate::disk::{BrokerUser, users_in};
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
-use crate::format::file_name::META_PROPERTIES;
-use crate::host::startup::startup_user;
 use crate::host::{Host, Presence};
 use crate::ops::metadata::check_still_safe;
 use crate::ops::service::hold_line;
@@ -106,23 +104,16 @@ pub(crate) fn check_plan(context: &Context, host: &Host, plan: &RecoveryPlan, ye
     if let Some(cause) = context.settings.policy.forbids(request) {
         return Err(Refusal { is_audited: true, ..forbidden(context, &cause).code(ErrorCode::Precondition).into() });
     }
-    Ok(check_obstacles(state_dir, plan, &locked_dirs(host, plan), host.named_by)?)
+    check_obstacles(state_dir, plan, &locked_dirs(host, plan), host.named_by)?;
+    Ok(check_container_limits(context, plan)?)
 }
 
 /// Returns the user that `preflight` takes for the broker's. A copy of its log dirs keeps the owner that it has.
 fn broker_user(host: &Host) -> Option<BrokerUser> {
-    let candidate = Some(&host.candidate).filter(|it| it.has_configured_log_dirs())?;
-    let owners = host.log_dirs.iter().filter_map(|dir| {
-        let path = dir.join(META_PROPERTIES);
-        let stat = host.disk().stat(&path).ok()?;
-        // Another user may have formatted the dir.
-        let of_dir = host.disk().stat(dir).ok()?.uid;
-        [0, stat.uid].contains(&of_dir).then_some((path, stat.uid, stat.gid))
-    });
-    let user = host
-        .launch
-        .container_user()
-        .or_else(|| startup_user(Path::new("/"), candidate.unit.as_deref(), None, owners))?;
+    if !host.candidate.has_configured_log_dirs() {
+        return None;
+    }
+    let user = host.broker_user()?;
     (user.uid != 0).then(|| BrokerUser { uid: user.uid, gid: user.gids.first().copied() })
 }
 

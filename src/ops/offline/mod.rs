@@ -10,6 +10,7 @@
 
 pub(crate) mod accept;
 pub(crate) mod account;
+pub(crate) mod backup_room;
 pub(crate) mod backups;
 pub(crate) mod balance;
 pub(crate) mod cluster_losses;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::accept::plan_acceptance;
 use super::account::DiskReading;
+use super::backups::draft_undo;
 use super::balance::plan_balance;
 use super::gate::{check_dirs_offline, check_stopped};
 use super::relocation::{check_movable, destination, plan_move};
@@ -19,7 +20,7 @@ use super::version::check_version_before_planning;
 use crate::disk::release_free_memory;
 use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
-    TruncationSpec, plan_undo, start_plan_from,
+    TruncationSpec, start_plan_from,
 };
 use crate::host::HostAccess;
 use crate::host::{Host, SearchResult, only_candidate};
@@ -247,7 +248,7 @@ impl Planner<'_> {
                 }
             }
             Request::Undo(plan) => {
-                let made = plan_undo(&context.state_dir()?.value, plan, context.now)?;
+                let made = draft_undo(context, plan)?;
                 match dir_of_another_broker(&made.plan, &host.log_dirs) {
                     Some(dir) => return Err(of_another_broker(plan, dir)),
                     None => made,

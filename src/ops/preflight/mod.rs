@@ -1,5 +1,6 @@
 //! The preflight rules that need more than the facts of a startup, and the check of a shutdown.
 
+mod cluster_id;
 pub(crate) mod config;
 mod container;
 mod edited_retention;

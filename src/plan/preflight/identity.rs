@@ -4,23 +4,30 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::access::unwritable;
-use super::facts::{DirState, LogDirFacts, SmallFile, StartupFacts};
-use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
-use crate::format::file_name::{DirName, META_PROPERTIES};
-use crate::format::meta_properties::{MetaProperties, MetaPropertiesError, MetaPropertiesVersion};
+use super::facts::{DirState, LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
+use super::lost_identity::KnownIds;
+use super::metadata_log::MetadataLogFacts;
+use super::problem::{Problem, StartupEffect, effect_text, offline};
+use crate::format::file_name::META_PROPERTIES;
+use crate::format::meta_properties::{MetaProperties, MetaPropertiesError};
 use crate::log::FindingCode;
-use crate::plan::Repair;
 use crate::terms::{CommandLine, KafkaVersion, Uuid, shell};
 
 /// Kafka reserves the directory ids below this number.
 const RESERVED_DIRECTORY_IDS: u128 = 100;
 
-fn parsed(dir: &LogDirFacts) -> Option<MetaProperties> {
+pub(super) fn parsed(dir: &LogDirFacts) -> Option<MetaProperties> {
     MetaProperties::parse(dir.meta.bytes()?).ok()
 }
 
 /// Reports each `meta.properties` that Kafka rejects.
 pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
+    meta_properties_with(&KnownIds { facts, metadata: &MetadataLogFacts::default(), traces: &[] })
+}
+
+/// Works like [`meta_properties`], and also restores a file from ids outside the log dirs.
+pub(super) fn meta_properties_with(ids: &KnownIds<'_>) -> Vec<Problem> {
+    let facts = ids.facts;
     let mut problems = Vec::new();
     for dir in facts.dirs.iter().filter(|dir| dir.state == DirState::Listed) {
         let path = dir.path.join(META_PROPERTIES);
@@ -49,14 +56,16 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
             SmallFile::Bytes(bytes) => line_of(bytes),
             _ => None,
         };
-        let holds_logs = dir.logs().next().is_some();
-        let fix = if dir.meta == SmallFile::Missing && !holds_logs { None } else { write_meta(facts, dir) };
-        let next = match (&fix, &dir.meta) {
-            (Some(_), _) => format!(
-                "Run {} to write the file with the ids from the other log \
-                 dirs and the cluster metadata.",
-                CommandLine::preflight().fix()
-            ),
+        // A dedicated controller has only the metadata log.
+        let holds_logs =
+            dir.logs().next().is_some() || dir.has_logs && dir.partitions.iter().any(PartitionFacts::is_metadata_log);
+        let restored = if dir.meta == SmallFile::Missing && !holds_logs { None } else { ids.restore(dir) };
+        let (fix, sources) = restored.unzip();
+        let next = match (sources, &dir.meta) {
+            (Some(sources), _) => {
+                format!("Run {} to write the file with the {sources}.", CommandLine::preflight().fix())
+            }
+            (None, _) if let Some(step) = ids.manual_step(dir) => step,
             (None, _) if !facts.config.is_kraft() => {
                 "Make sure that broker.id is set in server.properties, then move the file out of the log dir. \
                  A broker in ZooKeeper mode writes a new one at startup."
@@ -168,64 +177,11 @@ fn line_of(bytes: &[u8]) -> Option<usize> {
     properties.property(key).map(|property| property.line)
 }
 
-/// Returns the fix that writes `meta.properties` from the other log dirs and the cluster metadata.
-fn write_meta(facts: &StartupFacts, dir: &LogDirFacts) -> Option<Fix> {
-    let others: Vec<MetaProperties> =
-        facts.dirs.iter().filter(|other| other.path != dir.path).filter_map(parsed).collect();
-    let cluster_id = agreed(others.iter().filter_map(|meta| meta.cluster_id.clone()))?;
-    let node_id = agreed(others.iter().filter_map(|meta| meta.node_id))?;
-    if facts.config.node_id.is_some_and(|id| id != node_id) {
-        return None;
-    }
-    // A broker in ZooKeeper mode does not start with version 1. Both modes start with version 0.
-    let has_v1 = others.iter().any(|meta| meta.version == MetaPropertiesVersion::V1);
-    let is_v1 = facts.config.is_kraft() && has_v1;
-    let meta = MetaProperties {
-        version: if is_v1 { MetaPropertiesVersion::V1 } else { MetaPropertiesVersion::V0 },
-        cluster_id: Some(cluster_id),
-        node_id: Some(node_id),
-        directory_id: directory_id(facts, dir, node_id, &others).filter(|_| is_v1),
-    };
-    let text = String::from_utf8(meta.encode(&facts.now.rfc3339())).ok()?;
-    Some(Fix::Dir(Repair::Write {
-        file: META_PROPERTIES.to_owned(),
-        text,
-        replaces: dir.meta.bytes().map(|bytes| bytes.len() as u64),
-        reason: "ids from the other log dirs and the cluster metadata".to_owned(),
-    }))
-}
-
 /// Returns the value if all are equal.
 pub(crate) fn agreed<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Option<T> {
     let mut values = values.into_iter();
     let first = values.next()?;
     values.all(|other| other == first).then_some(first)
-}
-
-/// Returns the directory id to which the cluster assigns this dir's partitions, or else the only registered id that no
-/// other dir has. Without an id, Kafka writes a new one at startup and loses nothing.
-fn directory_id(facts: &StartupFacts, dir: &LogDirFacts, node_id: i32, others: &[MetaProperties]) -> Option<Uuid> {
-    let image = facts.image.as_ref()?;
-    let taken = |id: &Uuid| others.iter().any(|meta| meta.directory_id == Some(*id));
-    let mut votes: BTreeMap<Uuid, u64> = BTreeMap::new();
-    for log in dir.logs() {
-        let DirName::Normal(partition) = &log.parsed else {
-            continue;
-        };
-        let Some(of_partition) = image.partition(partition) else {
-            continue;
-        };
-        let at = of_partition.replicas.iter().position(|id| *id == node_id);
-        if let Some(id) = at.and_then(|at| of_partition.directories.get(at)) {
-            *votes.entry(*id).or_default() += 1;
-        }
-    }
-    let registered: Vec<Uuid> = image.broker(node_id).map(|broker| broker.log_dirs.clone()).unwrap_or_default();
-    let assigned = votes.into_iter().max_by_key(|(_, votes)| *votes);
-    assigned
-        .map(|(id, _)| id)
-        .filter(|id| !taken(id) && registered.contains(id))
-        .or_else(|| agreed(registered.into_iter().filter(|id| !taken(id))))
 }
 
 /// Compares the ids of all dirs with each other and with the configuration.

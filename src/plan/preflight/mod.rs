@@ -18,6 +18,7 @@ mod identity;
 mod kind;
 mod leader_epochs;
 mod limits;
+mod lost_identity;
 mod metadata_log;
 mod names;
 mod obstacles;
@@ -54,6 +55,7 @@ pub(crate) use history::History;
 pub(crate) use identity::agreed;
 pub(crate) use kind::ProblemKind;
 pub use leader_epochs::needs_log_epochs;
+pub(crate) use lost_identity::{ClusterIdTrace, lacks_cluster_id};
 pub(crate) use metadata_log::{
     Diagnosis, Distribution, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup, QuorumConfig,
     Role, diagnose,

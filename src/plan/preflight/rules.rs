@@ -1,6 +1,7 @@
 //! The table of preflight rules, and the functions that run them.
 
 use super::facts::StartupFacts;
+use super::lost_identity::{ClusterIdTrace, KnownIds};
 use super::metadata_log::{MetadataLogFacts, check_metadata_log};
 use super::problem::{Problem, Rule};
 use super::{
@@ -11,6 +12,7 @@ use crate::plan::preflight::{ProblemKind, SpaceNeed};
 use crate::terms::Order;
 
 const METADATA_LOG: &str = "metadata_log";
+const META_PROPERTIES: &str = "meta_properties";
 const STRAY: &str = "stray";
 
 /// All rules, in reporting order.
@@ -27,7 +29,7 @@ pub const RULES: &[Rule] = &[
     Rule { name: "mounts", check: volumes::mounts },
     Rule { name: "log_dir", check: volumes::log_dir },
     Rule { name: "read_only", check: volumes::read_only },
-    Rule { name: "meta_properties", check: identity::meta_properties },
+    Rule { name: META_PROPERTIES, check: identity::meta_properties },
     Rule { name: "ids", check: identity::ids },
     Rule { name: METADATA_LOG, check: metadata_log::metadata_log },
     Rule { name: "dir_names", check: names::dir_names },
@@ -50,7 +52,7 @@ pub const RULES: &[Rule] = &[
 /// `facts` holds no batches, so the segments and snapshots of the metadata log are not checked.
 /// The `preflight` command checks them too.
 pub fn check_startup(facts: &StartupFacts) -> Vec<Problem> {
-    check_startup_with(facts, &MetadataLogFacts::default(), &SpaceNeed::of(facts, &|_| 0))
+    check_startup_with(facts, &MetadataLogFacts::default(), &SpaceNeed::of(facts, &|_| 0), &[])
 }
 
 /// Returns the problems of the metadata log alone, the worst first.
@@ -65,12 +67,14 @@ pub(crate) fn check_startup_with(
     facts: &StartupFacts,
     metadata: &MetadataLogFacts,
     needs: &[SpaceNeed],
+    traces: &[ClusterIdTrace],
 ) -> Vec<Problem> {
     let mut checked = check_metadata_log(facts, metadata);
     let mut problems: Vec<Problem> = Vec::new();
     for rule in RULES {
         let found = match rule.name {
             METADATA_LOG => std::mem::take(&mut checked.problems),
+            META_PROPERTIES => identity::meta_properties_with(&KnownIds { facts, metadata, traces }),
             STRAY => std::mem::take(&mut checked.strays),
             name if name == ProblemKind::Blocks.name() => needs.iter().filter_map(|it| it.problem(facts)).collect(),
             _ => (rule.check)(facts),

@@ -34,7 +34,7 @@ impl BackupField {
             (Copies::Kept, true) if room.bytes > 0 => {
                 Self::new(KEEP, Tone::Plain, format!("Copying takes about {}.", backup_time(room.bytes)))
             }
-            (Copies::Kept, true) => Self::new(KEEP, Tone::Plain, "allows undo"),
+            (Copies::Kept, true) => Self::new(KEEP, Tone::Plain, "for an undo, if it fits"),
             (Copies::Kept, false) => Self::new(KEEP, Tone::Warn, "needs --quarantine DIR on another volume"),
             (Copies::None, true) => Self::new("keep no copy", Tone::Warn, "cannot be undone"),
             (Copies::None, false) => Self::new("keep no copy", Tone::Warn, "cannot be undone: no spare volume"),

@@ -8,7 +8,7 @@ use super::{changed_partitions, has_work};
 use crate::log::FindingCode;
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState, Unchecked};
-use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
+use crate::plan::{BackupFit, HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict, WayBack};
 use crate::present::account::{self, brief};
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::{decision, names_text, partitions};
@@ -24,6 +24,7 @@ pub(in crate::present) fn review(
     plan: &RecoveryPlan,
     loss: &LossAccount,
     risk: Risk,
+    room: &[BackupFit],
     context: &ReviewContext<'_>,
 ) -> BriefReview {
     let steps: usize = changed_partitions(plan).iter().map(|(_, log)| log.steps.len()).sum();
@@ -33,7 +34,7 @@ pub(in crate::present) fn review(
         let text = format!("{} may start the broker. To prevent that, run: {}", it.name, it.hold);
         line("", Tone::Warn, text)
     });
-    let mut effect = lines(plan, own);
+    let mut effect = lines(plan, own, room);
     effect.extend(risk.not_checked.clone());
     if context.tries_limits {
         effect.push(line("Setting", Tone::Plain, "Unchanged: that needs a running broker."));
@@ -113,7 +114,7 @@ fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<Str
     (LossAccount { entries, unchecked, ..LossAccount::default() }, others)
 }
 
-fn lines(plan: &RecoveryPlan, mut own: LossAccount) -> Vec<PlanLine> {
+fn lines(plan: &RecoveryPlan, mut own: LossAccount, room: &[BackupFit]) -> Vec<PlanLine> {
     let mut effect = effect(plan);
     let is_forward = has_work(plan) && plan.undoes.is_none();
     match plan.act {
@@ -132,7 +133,7 @@ fn lines(plan: &RecoveryPlan, mut own: LossAccount) -> Vec<PlanLine> {
     effect.extend(brief::lines(&own, "After the start"));
     effect.extend(rest);
     effect.extend(review::remaining(plan));
-    effect.extend(backup(plan));
+    effect.extend(backup(plan, room));
     effect.extend(next_startup(plan).iter().filter_map(|it| startup(plan, it)));
     effect
 }
@@ -202,10 +203,10 @@ fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
     (!parts.is_empty()).then(|| line(label, Tone::Plain, sentence(&parts.join(", "))))
 }
 
-fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
-    let full = review::backup(plan)?;
+fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
+    let full = review::backup(plan, room)?;
     let is_slow = plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
-    if !plan.keeps_backup() || is_slow {
+    if !matches!(plan.way_back(room), WayBack::Kept(_)) || is_slow {
         return Some(full);
     }
     Some(line(full.label, full.tone, "Kept, for an undo."))

@@ -4,7 +4,7 @@ use super::changed_partitions;
 use super::effect::{dir_label, effect, next_startup, remaining_problem, shortens};
 use super::review::{backup, loss_lines, remaining};
 use crate::plan::loss::{Cause, LossAccount};
-use crate::plan::{HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{BackupFit, HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::command_line::short_hash;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::review::ReviewContext;
@@ -14,6 +14,7 @@ pub(in crate::present) fn lines(
     plan: &RecoveryPlan,
     hash: &str,
     loss: &LossAccount,
+    room: &[BackupFit],
     context: &ReviewContext<'_>,
 ) -> Vec<PlanLine> {
     let remains = remaining(plan);
@@ -29,7 +30,8 @@ pub(in crate::present) fn lines(
             *short = entries.remove(at);
         }
     }
-    let mut lines = [losses, effect(plan), remains.clone(), Vec::from_iter(backup(plan)), next_startup(plan)].concat();
+    let mut lines =
+        [losses, effect(plan), remains.clone(), Vec::from_iter(backup(plan, room)), next_startup(plan)].concat();
     lines.push(line("", Tone::Plain, ""));
     lines.extend(entries);
     for (dir, log) in changed_partitions(plan) {

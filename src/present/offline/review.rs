@@ -1,10 +1,15 @@
 //! The title, risk, loss, effect and backup of an offline plan, as parts of its review.
 
+use std::path::Path;
+
 use super::effect::{caveats, effect, next_startup, remains};
 use super::{has_work, metadata};
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEvidence, RecordState};
-use crate::plan::{Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Step, TruncationTarget, Verdict, WayBack};
+use crate::plan::{
+    BackupFit, Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, SpaceLimit, Step, TruncationTarget, Verdict,
+    WayBack,
+};
 use crate::present::account::claim;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
@@ -14,8 +19,13 @@ use crate::present::review::Risk;
 use crate::present::{account, text};
 
 /// Returns the review as a table. The loss comes first, so that it is visible on a small screen.
-pub(in crate::present) fn rows(plan: &RecoveryPlan, risk: PlanLine, loss: Vec<PlanLine>) -> Vec<PlanLine> {
-    [loss, effect(plan), vec![risk], Vec::from_iter(backup(plan)), next_startup(plan)].concat()
+pub(in crate::present) fn rows(
+    plan: &RecoveryPlan,
+    risk: PlanLine,
+    loss: Vec<PlanLine>,
+    room: &[BackupFit],
+) -> Vec<PlanLine> {
+    [loss, effect(plan), vec![risk], Vec::from_iter(backup(plan, room)), next_startup(plan)].concat()
 }
 
 /// Returns the loss account, and says so if the plan itself deletes no record.
@@ -178,11 +188,11 @@ fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
     worst.map_or(good("Only checkpoints change."), |(_, risk)| risk)
 }
 
-pub(super) fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
+pub(super) fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
     if !has_work(plan) {
         return None;
     }
-    let (tone, text) = match plan.backup() {
+    let (tone, text) = match plan.way_back(room) {
         WayBack::OfUndo => return None,
         WayBack::SourceStays => (Tone::Plain, "None is needed, because the source stays as it is.".to_owned()),
         WayBack::MoveBack => (Tone::Plain, "None. To undo the move, move the partition back.".to_owned()),
@@ -193,10 +203,31 @@ pub(super) fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
             (Tone::Plain, format!("In {}, so the plan can be undone. {cost}", dir.display()))
         }
         WayBack::Kept(dir) => (Tone::Plain, format!("In {}, so the plan can be undone.", dir.display())),
+        WayBack::Unchecked(dir, limits) => {
+            let limits: Vec<_> = limits.into_iter().map(SpaceLimit::label).collect();
+            (Tone::Warn, format!("In {}, if it fits. Not checked: {}.", dir.display(), limits.join(", ")))
+        }
+        WayBack::NoRoom(dir, fit) => (Tone::Danger, format!("None is possible: {}.", no_room_text(dir, fit))),
         WayBack::None if plan.class() == Some(Class::C) => (Tone::Danger, NO_BACKUP.to_owned()),
         WayBack::None => (Tone::Plain, NO_BACKUP.to_owned()),
     };
     Some(line("Backup", tone, text))
+}
+
+/// Says that the plan `first` blocks an undo, in lower case and without a final period.
+pub(crate) fn undo_first_text(first: &str) -> String {
+    format!("the later plan {} must be undone first", short_hash(first))
+}
+
+/// Says which limit a backup in `dir` exceeds, in lower case and without a final period.
+pub(crate) fn no_room_text(dir: &Path, fit: BackupFit) -> String {
+    format!(
+        "a backup in {} needs {}, but {} allows only {} more",
+        dir.display(),
+        text::bytes(fit.needed),
+        fit.room.limit.label(),
+        text::bytes(fit.room.bytes)
+    )
 }
 
 /// Returns about what a cleanup copies of a partition. Indexes are left out, because most of their length can be a hole.

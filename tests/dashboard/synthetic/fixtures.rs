@@ -10,11 +10,12 @@ use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::advice::Advice;
+use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::plan::loss::{Holders, LossAccount, Outlook};
 use crate::plan::preflight::CheckSources;
 use crate::plan::preflight::Problem;
-use crate::plan::{PlanKind, RecoveryPlan, StopState};
+use crate::plan::{BackupFit, Headroom, PlanKind, RecoveryPlan, SpaceLimit, StopState};
 use crate::present::offline::compare::damaged;
 use crate::present::offline::options::PartitionRepairs;
 
@@ -93,6 +94,9 @@ pub(super) fn with_plan(plan: RecoveryPlan) -> Session {
     let mut session = listed();
     let is_recovery = plan.act == PlanKind::Recover && plan.undoes.is_none();
     check(&mut session, if is_recovery { plan.clone() } else { plan_of_nothing() });
+    let room = Headroom { limit: SpaceLimit::Volume, bytes: 1 << 40, is_measured: true };
+    let facts = PlanFacts { backup: vec![BackupFit { needed: 1 << 20, room }], ..PlanFacts::of_plan(HASH, &plan) };
+    session.event(AppEvent::PlanFacts(Arc::new(facts)));
     session.event(planned(plan));
     session.take();
     session

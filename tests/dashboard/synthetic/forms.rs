@@ -295,3 +295,18 @@ fn the_undo_list_explains_why_a_plan_cannot_be_undone() {
     session.assert_readable("It changed payments-1 and notifications-0.");
     session.assert_readable(kept()[1].why_not.as_ref().unwrap());
 }
+
+#[test]
+fn a_blocked_undo_leads_to_the_undo_of_the_later_plan() {
+    let mut session = with_plan(plan());
+    session.type_keys("U");
+    let later = kept()[0].plan.clone();
+    session.event(AppEvent::UndoOrder([(kept()[1].plan.clone(), later.clone())].into()));
+    session.event(AppEvent::Kept(kept()));
+    session.type_keys("j");
+    session.assert_readable(&format!("the later plan {} must be undone first", &later[..8]));
+    session.take_acts();
+    session.type_keys("\n");
+    let acts = session.take_acts();
+    assert!(matches!(&acts[..], [AppEffect::Plan(request)] if request.undoes.as_ref() == Some(&later)), "{acts:?}");
+}

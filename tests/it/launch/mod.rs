@@ -12,11 +12,14 @@ macro_rules! layout {
     };
 }
 
+mod backup_room;
+mod broker_user;
 mod choices;
 mod containerd;
 mod engines;
 mod host;
 mod layouts;
+mod lost_identity;
 mod removal;
 mod roles;
 mod scripts;

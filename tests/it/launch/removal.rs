@@ -1,5 +1,7 @@
 //! What the stop of a broker's container destroys, and the unit that runs a container.
 
+use std::io::Write as _;
+
 use serde_json::{Value, json};
 
 use super::host::{Host, ROOT, Running};
@@ -196,5 +198,8 @@ fn writes_the_state_dirs_of_a_release() {
     let broker = start(&host);
     describe(&host, ("c", "broker"), broker.id(), "named", false);
     std::process::Command::new("/released").args(["--state-dir", "/state", "status"]).env_clear().output().unwrap();
-    std::io::copy(&mut std::fs::File::open("/state/last-broker.json").unwrap(), &mut fixture).unwrap();
+    // The kernel reports the working directory with the path of the empty host's root in front.
+    let root = concat!(env!("CARGO_TARGET_TMPDIR"), "/empty-host");
+    let remembered = std::fs::read_to_string("/state/last-broker.json").unwrap().replace(root, "");
+    fixture.write_all(remembered.as_bytes()).unwrap();
 }

@@ -22,7 +22,7 @@ pub(crate) fn open_offline(state: &mut State, effects: &mut Effects) {
         return;
     };
     let facts = state.view.dialogs.facts_of(shown);
-    let content = PlanReview::of_offline(&shown.plan, &shown.hash, &facts.loss);
+    let content = PlanReview::of_offline(&shown.plan, &shown.hash, &facts.loss).with_backup(&facts.backup);
     let review = Review {
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
         ..Review::new(&content, &state.offline_review_context(shown), shell_commands::text::plan_command(state, shown))

@@ -35,14 +35,19 @@ pub(crate) fn show_applied_plans(state: &mut State, mut items: Vec<BackupFacts>,
     effects.push(AppEffect::DrainInput);
 }
 
-/// Plans the undo of the selected plan, or shows why it cannot be undone.
+/// Plans the undo of the selected plan or of the later plan that blocks it, or shows why it cannot be undone.
 pub(crate) fn choose_undo(state: &mut State, effects: &mut Effects) {
     let Some(Overlay::Kept { items, cursor, .. }) = state.view.top() else {
         return;
     };
-    let Some(item) = items.get(*cursor).filter(|item| item.why_not.is_none()) else {
+    let Some(selected) = items.get(*cursor) else {
         return;
     };
+    let first = state.view.dialogs.undo_first.get(&selected.plan);
+    let item = items.iter().find(|item| Some(&item.plan) == first).unwrap_or(selected);
+    if item.why_not.is_some() {
+        return;
+    }
     let change = operation::admin::change_of(state, item);
     let whole = change.and_then(|it| ChangeRequest::restoring(state.made_with(&it.plan)));
     let restore = change.and_then(|it| it.plan.restore_request());

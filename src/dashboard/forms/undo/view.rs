@@ -13,6 +13,7 @@ use crate::present::admin::report::readable_description;
 use crate::present::command_line::short_hash;
 use crate::present::facts::BackupFacts;
 use crate::present::loss::names_text;
+use crate::present::offline::review::undo_first_text;
 use crate::present::text::{self, with_period};
 
 pub(crate) fn applied_plans(
@@ -33,7 +34,11 @@ pub(crate) fn applied_plans(
     for (index, item) in items.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
         let when = text::age(item.at, state.now);
-        let can_undo = item.why_not.as_ref().map_or("yes", |_| "no");
+        let can_undo = match item.why_not {
+            None => "yes",
+            Some(_) if state.view.dialogs.undo_first.contains_key(&item.plan) => "not yet",
+            Some(_) => "no",
+        };
         let (title, backup) = match change_of(state, item) {
             Some(change) if let parts @ [_, _, ..] = state.made_with(&change.plan) => {
                 let names = text::topic_list(parts.iter().filter_map(LivePlan::topic));
@@ -63,7 +68,10 @@ pub(crate) fn applied_plans(
             None => format!("Plan {hash}, applied by {} on {when}. It changed {}.", item.who, partitions(item)),
         };
         dialog.pinned.text(facts, theme.text);
-        if let Some(why) = &item.why_not {
+        if let Some(first) = state.view.dialogs.undo_first.get(&item.plan) {
+            dialog.pinned.text(format!("To undo it, {}.", undo_first_text(first)), theme.warn);
+            dialog.keys.insert(1, KeyHint::new("Enter", "Undo the later plan first"));
+        } else if let Some(why) = &item.why_not {
             let text = with_period(&format!("It cannot be undone: {why}"));
             dialog.pinned.text(text, theme.warn);
         } else {

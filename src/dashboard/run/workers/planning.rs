@@ -23,6 +23,7 @@ use crate::ops::cleanup::{CleanupInspection, still_missing};
 use crate::ops::clock::now;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::PreparedPlan;
+use crate::ops::offline::backup_room::backup_evidence;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::{self, Refusal};
 use crate::ops::offline::options::repair_options;
@@ -158,6 +159,7 @@ impl Worker {
         });
         self.emit(AppEvent::PlanFacts(Arc::new(PlanFacts {
             gate,
+            backup: backup_evidence(context, &plan),
             arguments: Some(arguments(context, &host, &request)),
             ..PlanFacts::of_loss(&hash, prepared.loss)
         })));

@@ -9,7 +9,7 @@ use super::live::active_changes;
 use super::message::{Message, spawn_event};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::notice::Level;
-use crate::engine::{PlanBackup, PlanStore, list_backups};
+use crate::engine::{PlanBackup, PlanStore, list_backups, undo_order};
 use crate::ops::Context;
 use crate::ops::clock::now;
 use crate::present::facts::BackupFacts;
@@ -26,6 +26,8 @@ pub(crate) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
             let kept = list_backups(&dir.value, now()).map_err(|error| error.sentence())?;
             // The receiver is gone once the dashboard has closed.
             let _ = sender.send(Message::Event(titles(&dir.value, &kept)));
+            let order = undo_order(&dir.value, &kept).into_iter().collect();
+            let _ = sender.send(Message::Event(AppEvent::UndoOrder(order)));
             Ok(kept)
         });
         match kept {
