@@ -28,7 +28,7 @@ use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError, service};
-use crate::plan::preflight::{Problem, ProblemKind};
+use crate::plan::preflight::{Problem, ProblemKind, StopVerdict};
 use crate::present::findings::{Layout, Occasion, printable};
 use crate::present::health::{health_headline, health_step};
 use crate::present::service::ServiceAction;
@@ -136,12 +136,14 @@ pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &m
 
     if args.stop {
         let report = check_shutdown(context, &host, args.grace);
+        let style =
+            if report.verdict == StopVerdict::WithCare { Style::Warning } else { worst_style(&report.problems) };
         let checked = stop::Checked { headline: report.headline(), problems: report.problems };
-        return write_checked(&mut run, &host, &checked, Occasion::Shutdown);
+        return write_checked(&mut run, &host, &checked, style, Occasion::Shutdown);
     }
     if let Some(dir) = &args.failed {
         let checked = check_failed_dir(&host, dir)?;
-        return write_checked(&mut run, &host, &checked, Occasion::FailedDisk);
+        return write_checked(&mut run, &host, &checked, worst_style(&checked.problems), Occasion::FailedDisk);
     }
     start(&mut run, &host, depth, args)
 }
@@ -301,6 +303,7 @@ fn write_checked(
     run: &mut PlanRun<'_>,
     host: &Host,
     checked: &stop::Checked,
+    style: Style,
     occasion: Occasion,
 ) -> Result<Exit, OpError> {
     let stop::Checked { headline, problems } = checked;
@@ -311,7 +314,7 @@ fn write_checked(
         run.note(&printable(headline))?;
         JsonReport::new(run.out).end_with_headline(exit, headline)?;
     } else {
-        write_verdict(run.out, worst_style(problems), headline)?;
+        write_verdict(run.out, style, headline)?;
         write_findings(run.out, problems, occasion, Layout::Verbose)?;
         if matches!(occasion, Occasion::Shutdown)
             && !host.presence.is_down()

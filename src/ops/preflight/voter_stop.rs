@@ -23,13 +23,21 @@ pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
     match stop_effect(host) {
         StopEffect::Harmless => (None, SourceState::Read),
         StopEffect::EndsQuorum { voters, down } if down.is_empty() => {
-            let voters = plural(voters as u64, "controller", "controllers");
+            let size = plural(voters as u64, "controller", "controllers");
             let text = format!(
-                "A stop would end the controller quorum, because it has only {voters}. No leader can be elected until \
+                "A stop would end the controller quorum, because it has only {size}. No leader can be elected until \
                  this node is back."
             );
             let next = "Add controllers, or accept the outage. It is unavoidable with fewer than three.";
-            (Some(objection(StopVerdict::DoNotStop, text, next.to_owned())), SourceState::Read)
+            let mut found = objection(StopVerdict::DoNotStop, text, next.to_owned());
+            if voters == 1 {
+                // A cluster with one controller is built for this pause, so it is no fault and no reason to fail a script.
+                found = StopObjection {
+                    verdict: StopVerdict::WithCare,
+                    problem: found.problem.severity(Severity::Routine),
+                };
+            }
+            (Some(found), SourceState::Read)
         }
         StopEffect::EndsQuorum { voters, down } => {
             let text = format!(

@@ -40,7 +40,7 @@ impl StopVerdict {
     }
 }
 
-/// A problem of the host or the cluster that speaks against a stop, unless it is only a note.
+/// A problem of the host or the cluster that speaks against a stop. A note can ask for care, but forbids nothing.
 #[derive(Debug, Clone)]
 pub(crate) struct StopObjection {
     pub(crate) verdict: StopVerdict,
@@ -77,7 +77,7 @@ pub(crate) fn judge_stop(evidence: StopEvidence) -> StopReport {
     let missing = sources.missing(STOP_SOURCES);
     let mut reasons = Vec::new();
     for StopObjection { verdict, problem } in &objections {
-        if problem.finding.severity > Severity::Routine {
+        if problem.finding.severity > Severity::Routine || *verdict == StopVerdict::WithCare {
             reasons.push((*verdict, problem.finding.statement().to_owned()));
         }
     }
