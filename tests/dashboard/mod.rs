@@ -33,23 +33,17 @@ mod synthetic;
 
 // What the shared session is driven with.
 use self::synthetic::facts;
-use crate::check::health::HEALTH_SOURCES;
-use crate::check::health::diagnosis::DiagnosisRun;
 use crate::dashboard::effect::AppEffect as Effect;
 use crate::dashboard::event::AppEvent as Event;
 use crate::dashboard::state::State;
 use crate::dashboard::state::{Setup, Subject};
 use crate::dashboard::update::handle as update;
-use crate::plan::preflight::CheckSources;
 
-/// Returns the state as the event loop starts it: the verdict on a host waits for a report. The first diagnosis has
-/// found nothing.
+/// Returns the state as the event loop starts it: the verdict on a host waits for a report.
 fn new_state(setup: Setup) -> State {
     let mut state = State::new(setup);
     if state.setup.subject == Subject::Host {
         state.world.logs.expect_reports();
-        let sources = CheckSources::read(HEALTH_SOURCES);
-        state.world.logs.on_diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources });
     }
     state
 }

@@ -55,7 +55,7 @@ pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
         .next(format!("Stop the broker and run {} to rebuild it.", CommandLine::verify().fix()))
 }
 
-/// Returns a problem for each index that is proved wrong, in the segments that `scan` has not read.
+/// Returns a problem for each index that is proved wrong or stays in doubt, in the segments that `scan` has not read.
 pub(crate) fn wrong_txn_indexes(storage: &dyn Storage, scan: &RecoveryPlan) -> Vec<Problem> {
     let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
     let logs: Vec<_> = logs.filter(|(_, log)| is_served_and_intact(log)).collect();
@@ -64,7 +64,7 @@ pub(crate) fn wrong_txn_indexes(storage: &dyn Storage, scan: &RecoveryPlan) -> V
     suspects.order_by_key(|it| it.suspicion);
     let malformed = suspects.partition_point(|it| it.suspicion == Suspicion::Malformed);
     suspects.truncate(malformed + MAX_SAMPLES);
-    let problems = map_while_waiting(&suspects, |it| it.is_wrong(storage)?.then(|| it.problem()));
+    let problems = map_while_waiting(&suspects, |it| it.check(storage));
     problems.into_iter().flatten().collect()
 }
 
@@ -135,8 +135,19 @@ impl Suspect<'_> {
         self.dir().join(segment_file_name(self.offsets.start, kind))
     }
 
-    fn problem(&self) -> Problem {
-        Problem::of_finding(&txn_index_finding(self.offsets.start), Some(self.log_dir)).partition(&self.log.dir_name)
+    fn check(&self, storage: &dyn Storage) -> Option<Problem> {
+        let finding = match self.is_wrong(storage, self.start(storage)?) {
+            Some(true) => txn_index_finding(self.offsets.start),
+            None if self.suspicion != Suspicion::Short => {
+                let text = "It is unknown whether this segment lacks a valid transaction index, because its batches are \
+                            damaged or unreadable.";
+                Finding::new(FindingCode::NotLookedAt, Severity::Routine, text)
+                    .file(segment_file_name(self.offsets.start, FileKind::Log))
+                    .next(format!("Run {} before the start.", CommandLine::verify()))
+            }
+            Some(false) | None => return None,
+        };
+        Some(Problem::of_finding(&finding, Some(self.log_dir)).partition(&self.log.dir_name))
     }
 
     fn read_index(&self, storage: &dyn Storage) -> Option<Vec<u8>> {
@@ -147,8 +158,8 @@ impl Suspect<'_> {
     }
 
     /// Compares the index with the markers. Returns `None` if the batches are unreadable or damaged.
-    fn is_wrong(&self, storage: &dyn Storage) -> Option<bool> {
-        let (aborts, read) = self.read_aborts(storage)?;
+    fn is_wrong(&self, storage: &dyn Storage, start: u64) -> Option<bool> {
+        let (aborts, read) = self.read_aborts(storage, start)?;
         // The cleaner drops the entries before the log start offset, which the leader epochs show first.
         let first_epoch = read_epochs(storage, &self.dir()).first().map(|it| it.start_offset);
         let log_start = first_epoch.max(self.log.log_start_offset).unwrap_or_default();
@@ -160,8 +171,8 @@ impl Suspect<'_> {
     }
 
     /// Returns the aborted transactions in the part that is read, and the offsets of that part.
-    fn read_aborts(&self, storage: &dyn Storage) -> Option<(Aborts, Range<Offset>)> {
-        let mut position = self.start(storage)?;
+    fn read_aborts(&self, storage: &dyn Storage, start: u64) -> Option<(Aborts, Range<Offset>)> {
+        let mut position = start;
         let mut file = SegmentFile::open(storage, &self.path(FileKind::Log), self.len).ok()?.strict();
         let mut aborts = Aborts::default();
         let mut first = None;

@@ -30,7 +30,7 @@ pub(in crate::engine) struct DamageRecord {
 pub(in crate::engine) enum DamageSubject {
     /// A range of a segment. It is still damaged while its bytes have this CRC-32C.
     Place { place: DamagedPlace, checksum: u32 },
-    /// A whole file. It is still damaged while it is unchanged.
+    /// A whole file. It is still damaged while it is unchanged. A missing index has the stamp of its segment.
     File(Finding),
 }
 

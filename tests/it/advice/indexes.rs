@@ -153,3 +153,32 @@ fn a_transaction_index_that_would_expose_aborted_records_is_rebuilt_before_the_s
         assert_eq!(fs::read(&index).ok(), Some(right), "{what}");
     }
 }
+
+#[test]
+fn a_missing_transaction_index_that_verify_found_is_reported_until_it_is_back() {
+    let broker = Broker::sole();
+    let index = broker.file(ABORTED, 0, "txnindex");
+    let right = fs::read(&index).unwrap();
+    let is_reported = || broker.run("preflight --structure --json").codes().contains(&"index_corrupt".to_owned());
+    fs::remove_file(&index).unwrap();
+    assert!(!is_reported());
+    broker.run("verify").exits(3);
+    assert!(is_reported());
+    follow_to_the_start(&broker, "found by verify");
+    assert_eq!(fs::read(&index).unwrap(), right);
+
+    fs::remove_file(&index).unwrap();
+    broker.run("verify").exits(3);
+    fs::write(&index, right).unwrap();
+    assert!(!is_reported());
+}
+
+#[test]
+fn a_corrupt_batch_does_not_turn_a_missing_transaction_index_into_an_all_clear() {
+    let broker = Broker::sole();
+    fs::remove_file(broker.file(ABORTED, 0, "txnindex")).unwrap();
+    edit(&broker.file(ABORTED, 0, "log"), |bytes| bytes[70] ^= 1);
+    let checked = broker.run("preflight --json");
+    assert_eq!(checked.finding("not_looked_at")["partition"], ABORTED);
+    assert_eq!(checked.summary()["verdict"], "start_with_care");
+}

@@ -182,6 +182,8 @@ impl DamageReport<'_> {
                 _ => continue,
             }
             let file = finding.file.as_deref().and_then(|name| self.stamp(name));
+            // A missing index is recorded with its segment.
+            let file = file.or_else(|| self.stamp(&log_name(base?)));
             records.extend(
                 file.map(|file| DamageRecord { file: file.clone(), subject: DamageSubject::File(finding.clone()) }),
             );
@@ -219,8 +221,13 @@ impl DamageReport<'_> {
 
     /// Checks whether recorded damage still exists. Bytes that cannot be read count as unchanged.
     fn is_still_there(&self, record: &DamageRecord, now: &FileStamp) -> bool {
-        let DamageSubject::Place { place, checksum } = &record.subject else {
-            return record.file == *now;
+        let (place, checksum) = match &record.subject {
+            DamageSubject::Place { place, checksum } => (place, checksum),
+            DamageSubject::File(finding) => {
+                let is_rebuilt =
+                    finding.file.as_ref().is_some_and(|name| *name != now.name && self.stamp(name).is_some());
+                return record.file == *now && !is_rebuilt;
+            }
         };
         let log_start = self.target.inputs.log_start_or_zero();
         if place.damage.last_offset.is_some_and(|it| it < log_start) {
