@@ -151,11 +151,7 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
     if args.json {
         let mut report = JsonReport::new(out);
         for kept in &plans {
-            let mut line = line(context, kept, false);
-            if let Some(first) = order.get(&kept.plan) {
-                line.why_not = Some(undo_first_text(first));
-                line.undo_first = Some(first.clone());
-            }
+            let line = BackupLine { undo_first: order.get(&kept.plan).cloned(), ..line(context, kept, false) };
             report.line_of("kept", &line)?;
         }
         return Ok(Exit::Ok);
