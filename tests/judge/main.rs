@@ -175,8 +175,10 @@ fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
     for partition in sweep::slice(corpus(), 4) {
         let what = format!("{} {}", partition.version, partition.name);
         assert_eq!(traces::of(partition, &partition.files), [""; 0], "{what}");
-        for files in [&partition.files, &partition.replica] {
-            let node = Node::new(partition, files, None);
+        // Broker 2 was killed. Beside a clean-shutdown marker, its preallocated indexes would be a real fault.
+        let killed = Partition { is_clean: false, ..partition.clone() };
+        for (owner, files) in [(partition, &partition.files), (&killed, &partition.replica)] {
+            let node = Node::new(owner, files, None);
             assert_eq!(node.verify(), [], "{what}");
             assert!(matches!(node.salvage(&Choices::default()), Salvaged::Done(lost) if lost.is_empty()));
             assert!(node.files() == *files, "{what}");

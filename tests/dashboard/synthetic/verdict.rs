@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::app::situation::Situation;
+use crate::check::health::HEALTH_SOURCES;
+use crate::check::health::diagnosis::DiagnosisRun;
 use crate::client::PartitionMetadata;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;
@@ -15,6 +17,7 @@ use crate::dashboard::verdict::HostVerdict;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::cluster::{ClusterSample, ReplicaMeter};
+use crate::plan::preflight::{CheckSource, CheckSources};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::{PlanKind, RecoveryPlan, StopState};
 use crate::present::facts::{BrokerFacts, Presence};
@@ -351,9 +354,26 @@ fn an_unknown_presence_is_no_all_clear() {
     assert!(verdict(&session).starts_with("START WITH CARE: It is unknown whether the broker is running."));
 }
 
+/// Ends a diagnosis that has read these sources, and has found nothing.
+fn diagnose(session: &mut Session, read: &[CheckSource]) {
+    session.event(AppEvent::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources: CheckSources::read(read) }));
+}
+
+#[test]
+fn healthy_needs_a_diagnosis_that_has_read_the_logs() {
+    let mut session = running();
+    sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
+    assert_label(&session, "CHECKING");
+    diagnose(&mut session, &[CheckSource::Metadata]);
+    assert_label(&session, "UNKNOWN");
+    diagnose(&mut session, HEALTH_SOURCES);
+    assert_label(&session, "HEALTHY");
+}
+
 #[test]
 fn healthy_needs_a_current_answer_from_the_cluster() {
     let mut session = running();
+    diagnose(&mut session, HEALTH_SOURCES);
     assert_label(&session, "CHECKING");
     sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
     assert_eq!(verdict(&session), "HEALTHY: All replicas of 2 partitions are in sync.");
@@ -449,6 +469,7 @@ fn the_cluster_is_logged_only_when_it_changes() {
 #[test]
 fn a_broker_is_not_healthy_before_its_volumes_are_projected() {
     let mut session = running();
+    diagnose(&mut session, HEALTH_SOURCES);
     session.event(AppEvent::ProjectionBegun);
     sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
     assert!(verdict(&session).starts_with("CHECKING"));

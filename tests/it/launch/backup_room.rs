@@ -25,13 +25,13 @@ const CGROUP_USAGE: [&str; 2] = ["/sys/fs/cgroup/memory.stat", "/sys/fs/cgroup/m
 enum Limit {
     Volume,
     EphemeralStorage,
-    SizeLimit,
+    EmptyDir,
     PodMemory,
     CgroupMemory,
 }
 
 const LIMITS: [Limit; 5] =
-    [Limit::Volume, Limit::EphemeralStorage, Limit::SizeLimit, Limit::PodMemory, Limit::CgroupMemory];
+    [Limit::Volume, Limit::EphemeralStorage, Limit::EmptyDir, Limit::PodMemory, Limit::CgroupMemory];
 
 fn held_pod() -> Option<Host> {
     let host = Host::enter()?;
@@ -48,7 +48,7 @@ fn set_limit(host: &Host, limit: Limit, bytes: usize, used: usize) {
     let quantity = if bytes.is_multiple_of(MIB) { format!("{}Mi", bytes / MIB) } else { format!("{}k", bytes / 1000) };
     let (empty_dir, limits) = match limit {
         Limit::EphemeralStorage => (json!({}), json!({"ephemeral-storage": quantity})),
-        Limit::SizeLimit => (json!({"sizeLimit": quantity}), json!({})),
+        Limit::EmptyDir => (json!({"sizeLimit": quantity}), json!({})),
         Limit::PodMemory => (json!({"medium": "Memory"}), json!({"memory": quantity})),
         Limit::Volume | Limit::CgroupMemory => (json!({}), json!({})),
     };
