@@ -106,17 +106,18 @@ fn later_start(settings: &Settings<'_>, logs: &LeaderLogs) -> Option<DeletionSta
 }
 
 fn groups_behind(logs: &LeaderLogs, commits: &GroupCommits) -> Vec<GroupLag> {
-    let mut lags: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut by_group: BTreeMap<&str, u64> = BTreeMap::new();
     for (partition, log) in logs {
         for (group, committed) in commits.committed.get(partition).into_iter().flatten() {
             let next = log.start.max(*committed);
             if next < log.high_watermark {
-                let lag = lags.entry(group).or_default();
+                let lag = by_group.entry(group).or_default();
                 *lag = lag.saturating_add(log.high_watermark.0.abs_diff(next.0));
             }
         }
     }
-    let mut groups: Vec<_> = lags.into_iter().map(|(group, lag)| GroupLag { group: group.to_owned(), lag }).collect();
+    let mut groups: Vec<_> =
+        by_group.into_iter().map(|(group, lag)| GroupLag { group: group.to_owned(), lag }).collect();
     groups.order_by_key(|group| Reverse(group.lag));
     groups
 }
