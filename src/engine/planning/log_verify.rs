@@ -12,7 +12,7 @@ use crate::format::file_name::{DirName, FileKind, LEADER_EPOCH_CHECKPOINT, segme
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::zeros::len_before_zeros;
 use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
-use crate::log::{Finding, FindingCode, ProducerEvent, ScanStop, SegmentScan, Severity};
+use crate::log::{Finding, FindingCode, ProducerEvent, ScanStop, SegmentScan, Severity, is_stray_dir};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::retention::TimeSource;
 use crate::plan::{PartitionPlan, SegmentSummary};
@@ -84,6 +84,10 @@ pub(in crate::engine) fn take_scan(
 
 /// Returns the finding for an intact segment that Kafka takes for older than it is. `last_time` ends its time index.
 fn age_finding(target: &LogTarget, scan: &SegmentScan, last_time: Option<Timestamp>) -> Option<Finding> {
+    // Kafka neither closes a stray log at shutdown nor runs retention on it. Snapshots limit the metadata log.
+    if is_stray_dir(&target.dir_name) || target.parsed.is_cluster_metadata() {
+        return None;
+    }
     let base = scan.base_offset;
     let next = target.segments.get(target.segments.partition_point(|(other, _)| *other <= base));
     let is_flushed =

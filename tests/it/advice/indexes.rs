@@ -5,7 +5,8 @@ use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::broker::{Broker, edit, losses, next_command, resize};
-use crate::support::fixture::set_modified;
+use crate::support::fixture::{Tree, set_modified};
+use crate::support::program::run;
 use crate::support::sweep;
 
 /// It has segments at 0, 36, 70, 101 and 137.
@@ -181,4 +182,17 @@ fn a_corrupt_batch_does_not_turn_a_missing_transaction_index_into_an_all_clear()
     let checked = broker.run("preflight --json");
     assert_eq!(checked.finding("not_looked_at")["partition"], ABORTED);
     assert_eq!(checked.summary()["verdict"], "start_with_care");
+}
+
+#[test]
+fn the_untrimmed_time_index_of_a_stray_partition_is_no_fault() {
+    for (name, is_fault) in [("u-0".to_owned(), true), (format!("u-0.{}-stray", "a".repeat(32)), false)] {
+        let tree = Tree::t4();
+        tree.add_partition("d1", &name, 1);
+        tree.write("d1/.kafka_cleanshutdown", "");
+        resize(&tree.path(&format!("d1/{name}/00000000000000000000.timeindex")), 16_380);
+        let findings = run(&tree.path("."), &["--log-dirs", "d1", "scan", "--json"]).kind("finding");
+        let is_reported = findings.iter().any(|it| it["code"] == "index_corrupt" && it["partition"] == name);
+        assert_eq!(is_reported, is_fault, "{findings:?}");
+    }
 }
