@@ -13,7 +13,7 @@ use super::segment_file::{SegmentFile, read_epochs};
 use crate::disk::{Storage, map_while_waiting};
 use crate::engine::segments::last_position_before;
 use crate::format::control_record::decode_end_txn_marker;
-use crate::format::file_name::{DirName, FileKind, leading_offset, segment_file_name};
+use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, FileKind, leading_offset, segment_file_name};
 use crate::format::{producer_snapshot, txn_index};
 use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, valid_at};
 use crate::plan::preflight::Problem;
@@ -61,6 +61,13 @@ pub(crate) fn wrong_txn_indexes(storage: &dyn Storage, scan: &RecoveryPlan) -> V
     let logs: Vec<_> = logs.filter(|(_, log)| is_served_and_intact(log)).collect();
     let suspects = map_while_waiting(&logs, |&(log_dir, log)| suspects_of(storage, log_dir, log));
     let mut suspects: Vec<_> = suspects.into_iter().flatten().collect();
+    for dir in scan.log_dirs.iter().filter(|dir| dir.is_recovered(scan.kafka_version)) {
+        // A sample would read the recovered segments a second time, so it needs a change since the recovery.
+        let Ok(marker) = storage.stat(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) else { continue };
+        suspects.retain(|it| {
+            it.log_dir != dir.path || it.suspicion == Suspicion::Malformed || it.has_changed(storage, marker.mtime_ns)
+        });
+    }
     suspects.order_by_key(|it| it.suspicion);
     let malformed = suspects.partition_point(|it| it.suspicion == Suspicion::Malformed);
     suspects.truncate(malformed + MAX_SAMPLES);
@@ -133,6 +140,12 @@ impl Suspect<'_> {
 
     fn path(&self, kind: FileKind) -> PathBuf {
         self.dir().join(segment_file_name(self.offsets.start, kind))
+    }
+
+    /// Checks whether the index may have been written or deleted after the time `since_ns`.
+    fn has_changed(&self, storage: &dyn Storage, since_ns: i64) -> bool {
+        let stat = storage.stat(&self.path(FileKind::TxnIndex)).or_else(|_| storage.stat(&self.dir()));
+        !stat.is_ok_and(|stat| stat.mtime_ns <= since_ns)
     }
 
     fn check(&self, storage: &dyn Storage) -> Option<Problem> {
