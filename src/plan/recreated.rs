@@ -1,4 +1,4 @@
-//! Recognizes a checkpoint's entries that belong to a deleted topic of the same name.
+//! Recognizes a checkpoint's entries that belong to a deleted topic of the same name, or to a replica that moved away.
 //!
 //! The evidence is the old topic's `-delete` directory, or the metadata log. If `log.segment.delete.delay.ms` is
 //! shorter than `replica.high.watermark.checkpoint.interval.ms`, the directory may be gone. krescue can then report the
@@ -20,6 +20,8 @@ pub(crate) struct PartitionPast {
     pub(crate) dropped_at: Option<i64>,
     /// Whether a deletion has left its `-delete` dir.
     pub(crate) has_deleted_dir: bool,
+    /// Whether the dir is the `-future` copy of a move. The partition may have left this log dir just before.
+    pub(crate) is_moving_in: bool,
     /// When the topic was created again, according to the metadata log.
     pub(crate) recreated_at: Option<Timestamp>,
 }
@@ -41,7 +43,8 @@ impl PartitionPast {
         is_copy: impl FnOnce() -> bool,
     ) -> bool {
         let dropped_at = self.dropped_at.filter(|at| Some(*at) > self.checkpointed_at);
-        if !self.has_deleted_dir && dropped_at.is_none() && self.recreated_at.is_none() {
+        let is_replaced = self.has_deleted_dir || self.is_moving_in;
+        if !is_replaced && dropped_at.is_none() && self.recreated_at.is_none() {
             return false;
         }
         match current() {
@@ -49,7 +52,7 @@ impl PartitionPast {
             Some(CurrentDir::Absent) => self.has_deleted_dir || dropped_at.is_some() && !is_copy(),
             Some(CurrentDir::CreatedAt(created)) => {
                 let is_by_kafka = self.recreated_at.is_some_and(|it| it.0.abs_diff(created / 1_000_000) <= CREATION_MS);
-                let since = if self.has_deleted_dir || is_by_kafka { self.checkpointed_at } else { dropped_at };
+                let since = if is_replaced || is_by_kafka { self.checkpointed_at } else { dropped_at };
                 since.is_some_and(|since| created > since) && !is_copy()
             }
         }
@@ -82,8 +85,13 @@ pub(crate) fn has_times_of_copy(meta_properties: &[u8], modified_ns: i64, waterm
 mod tests {
     use super::*;
 
-    const DROPPED: PartitionPast =
-        PartitionPast { checkpointed_at: Some(10), dropped_at: Some(20), has_deleted_dir: false, recreated_at: None };
+    const DROPPED: PartitionPast = PartitionPast {
+        checkpointed_at: Some(10),
+        dropped_at: Some(20),
+        has_deleted_dir: false,
+        is_moving_in: false,
+        recreated_at: None,
+    };
 
     #[test]
     fn a_dir_is_of_a_new_topic_only_if_it_is_newer_than_the_deletion() {

@@ -14,7 +14,7 @@ use crate::terms::{Timestamp, TopicPartition};
 
 const MAX_META_BYTES: u64 = 64 << 10;
 
-/// Returns the partitions that were deleted and created again after the high watermarks were checkpointed.
+/// Returns the partitions whose dirs were deleted and created again after the high watermarks were checkpointed.
 pub(in crate::engine) fn superseded_watermarks(
     storage: &dyn Storage,
     log_dir: &LogDirListing,
@@ -33,6 +33,7 @@ pub(in crate::engine) fn superseded_watermarks(
         has_times_of_copy(&bytes, log_dir.file(META_PROPERTIES)?.mtime_ns, written?)
     });
     let newer = log_dir.sub_dirs().filter_map(|it| {
+        let is_moving_in = matches!(it.parsed, DirName::Future(_));
         let (DirName::Normal(partition) | DirName::Future(partition)) = it.parsed else {
             return None;
         };
@@ -40,6 +41,7 @@ pub(in crate::engine) fn superseded_watermarks(
             checkpointed_at: written,
             dropped_at: flushed.filter(|_| recovery_points.get(&partition).is_none()),
             has_deleted_dir: deleted.contains(&partition),
+            is_moving_in,
             recreated_at: recreated.get(&*partition.topic).copied(),
         };
         let current = || {

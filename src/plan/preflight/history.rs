@@ -41,6 +41,7 @@ impl History {
                         checkpointed_at,
                         dropped_at: flushed_at.filter(|_| is_dropped),
                         has_deleted_dir: deleted.contains(&partition),
+                        is_moving_in: false,
                         recreated_at: None,
                     };
                     // The rules ask only about partitions without records on disk.

@@ -10,7 +10,7 @@ use krescue::log::{FindingCode, Severity};
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
 
 use super::{corrupt, run_on};
-use crate::support::fixture::{BatchSpec, Tree};
+use crate::support::fixture::{BatchSpec, Tree, set_modified};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::program::program;
 
@@ -139,6 +139,27 @@ fn a_recreated_topic_does_not_inherit_the_high_watermark() {
     written_at("d1/replication-offset-checkpoint", 1);
     written_at("d1/recovery-point-offset-checkpoint", 2);
     assert_eq!(alarms(&tree), [""; 0]);
+}
+
+#[test]
+fn a_partition_that_moves_back_does_not_inherit_its_old_high_watermark() {
+    let tree = Tree::t4();
+    let future = format!("u-0.{:032x}-future", 7);
+    tree.add_partition("d1", &future, 1);
+    for checkpoint in ["replication-offset-checkpoint", "recovery-point-offset-checkpoint"] {
+        tree.write(&format!("d1/{checkpoint}"), "0\n2\nt 0 4000\nu 0 9000\n");
+    }
+    let written_at = |file: &str, seconds: u64| {
+        set_modified(&tree.path("d1").join(file), UNIX_EPOCH + Duration::from_secs(1_700_000_000 + seconds));
+    };
+    let is_short = || run_on(&tree, &["scan", "--json"]).codes().contains(&"end_below_high_watermark".to_owned());
+    written_at("meta.properties", 0);
+    written_at("replication-offset-checkpoint", 100_002);
+    written_at(&format!("{future}/partition.metadata"), 100_003);
+    assert!(!is_short());
+    // This copy had those records, and Kafka's startup can replace the source with it.
+    written_at("replication-offset-checkpoint", 100_004);
+    assert!(is_short());
 }
 
 #[test]
