@@ -4,7 +4,7 @@
 //! whose index is empty or malformed, and the ends of a few others. `verify` compares them all.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -13,12 +13,14 @@ use super::segment_file::{SegmentFile, read_epochs};
 use crate::disk::{Storage, map_while_waiting};
 use crate::engine::segments::last_position_before;
 use crate::format::control_record::decode_end_txn_marker;
-use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, FileKind, leading_offset, segment_file_name};
+use crate::format::file_name::{
+    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, leading_offset, segment_file_name,
+};
 use crate::format::{producer_snapshot, txn_index};
 use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, valid_at};
 use crate::plan::preflight::Problem;
 use crate::plan::salvage::Aborts;
-use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::terms::{CommandLine, Offset, Order, limits};
 
 /// How many segments of a broker have their ends read without a sign of damage.
@@ -56,23 +58,68 @@ pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
 }
 
 /// Returns a problem for each index that is proved wrong or stays in doubt, in the segments that `scan` has not read.
-pub(crate) fn wrong_txn_indexes(storage: &dyn Storage, scan: &RecoveryPlan) -> Vec<Problem> {
+///
+/// `applied` yields the plans of the finished jobs, newest first.
+pub(crate) fn wrong_txn_indexes(
+    storage: &dyn Storage,
+    scan: &RecoveryPlan,
+    applied: impl Iterator<Item = RecoveryPlan>,
+) -> Vec<Problem> {
     let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
     let logs: Vec<_> = logs.filter(|(_, log)| is_served_and_intact(log)).collect();
     let suspects = map_while_waiting(&logs, |&(log_dir, log)| suspects_of(storage, log_dir, log));
     let mut suspects: Vec<_> = suspects.into_iter().flatten().collect();
-    for dir in scan.log_dirs.iter().filter(|dir| dir.is_recovered(scan.kafka_version)) {
-        // A sample would read the recovered segments a second time, so it needs a change since the recovery.
-        let Ok(marker) = storage.stat(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) else { continue };
-        suspects.retain(|it| {
-            it.log_dir != dir.path || it.suspicion == Suspicion::Malformed || it.has_changed(storage, marker.mtime_ns)
-        });
-    }
+    skip_recovered(storage, scan, applied, &mut suspects);
     suspects.order_by_key(|it| it.suspicion);
     let malformed = suspects.partition_point(|it| it.suspicion == Suspicion::Malformed);
     suspects.truncate(malformed + MAX_SAMPLES);
     let problems = map_while_waiting(&suspects, |it| it.check(storage));
     problems.into_iter().flatten().collect()
+}
+
+/// Drops the suspects whose indexes a recovery has just rebuilt, so that their segments are not read a second time.
+fn skip_recovered(
+    storage: &dyn Storage,
+    scan: &RecoveryPlan,
+    applied: impl Iterator<Item = RecoveryPlan>,
+    suspects: &mut Vec<Suspect<'_>>,
+) {
+    let recovered: Vec<_> = scan.log_dirs.iter().filter(|dir| dir.is_recovered(scan.kafka_version)).collect();
+    if recovered.is_empty() || suspects.is_empty() {
+        return;
+    }
+    for plan in applied.filter(|plan| plan.act == PlanKind::Recover) {
+        for then in &plan.log_dirs {
+            let Some(now) = recovered.iter().find(|now| now.path == then.path) else { continue };
+            let Some(marked_at) = written_at(now, CLEAN_SHUTDOWN_MARKER) else { continue };
+            let has_broker_run =
+                written_at(now, HIGH_WATERMARK_CHECKPOINT) != written_at(then, HIGH_WATERMARK_CHECKPOINT);
+            if has_broker_run {
+                return;
+            }
+            let rebuilt = rebuilt_segments(then);
+            suspects.retain(|it| {
+                let was_rebuilt =
+                    it.log_dir == now.path && rebuilt.contains(&(it.log.dir_name.as_str(), it.offsets.start));
+                !was_rebuilt || it.suspicion == Suspicion::Malformed || it.has_changed(storage, marked_at)
+            });
+        }
+    }
+}
+
+/// Returns the modification time of a top-level file, in ns.
+fn written_at(dir: &LogDirPlan, name: &str) -> Option<i64> {
+    Some(dir.stamps.iter().find(|it| it.name == name)?.mtime_ns)
+}
+
+/// Returns the partition dir and the base offset of each segment that an applied recovery has read.
+fn rebuilt_segments(dir: &LogDirPlan) -> BTreeSet<(&str, Offset)> {
+    let mut rebuilt = BTreeSet::new();
+    for log in dir.partitions.iter().filter(|log| log.verdict.reaches_end()) {
+        let scanned = log.segments.iter().filter(|segment| segment.scanned);
+        rebuilt.extend(scanned.map(|segment| (log.dir_name.as_str(), segment.base_offset)));
+    }
+    rebuilt
 }
 
 /// A salvage decides about the transactions of a damaged partition.
@@ -152,8 +199,10 @@ impl Suspect<'_> {
         let finding = match self.is_wrong(storage, self.start(storage)?) {
             Some(true) => txn_index_finding(self.offsets.start),
             None if self.suspicion != Suspicion::Short => {
-                let text = "It is unknown whether this segment lacks a valid transaction index, because its batches are \
-                            damaged or unreadable.";
+                let text = format!(
+                    "A segment of {} is damaged or unreadable, so its transaction index was not checked.",
+                    self.log.dir_name
+                );
                 Finding::new(FindingCode::NotLookedAt, Severity::Routine, text)
                     .file(segment_file_name(self.offsets.start, FileKind::Log))
                     .next(format!("Run {} before the start.", CommandLine::verify()))

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::engine::{CommitReach, PlanStore, SavedFolders, damaged_partitions, list_jobs, wrong_txn_indexes};
+use crate::engine::{
+    CommitReach, JobOutcome, JobState, PlanStore, SavedFolders, damaged_partitions, list_jobs, wrong_txn_indexes,
+};
 use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::host::cluster::ClusterEvidence;
@@ -27,7 +29,7 @@ use super::inventory::Inventory;
 /// The topic in which share groups keep their positions.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
 
-/// How many of the last jobs are searched for a cut that looks like lost writes.
+/// How many of the last jobs are searched for what krescue itself has changed.
 const MAX_JOBS: usize = 16;
 
 /// How much an account may read beyond the plan and the facts that it is given.
@@ -90,7 +92,7 @@ impl Books<'_> {
     pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, Vec<Problem>) {
         let (account, mut problems) = self.account_with(Some(scan), Outlook::StartNow, effort, None);
         if effort == Effort::Full {
-            problems.extend(wrong_txn_indexes(self.host.disk(), scan));
+            problems.extend(wrong_txn_indexes(self.host.disk(), scan, self.applied_plans()));
         }
         // The scan has its own read errors, and repeats the warnings of an earlier verification.
         let mut known = BTreeSet::new();
@@ -168,6 +170,16 @@ impl Books<'_> {
             && state_dir.is_some_and(|state| {
                 unclean.any(|it| SavedFolders::find(&state.value, &it.path).show_lost_cache(&it.path))
             })
+    }
+
+    /// Returns the plans of the last finished jobs, newest first. Each is read only when it is needed.
+    fn applied_plans(&self) -> impl Iterator<Item = RecoveryPlan> {
+        self.context.settings.state_dir.iter().flat_map(|state_dir| {
+            let store = PlanStore::new(&state_dir.value);
+            let mut jobs = list_jobs(&state_dir.value).unwrap_or_default();
+            jobs.retain(|job| matches!(job.state, JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. })));
+            jobs.into_iter().rev().take(MAX_JOBS).filter_map(move |job| store.read(&job.spec.plan).ok())
+        })
     }
 
     /// Checks whether each sign of lost writes was left by a job that saw none before it ran.

@@ -156,6 +156,18 @@ fn a_transaction_index_that_would_expose_aborted_records_is_rebuilt_before_the_s
 }
 
 #[test]
+fn a_recovery_does_not_hide_a_missing_transaction_index_of_a_flushed_segment() {
+    let broker = Broker::sole();
+    let index = broker.file(ABORTED, 0, "txnindex");
+    let right = fs::read(&index).unwrap();
+    fs::remove_file(&index).unwrap();
+    broker.run("recover --hand-over clean --apply --yes-to-all").exits(0);
+    assert!(!index.exists());
+    follow_to_the_start(&broker, "missing before the recovery");
+    assert_eq!(fs::read(&index).ok(), Some(right));
+}
+
+#[test]
 fn a_missing_transaction_index_that_verify_found_is_reported_until_it_is_back() {
     let broker = Broker::sole();
     let index = broker.file(ABORTED, 0, "txnindex");

@@ -283,11 +283,12 @@ fn preflight_and_verify_can_be_run_from_the_screen() {
 #[ignore = "slow"]
 fn a_read_only_verify_withdraws_the_all_clear() {
     let host = Host::recovered("set-aside");
-    edit(&host.path("data1/orders-1").join(file_name(246, "log")), |bytes| bytes[100] ^= 1);
+    // Only a verify reads a flushed segment of a partition without transactions.
+    edit(&host.path("data1/clicks-1").join(file_name(6572, "log")), |bytes| bytes[100] ^= 1);
     let mut terminal = host.dashboard(&["--read-only"]);
     terminal.see("SAFE TO START");
     terminal.type_keys(":verify\r");
-    terminal.see("START WITH CARE  orders-1 is damaged");
+    terminal.see("START WITH CARE  clicks-1 is damaged");
     quit(terminal);
 }
 
