@@ -1,11 +1,11 @@
 //! Finds the files on a volume that are not Kafka's: heap dumps, core files, rotated logs and other large files.
 
 use super::{ContainerData, pool_of};
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use crate::format::file_name::META_PROPERTIES;
-use crate::format::other_file::OtherFileKind;
+use crate::format::other_file::{CRASH_DUMP_HEADER_LEN, OtherFileKind, is_crash_dump_header};
 use crate::terms::{Order, Timestamp};
 
 /// Limits on the depth of the search and on the number of entries visited.
@@ -88,10 +88,10 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn F
                 }
                 continue;
             }
-            let is_executable = metadata.mode() & 0o111 != 0;
             let kind = match OtherFileKind::of(&name) {
-                // A program can have the name of a core file.
-                OtherFileKind::CoreDump if is_executable => OtherFileKind::Unknown,
+                OtherFileKind::CoreDump if !metadata.is_file() || !is_crash_dump(&entry.path()) => {
+                    OtherFileKind::Unknown
+                }
                 kind => kind,
             };
             let allocated = metadata.blocks().saturating_mul(512);
@@ -111,6 +111,13 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn F
     }
     found.order_by(|a, b| (b.allocated, &a.dir, &a.name).cmp(&(a.allocated, &b.dir, &b.name)));
     found
+}
+
+/// A program or its data can have a name such as `core` or `core.2026`, so the first bytes decide.
+fn is_crash_dump(path: &Path) -> bool {
+    let mut header = [0; CRASH_DUMP_HEADER_LEN];
+    let read = super::files::open(path).and_then(|file| file.read_exact_at(&mut header, 0));
+    read.is_ok() && is_crash_dump_header(&header)
 }
 
 #[cfg(test)]

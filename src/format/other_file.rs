@@ -1,4 +1,7 @@
-//! Recognizes by its name a file that is not Kafka's.
+//! Recognizes a file that is not Kafka's.
+
+/// The type of an ELF file ends at this byte.
+pub(crate) const CRASH_DUMP_HEADER_LEN: usize = 18;
 
 /// What such a file appears to be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,6 +33,12 @@ impl OtherFileKind {
             Self::Unknown
         }
     }
+}
+
+/// Checks whether a file begins like a core file of either byte order, or like the crash report of a JVM.
+pub(crate) fn is_crash_dump_header(header: &[u8; CRASH_DUMP_HEADER_LEN]) -> bool {
+    let is_core = header.starts_with(b"\x7fELF") && matches!(header, [.., 4, 0] | [.., 0, 4]);
+    is_core || header.starts_with(b"#\n# A fatal error") || header.starts_with(b"#\n# There is insuf")
 }
 
 /// Checks whether a rotated log has a name that Kafka's log4j configuration, a distribution or the JVM gives it.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use super::broker::{Broker, LOG_DIRS};
+use super::broker::{Broker, LOG_DIRS, edit};
 use super::free_list::{APPLY, cleanup};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs, needs_privileges};
@@ -74,7 +74,8 @@ fn only_a_recognized_file_is_in_a_next_step_or_no_data_loss() {
     for (name, uid, is_recognized) in [
         ("dumps/java_pid7.hprof", 0, true),
         ("logs/server.log.2026-01-01-07", 0, true),
-        ("data1/core.77", 54321, true),
+        ("data1/java_pid77.hprof", 54321, true),
+        ("db/core.2026", 0, false),
         ("dumps/java_pid7.hprof", 54321, false),
         ("logs/server.log.1", 54321, false),
         ("db/redo.log.1", 0, false),
@@ -95,6 +96,29 @@ fn only_a_recognized_file_is_in_a_next_step_or_no_data_loss() {
         broker.fill_volume(1 << 20);
         let _locks = LOG_DIRS.map(|dir| hold_lock_as_broker(&broker.path(dir)));
         assert_eq!(selects_a_file(&broker.result("status")), is_recognized, "{name}");
+    }
+}
+
+#[test]
+fn a_crash_dump_is_recognized_by_its_first_bytes() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    let cases: [(&str, &[u8], bool); 5] = [
+        ("data1/core.77", b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x04\0", true),
+        ("hs_err_pid7.log", b"#\n# A fatal error has been detected", true),
+        ("hs_err_pid8.log", b"#\n# There is insufficient memory", true),
+        ("lib/core", b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x03\0", false),
+        ("db/core.2026", b"SQLite format 3\0", false),
+    ];
+    for (name, header, _) in cases {
+        edit(&put(&broker, name, 1), |bytes| bytes[..header.len()].copy_from_slice(header));
+    }
+    let rows = file_rows(&broker);
+    for (name, _, is_recognized) in cases {
+        let row = rows.iter().find(|row| row["row"].as_str().unwrap().ends_with(name)).unwrap();
+        assert_eq!(row["recognized"], is_recognized, "{name}");
     }
 }
 
