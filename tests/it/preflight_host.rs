@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 
 use crate::support::apply::copy_tree;
 use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, mount, mount_tmpfs, needs_root};
+use crate::support::namespace::{inside, list_in_fstab, mount_tmpfs, needs_root};
 use crate::support::program::{RunOutput, program, run, run_output};
 use crate::support::volumes::remount_tmpfs;
 
@@ -22,13 +22,7 @@ fn an_unmounted_volume_prevents_startup() {
     }
     let tree = Tree::t4();
     fs::create_dir(tree.path("d2")).unwrap();
-    let fstab = format!("UUID=0000-none {} xfs defaults,nofail 0 2\n", tree.path("d2").display());
-    tree.write("fstab", fstab);
-    if !std::path::Path::new("/etc/fstab").exists() {
-        mount_tmpfs(std::path::Path::new("/etc"), "");
-        fs::write("/etc/fstab", "").unwrap();
-    }
-    mount(&["--bind", tree.path("fstab").to_str().unwrap()], std::path::Path::new("/etc/fstab"));
+    list_in_fstab(&tree.path("d2"));
     let ran = preflight(&tree, "d1,d2", "4.4.0").exits(3);
     let finding = ran.finding("not_mounted");
     assert_eq!((&finding["severity"], &finding["at_boot"]), (&"fatal".into(), &"exits".into()));

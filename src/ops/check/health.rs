@@ -9,6 +9,7 @@ use crate::check::health::startup::{StartupCheck, count_losses};
 use crate::check::health::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
+use crate::disk::Volume;
 use crate::engine::LiveStore;
 use crate::host::Host;
 use crate::observe::{CatchUp, History, ProcessIdentity};
@@ -132,7 +133,9 @@ impl ProcessSample {
 }
 
 fn dir_state(dir: &LogDirFacts, failing: &[PathBuf]) -> DirState {
-    if dir.state != preflight::DirState::Listed {
+    if Volume::missing_mount(&dir.path).is_some() {
+        DirState::NotMounted
+    } else if dir.state != preflight::DirState::Listed {
         DirState::Missing
     } else if failing.contains(&dir.path) {
         DirState::Failing

@@ -139,3 +139,14 @@ pub(crate) fn mount_tmpfs(dir: &Path, options: &str) {
     std::fs::create_dir_all(dir).unwrap();
     mount(&["-t", "tmpfs", "-o", options, "tmpfs"], dir);
 }
+
+/// Replaces `/etc/fstab` with one that expects a missing disk at `dir`.
+pub(crate) fn list_in_fstab(dir: &Path) {
+    let fstab = dir.with_file_name("fstab");
+    std::fs::write(&fstab, format!("UUID=0000-none {} xfs defaults,nofail 0 2\n", dir.display())).unwrap();
+    if !Path::new("/etc/fstab").exists() {
+        mount_tmpfs(Path::new("/etc"), "");
+        std::fs::write("/etc/fstab", "").unwrap();
+    }
+    mount(&["--bind", fstab.to_str().unwrap()], Path::new("/etc/fstab"));
+}

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::host::{Blindness, METADATA_LOG, SERVER_LOG, TestHost, WATERMARKS, file};
 use super::{AllClear, Fault};
 use crate::support::fixture::set_modified;
-use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::namespace::{inside, list_in_fstab, mount_tmpfs};
 
 /// Makes the host that of the mock broker 2, with all replicas in sync.
 pub(super) fn serve_as_broker_2(host: &mut TestHost) {
@@ -92,6 +92,19 @@ fn without_a_login_only_a_broker_that_has_stopped_both_of_its_writers_fails_the_
         assert!(!is_hung(), "{name}");
         set_modified(&host.path(name), old);
     }
+}
+
+#[test]
+fn a_broker_that_writes_below_its_missing_mount_fails_the_status() {
+    if !inside() {
+        return;
+    }
+    let host = healthy_host();
+    host.run("status").exits(0);
+    list_in_fstab(&host.path("d1"));
+    let status = host.run("status --json").exits(3).kind("status").remove(0);
+    assert_eq!(status["health"], "degraded", "{status}");
+    assert!(status["health_text"].as_str().unwrap().contains("is not mounted"), "{status}");
 }
 
 #[test]
