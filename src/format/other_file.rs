@@ -1,6 +1,6 @@
 //! Recognizes a file that is not Kafka's.
 
-/// The type of an ELF file ends at this byte.
+/// This many bytes identify a crash dump. In an ELF file, the last two are its type, which is 4 for a core file.
 pub(crate) const CRASH_DUMP_HEADER_LEN: usize = 18;
 
 /// What such a file appears to be.

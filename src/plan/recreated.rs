@@ -13,6 +13,7 @@ const CREATION_MS: u64 = 10_000;
 
 /// What a log dir shows about the past of a partition. The times are those of files, in ns.
 #[derive(Debug, Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct PartitionPast {
     /// When the checkpoint was written.
     pub(crate) checkpointed_at: Option<i64>,
@@ -35,9 +36,9 @@ pub(crate) enum CurrentDir {
 }
 
 impl PartitionPast {
-    /// Checks whether the partition was deleted after the checkpoint was written. File times alone do not show that,
-    /// because a copy changes them. Both functions are called only on a suspicion.
-    pub(crate) fn is_of_deleted_topic(
+    /// Checks whether the partition's dir was deleted after the checkpoint was written. File times alone do not show
+    /// that, because a copy changes them. Both functions are called only on a suspicion.
+    pub(crate) fn is_of_deleted_dir(
         &self,
         current: impl FnOnce() -> Option<CurrentDir>,
         is_copy: impl FnOnce() -> bool,
@@ -95,15 +96,15 @@ mod tests {
 
     #[test]
     fn a_dir_is_of_a_new_topic_only_if_it_is_newer_than_the_deletion() {
-        let is_new = |created| DROPPED.is_of_deleted_topic(|| Some(CurrentDir::CreatedAt(created)), || false);
+        let is_new = |created| DROPPED.is_of_deleted_dir(|| Some(CurrentDir::CreatedAt(created)), || false);
         assert_eq!([is_new(15), is_new(25)], [false, true]);
     }
 
     #[test]
     fn the_times_of_a_copy_prove_no_deletion() {
         for current in [CurrentDir::Absent, CurrentDir::CreatedAt(25)] {
-            assert!(DROPPED.is_of_deleted_topic(|| Some(current), || false));
-            assert!(!DROPPED.is_of_deleted_topic(|| Some(current), || true));
+            assert!(DROPPED.is_of_deleted_dir(|| Some(current), || false));
+            assert!(!DROPPED.is_of_deleted_dir(|| Some(current), || true));
         }
     }
 }

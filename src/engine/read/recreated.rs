@@ -49,7 +49,7 @@ pub(in crate::engine) fn superseded_watermarks(
             let created = storage.stat(&dir.join(PARTITION_METADATA)).or_else(|_| storage.stat(&dir));
             Some(CurrentDir::CreatedAt(created.ok()?.mtime_ns))
         };
-        past.is_of_deleted_topic(current, || *is_copy == Some(true)).then_some(partition)
+        past.is_of_deleted_dir(current, || *is_copy == Some(true)).then_some(partition)
     });
     newer.collect()
 }

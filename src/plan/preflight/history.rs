@@ -45,7 +45,7 @@ impl History {
                         recreated_at: None,
                     };
                     // The rules ask only about partitions without records on disk.
-                    if !past.is_of_deleted_topic(|| Some(CurrentDir::Absent), || *is_copy == Some(true)) {
+                    if !past.is_of_deleted_dir(|| Some(CurrentDir::Absent), || *is_copy == Some(true)) {
                         history.written.extend((offset.0 > 0).then(|| partition.clone()));
                         history.listed.insert(partition);
                     }
