@@ -129,6 +129,7 @@ pub(crate) struct Assessment {
     /// The problem that the cause is about.
     pub(crate) problem: Option<Problem>,
     pub(crate) out_of_reach: Vec<CheckSource>,
+    pub(crate) unread_txn_segments: u64,
 }
 
 /// What decides the verdict on a start, worst first.
@@ -162,6 +163,7 @@ impl Assessment {
     pub(crate) fn of<'a>(problems: impl Iterator<Item = &'a Problem>, sources: &CheckSources) -> Self {
         let missing = sources.missing(START_SOURCES);
         let out_of_reach = sources.out_of_reach();
+        let unread_txn_segments = sources.unread_txn_segments;
         let mut by_impact: BTreeMap<Impact, Vec<&Problem>> = BTreeMap::new();
         for problem in problems {
             by_impact.entry(Impact::of(problem)).or_default().push(problem);
@@ -192,12 +194,13 @@ impl Assessment {
                 (verdict == StartVerdict::SafeToStart).then_some((StartCause::NewDisk, *note))
             });
         if let Some((cause, problem)) = main {
-            return Self { verdict, cause, problem: Some(problem.clone()), out_of_reach };
+            return Self { verdict, cause, problem: Some(problem.clone()), out_of_reach, unread_txn_segments };
         }
         // The segments after a truncation are shown as a part of it.
         let counted = warnings.iter().filter(|it| it.finding.code != FindingCode::SegmentDropped).count();
         let cause = StartCause::Caution { warnings: counted.max(warnings.len().min(1)), unchecked: unchecked.len() };
-        Self { verdict, cause, problem: warnings.first().or(unchecked.first()).copied().cloned(), out_of_reach }
+        let problem = warnings.first().or(unchecked.first()).copied().cloned();
+        Self { verdict, cause, problem, out_of_reach, unread_txn_segments }
     }
 }
 

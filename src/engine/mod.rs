@@ -40,6 +40,8 @@ pub(crate) use job::handle::start_job_for;
 pub(crate) use job::job_dir::jobs_dir;
 pub(crate) use mirror_facts::{CommitReach, read_commits};
 pub(crate) use planning::bad_sectors::is_unreadable_index;
+#[cfg(feature = "tui")]
+pub(crate) use planning::cleanup_job::draft_cleanup;
 pub(crate) use planning::evacuation::{EvacuationSpec, plan_evacuation};
 pub(crate) use planning::salvage::spec::{AcknowledgedCut, Donor, DonorError};
 pub(crate) use planning::{
@@ -58,6 +60,7 @@ pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
 pub(crate) use read::follower_logs::{read_broker_epoch, read_histories, topic_id};
 pub(crate) use read::gaps::read_around_bad_sectors;
+pub(crate) use read::log_end::end_of_dir;
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
 pub(crate) use read::metadata_dir::{read_current_files, read_valid_records};
 pub(crate) use read::obsolete_strays::obsolete_strays;
@@ -65,7 +68,7 @@ pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_
 pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
-pub(crate) use read::txn_indexes::wrong_txn_indexes;
+pub(crate) use read::txn_indexes::{IndexCheck, check_txn_indexes};
 pub(crate) use segments::{
     AgeCheck, EndNeed, Frontier, UNREAD_END, last_timed_offset, read_log_end, read_retention_with_times,
     read_segment_time, read_split_transaction,

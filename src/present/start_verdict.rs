@@ -9,7 +9,7 @@ use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, out_of_reach_text};
 use crate::present::account;
 use crate::present::text::{bytes, capitalized, count, plural};
-use crate::terms::Order;
+use crate::terms::{CommandLine, Order};
 
 /// Returns the verdict of a report and its reason.
 pub(crate) fn start_headline(report: &HostReport) -> String {
@@ -44,6 +44,11 @@ pub(crate) fn start_statements(assessment: &Assessment, loss: &LossAccount) -> V
     }
     if assessment.verdict == StartVerdict::SafeToStart {
         statements.extend(out_of_reach_text(&assessment.out_of_reach));
+        if assessment.unread_txn_segments > 0 {
+            let segments = plural(assessment.unread_txn_segments, "flushed segment", "flushed segments");
+            let verify = CommandLine::verify();
+            statements.push(format!("Not checked: the aborted transactions of {segments}, which only {verify} reads"));
+        }
     }
     [first, statements].concat()
 }

@@ -215,3 +215,18 @@ fn a_debug_pod_with_the_brokers_uid_repairs_and_recovers_the_volume() {
         }
     }
 }
+
+#[test]
+fn few_inodes_are_a_warning_even_with_one_partition() {
+    if !inside() {
+        return;
+    }
+    for (inodes, is_short) in [(50, true), (500, false)] {
+        let tree = Tree::t4();
+        mount_tmpfs(&tree.path("mount"), &format!("nr_inodes={inodes}"));
+        copy_tree(&tree.path("d1"), &tree.path("mount/d1"));
+        let findings = preflight(&tree, "mount/d1", "4.4.0").kind("finding");
+        let warns = findings.iter().any(|it| it["code"] == "no_inodes" && it["severity"] == "warning");
+        assert_eq!(warns, is_short, "{findings:?}");
+    }
+}

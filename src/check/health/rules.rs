@@ -196,9 +196,10 @@ fn dir_reported_offline(known: Known<'_>) -> Option<HealthCause> {
 
 /// The broker serves from its open files, until it needs a new one.
 fn cannot_write(known: Known<'_>) -> Option<HealthCause> {
-    let blocks_writes = |problem: &&Problem| {
-        fails_next_startup(problem)
-            && matches!(problem.finding.code, FindingCode::NoInodes | FindingCode::WrongOwner | FindingCode::Unreadable)
+    let blocks_writes = |problem: &&Problem| match problem.finding.code {
+        FindingCode::NoInodes => true,
+        FindingCode::WrongOwner | FindingCode::Unreadable => fails_next_startup(problem),
+        _ => false,
     };
     Some(HealthCause::CannotWrite(Box::new(known.problems?.iter().find(blocks_writes)?.clone())))
 }

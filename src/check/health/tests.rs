@@ -95,6 +95,8 @@ fn a_broker_that_cannot_create_files_is_not_healthy() {
         let problems = [Problem::new(code, StartupEffect::DirOffline, "")];
         assert_eq!(judge_process(&answered(&in_sync()), Some(&problems)).label, label);
     }
+    let few_inodes = [Problem::new(FindingCode::NoInodes, StartupEffect::FailsLater, "")];
+    assert_eq!(judge_process(&answered(&in_sync()), Some(&few_inodes)).label, Label::Degraded);
 }
 
 #[test]

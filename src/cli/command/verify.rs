@@ -156,8 +156,8 @@ impl Observer for Verified<'_> {
 }
 
 impl CheckObserver for Verified<'_> {
-    fn verified(&mut self) -> Vec<Problem> {
-        self.0.problems()
+    fn verified(&mut self) -> Option<Vec<Problem>> {
+        Some(self.0.problems())
     }
 }
 

@@ -110,6 +110,16 @@ pub struct StartupNeeds {
 ///
 /// A log dir cannot be listed.
 pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
+    let released = Arc::clone(&spec.proof);
+    let proof: ProofLookup = Arc::new(move |log_dir, name, topic_id| match name {
+        DirName::Delete(_) => StaleProof::Proved,
+        _ => released(log_dir, name, topic_id),
+    });
+    draft_cleanup(storage, &CleanupSpec { proof, ..spec.clone() })
+}
+
+/// Works like [`make_cleanup`], but also asks [`CleanupSpec::proof`] about `-delete` dirs.
+pub(crate) fn draft_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
     let files = CleanupFiles::read(storage, spec)?;
     let chosen = plan_cleanup(spec.wish, &files.leftovers, &files.logs);
     let groups = if moves_a_log_start(&chosen) { (spec.groups)() } else { GroupCommits::skipped() };
@@ -357,7 +367,7 @@ impl CleanupDir {
                         StaleProof::Missing("it contains something that is not a regular file".to_owned())
                     }
                     _ if log.error.is_some() => StaleProof::Missing(log.error.clone().unwrap_or_default()),
-                    UsageKind::DeleteDirs | UsageKind::IndexCache => StaleProof::Proved,
+                    UsageKind::IndexCache => StaleProof::Proved,
                     _ => (spec.proof)(path, &log.parsed, topic_id(storage, &path.join(&log.name))),
                 };
                 found.push(leftover(kind, files, proof));

@@ -3,10 +3,12 @@
 //! A corrupt batch ends the log, as it does in recovery.
 
 use std::path::Path;
+use std::sync::atomic::AtomicU64;
 
-use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer};
+use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, Storage, WindowBuffer};
 use crate::engine::segments::last_position_before;
 use crate::format::batch::frame;
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
 use crate::terms::{Offset, Timestamp, limits};
 
@@ -50,6 +52,20 @@ pub(in crate::engine) fn log_end(
 ) -> Result<SegmentEnd, DiskError> {
     let len = storage.stat(path)?.len;
     SegmentTail { path, base_offset, len, start: None }.read(storage, options, buffer)
+}
+
+/// Returns the log end offset of the partition dir `dir`. A dir without segments ends at 0.
+pub(crate) fn end_of_dir(storage: &dyn Storage, dir: &Path) -> Result<Offset, DiskError> {
+    let bases = storage.list(dir)?.into_iter().filter_map(|file| match PartitionFile::parse(&file.name) {
+        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
+        _ => None,
+    });
+    let Some(base) = bases.max() else {
+        return Ok(Offset::ZERO);
+    };
+    let options = ReadOptions { pace: &ReadRateLimiter::unlimited(), keeps_cache: false, counter: &AtomicU64::new(0) };
+    let path = dir.join(segment_file_name(base, FileKind::Log));
+    Ok(log_end(storage, &path, base, options, &mut WindowBuffer::default())?.next_offset)
 }
 
 impl SegmentTail<'_> {

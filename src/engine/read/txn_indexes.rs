@@ -1,7 +1,8 @@
 //! Finds wrong transaction indexes of the segments that startup does not recover.
 //!
 //! Only the markers of a segment prove its index wrong, and a check cannot read all segments. It reads each segment
-//! whose index is empty or malformed, and the ends of a few others. `verify` compares them all.
+//! whose index is empty or malformed, and a sample of the others. It reports what it has left out, because a segment
+//! without an index is normal, and only `verify` reads enough to tell that from a deleted one.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,7 @@ use crate::format::file_name::{
 };
 use crate::format::{producer_snapshot, txn_index};
 use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, valid_at};
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind, not_checked};
 use crate::plan::salvage::Aborts;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::terms::{CommandLine, Offset, Order, limits};
@@ -27,6 +28,10 @@ use crate::terms::{CommandLine, Offset, Order, limits};
 const MAX_SAMPLES: usize = 32;
 /// About this many bytes are read of each.
 const SAMPLE_BYTES: u64 = 256 << 10;
+/// What the samples leave of this many bytes goes to whole segments.
+const BUDGET_BYTES: u64 = MAX_SAMPLES as u64 * SAMPLE_BYTES;
+/// Opening the files of a segment costs as much as reading this many bytes.
+const MIN_COST_BYTES: u64 = 64 << 10;
 /// A sample is left out if the offset index leads to no batch within this many bytes of the end.
 const MAX_SAMPLE_BYTES: u64 = 2 << 20;
 
@@ -40,12 +45,40 @@ enum Suspicion {
     Short,
 }
 
+/// How much of a segment is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    Nothing,
+    End,
+    Whole,
+}
+
+/// What the comparison of an index with its segment has shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Right,
+    Wrong,
+    /// The part that was read, if any, fits the index.
+    Incomplete,
+    /// The batches are damaged or unreadable.
+    Unreadable,
+}
+
+/// What a check has found out about the indexes that Kafka trusts.
+#[derive(Debug, Default)]
+pub(crate) struct IndexCheck {
+    pub(crate) problems: Vec<Problem>,
+    /// How many segments of partitions with transactions were not compared to their end.
+    pub(crate) unread_segments: u64,
+}
+
 struct Suspect<'a> {
     log_dir: &'a Path,
     log: &'a PartitionPlan,
     offsets: Range<Offset>,
     len: u64,
     suspicion: Suspicion,
+    extent: Extent,
 }
 
 /// Returns the finding for the transaction index of the segment at `base`.
@@ -57,24 +90,76 @@ pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
         .next(format!("Stop the broker and run {} to rebuild it.", CommandLine::verify().fix()))
 }
 
-/// Returns a problem for each index that is proved wrong or stays in doubt, in the segments that `scan` has not read.
+/// Checks the transaction indexes of the segments that `scan` has not read.
 ///
 /// `applied` yields the plans of the finished jobs, newest first.
-pub(crate) fn wrong_txn_indexes(
+pub(crate) fn check_txn_indexes(
     storage: &dyn Storage,
     scan: &RecoveryPlan,
     applied: impl Iterator<Item = RecoveryPlan>,
-) -> Vec<Problem> {
+) -> IndexCheck {
     let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
     let logs: Vec<_> = logs.filter(|(_, log)| is_served_and_intact(log)).collect();
     let suspects = map_while_waiting(&logs, |&(log_dir, log)| suspects_of(storage, log_dir, log));
     let mut suspects: Vec<_> = suspects.into_iter().flatten().collect();
     skip_recovered(storage, scan, applied, &mut suspects);
     suspects.order_by_key(|it| it.suspicion);
-    let malformed = suspects.partition_point(|it| it.suspicion == Suspicion::Malformed);
-    suspects.truncate(malformed + MAX_SAMPLES);
-    let problems = map_while_waiting(&suspects, |it| it.check(storage));
-    problems.into_iter().flatten().collect()
+    spend_budget(&mut suspects);
+    let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage));
+
+    let mut check = IndexCheck::default();
+    let mut is_one_deleted = false;
+    let mut in_doubt = BTreeSet::new();
+    for (suspect, outcome) in suspects.iter().zip(outcomes) {
+        match outcome {
+            Outcome::Right => {}
+            Outcome::Wrong => {
+                is_one_deleted |= suspect.lacks_index();
+                check.problems.push(suspect.problem(&txn_index_finding(suspect.offsets.start)));
+            }
+            Outcome::Unreadable if suspect.suspicion != Suspicion::Short => check.problems.push(suspect.unreadable()),
+            Outcome::Unreadable | Outcome::Incomplete => {
+                check.unread_segments += 1;
+                if suspect.lacks_index() {
+                    in_doubt.insert((suspect.log_dir, suspect.log.dir_name.as_str()));
+                }
+            }
+        }
+    }
+    // Whatever has deleted one index may have deleted all.
+    if is_one_deleted {
+        check.problems.extend(in_doubt.into_iter().map(|(log_dir, name)| may_lack_indexes(log_dir, name)));
+    }
+    check
+}
+
+/// Decides how much is read of each of the sorted `suspects`.
+fn spend_budget(suspects: &mut [Suspect<'_>]) {
+    let (malformed, others) =
+        suspects.split_at_mut(suspects.partition_point(|it| it.suspicion == Suspicion::Malformed));
+    for suspect in malformed {
+        suspect.extent = Extent::Whole;
+    }
+    let mut left = BUDGET_BYTES;
+    for suspect in others.iter_mut().take(MAX_SAMPLES) {
+        suspect.extent = Extent::End;
+        left -= suspect.cost(Extent::End);
+    }
+    for suspect in others {
+        let more = suspect.cost(Extent::Whole) - suspect.cost(suspect.extent);
+        if more <= left {
+            suspect.extent = Extent::Whole;
+            left -= more;
+        }
+    }
+}
+
+fn may_lack_indexes(log_dir: &Path, dir_name: &str) -> Problem {
+    let text = format!(
+        "A transaction index on this broker is missing, and krescue has not checked whether {dir_name} has lost any."
+    );
+    let problem = not_checked(text).dir(log_dir).partition(dir_name);
+    Problem { rule: ProblemKind::TxnIndexesUnread.name(), ..problem }
 }
 
 /// Drops the suspects whose indexes a recovery has just rebuilt, so that their segments are not read a second time.
@@ -149,7 +234,8 @@ fn suspects_of<'a>(storage: &dyn Storage, log_dir: &'a Path, log: &'a PartitionP
             continue;
         }
         let offsets = segment.base_offset..end.unwrap_or(segment.base_offset);
-        let mut suspect = Suspect { log_dir, log, offsets, len: segment.bytes, suspicion: Suspicion::Short };
+        let mut suspect =
+            Suspect { log_dir, log, offsets, len: segment.bytes, suspicion: Suspicion::Short, extent: Extent::Nothing };
         if index_len(number).is_none() {
             let neighbor = number.checked_sub(1).and_then(index_len).max(index_len(number + 1));
             suspect.suspicion = Suspicion::Missing(Reverse(neighbor.unwrap_or(0)));
@@ -195,25 +281,48 @@ impl Suspect<'_> {
         !stat.is_ok_and(|stat| stat.mtime_ns <= since_ns)
     }
 
-    fn check(&self, storage: &dyn Storage) -> Option<Problem> {
-        let finding = match self.is_wrong(storage, self.start(storage)?) {
-            Some(true) => txn_index_finding(self.offsets.start),
-            None if self.suspicion != Suspicion::Short => {
-                let text = format!(
-                    "A segment of {} is damaged or unreadable, so its transaction index was not checked.",
-                    self.log.dir_name
-                );
-                Finding::new(FindingCode::NotLookedAt, Severity::Routine, text)
-                    .file(segment_file_name(self.offsets.start, FileKind::Log))
-                    .next(format!("Run {} before the start.", CommandLine::verify()))
-            }
-            Some(false) | None => return None,
+    fn lacks_index(&self) -> bool {
+        matches!(self.suspicion, Suspicion::Missing(_))
+    }
+
+    /// Returns the bytes that reading `extent` takes from the budget.
+    fn cost(&self, extent: Extent) -> u64 {
+        match extent {
+            Extent::Nothing => 0,
+            Extent::End => self.len.clamp(MIN_COST_BYTES, SAMPLE_BYTES),
+            Extent::Whole => self.len.max(MIN_COST_BYTES),
+        }
+    }
+
+    fn compare(&self, storage: &dyn Storage) -> Outcome {
+        let Some(start) = self.start(storage) else {
+            return Outcome::Incomplete;
         };
-        Some(Problem::of_finding(&finding, Some(self.log_dir)).partition(&self.log.dir_name))
+        match self.is_wrong(storage, start) {
+            Some(true) => Outcome::Wrong,
+            Some(false) if start == 0 => Outcome::Right,
+            Some(false) => Outcome::Incomplete,
+            None => Outcome::Unreadable,
+        }
+    }
+
+    fn problem(&self, finding: &Finding) -> Problem {
+        Problem::of_finding(finding, Some(self.log_dir)).partition(&self.log.dir_name)
+    }
+
+    fn unreadable(&self) -> Problem {
+        let text = format!(
+            "A segment of {} is damaged or unreadable, so its transaction index was not checked.",
+            self.log.dir_name
+        );
+        let finding = Finding::new(FindingCode::NotLookedAt, Severity::Routine, text)
+            .file(segment_file_name(self.offsets.start, FileKind::Log))
+            .next(format!("Run {} before the start.", CommandLine::verify()));
+        self.problem(&finding)
     }
 
     fn read_index(&self, storage: &dyn Storage) -> Option<Vec<u8>> {
-        if let Suspicion::Missing(_) = self.suspicion {
+        if self.lacks_index() {
             return Some(Vec::new());
         }
         read_whole(storage, &self.path(FileKind::TxnIndex), limits::PRODUCER_SNAPSHOT.bytes()).ok()
@@ -256,9 +365,12 @@ impl Suspect<'_> {
         Some((aborts, first?..end))
     }
 
-    /// Returns the position from which the segment is read.
+    /// Returns the position from which the segment is read, unless it is left out.
     fn start(&self, storage: &dyn Storage) -> Option<u64> {
-        if self.suspicion == Suspicion::Malformed || self.len <= SAMPLE_BYTES {
+        if self.extent == Extent::Nothing {
+            return None;
+        }
+        if self.extent == Extent::Whole || self.len <= SAMPLE_BYTES {
             return Some(0);
         }
         let index = storage.open(&self.path(FileKind::Index)).ok()?;

@@ -92,7 +92,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
         Reading::Structure => (Leadership::default(), Effort::Given),
         _ => (Leadership::assess(context, (host, &startup), Some(plan)), Effort::Full),
     };
-    let (mut loss, wrong_indexes) = books.account_of_start(plan, effort);
+    let (mut loss, indexes) = books.account_of_start(plan, effort);
     if let Some(decisions) = scan.decisions.filter(|_| !host.presence.is_running()) {
         facts.planned = decisions.problems();
         decisions.count_in(&mut loss);
@@ -109,7 +109,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     let missing = MissingRecords::for_verdict(context, host, &startup, Some(plan), facts.last_stop.as_ref());
     let refills = refill_problems(host, &startup, &facts.pressure);
     facts.compared = [last_copies(context, Some(plan), &loss), leadership.problems, refills, missing.problems].concat();
-    facts.compared.extend(wrong_indexes);
+    facts.compared.extend(indexes.problems);
     (evidence.compared_gaps, evidence.accepted_ends) = (missing.compared_gaps, missing.accepted_ends);
     loss.merge_compared(missing.losses);
     if let Some((problem, saved)) = copy_back(context, host, &loss) {
@@ -119,6 +119,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     loss.merge(leadership.losses);
     facts.loss = loss;
     facts.sources = start_sources(host, scan.reading, facts);
+    facts.sources.unread_txn_segments = indexes.unread_segments;
     missing.awaits_commits
 }
 

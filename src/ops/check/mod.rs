@@ -81,9 +81,9 @@ pub(crate) trait CheckObserver: Observer {
         Ok(())
     }
 
-    /// Returns what the caller has found in the parts of the partitions that a check does not read.
-    fn verified(&mut self) -> Vec<Problem> {
-        Vec::new()
+    /// Returns what the caller has found, if it has read the parts of the partitions that a check does not read.
+    fn verified(&mut self) -> Option<Vec<Problem>> {
+        None
     }
 
     /// Returns whether the check chooses a next step, which takes trial plans.
@@ -158,7 +158,10 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     if is_forbidden && let Some(bans) = Bans::load(host) {
         bans.add_cuts(host, &mut facts, &plan);
     }
-    facts.verified = observer.verified();
+    if let Some(verified) = observer.verified() {
+        facts.verified = verified;
+        facts.sources.unread_txn_segments = 0;
+    }
     let sample =
         host.presence.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
     if let Some(sample) = &sample {

@@ -1,4 +1,4 @@
-//! Uses this host's cluster metadata to confirm that a `-stray` or `-future` dir is obsolete.
+//! Uses this host's cluster metadata to confirm that a `-stray`, `-future` or `-delete` dir is obsolete.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::cluster::MetadataImage;
 use crate::disk::{LogDirListing, RealStorage, Storage as _};
-use crate::engine::{obsolete_strays, read_valid_records, topic_id};
+use crate::engine::{end_of_dir, obsolete_strays, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
 use crate::host::Host;
@@ -20,6 +20,10 @@ pub(crate) struct StaleDirCheck {
     image: Option<Arc<MetadataImage>>,
     broker: Option<i32>,
     log_dirs: Vec<PathBuf>,
+    /// The `-future` and `-delete` dirs of each partition.
+    copies: BTreeMap<TopicPartition, Vec<PathBuf>>,
+    /// Whether every log dir could be listed.
+    has_all_dirs: bool,
     /// The directory id of each log dir.
     ids: BTreeMap<PathBuf, Uuid>,
     /// Whether the metadata lists any partition of these log dirs. If not, it may belong to another cluster.
@@ -37,17 +41,30 @@ impl StaleDirCheck {
         let configured = host.candidate.broker.node_id.as_ref().map(|id| id.value);
         let knows =
             |partition: &TopicPartition| image.as_ref().is_some_and(|image| image.partition(partition).is_some());
-        let listings = host.log_dirs.iter();
-        let knows_any = listings.filter_map(|dir| LogDirListing::read(host.disk(), dir).ok()).any(|listing| {
-            listing.sub_dirs().any(|sub_dir| match &sub_dir.parsed {
-                DirName::Normal(partition) => knows(partition),
-                _ => false,
-            })
-        });
+        let mut knows_any = false;
+        let mut has_all_dirs = host.broken.is_empty();
+        let mut copies = BTreeMap::<_, Vec<_>>::new();
+        for log_dir in &host.log_dirs {
+            let Ok(listing) = LogDirListing::read(host.disk(), log_dir) else {
+                has_all_dirs = false;
+                continue;
+            };
+            for sub_dir in listing.sub_dirs() {
+                match sub_dir.parsed {
+                    DirName::Normal(partition) => knows_any = knows_any || knows(&partition),
+                    DirName::Future(partition) | DirName::Delete(partition) => {
+                        copies.entry(partition).or_default().push(log_dir.join(sub_dir.name));
+                    }
+                    _ => {}
+                }
+            }
+        }
         Self {
             broker: configured.or(host.identity.node_id),
             ids: host.log_dirs.iter().filter_map(|dir| Some((dir.clone(), directory_id(dir)?))).collect(),
             log_dirs: host.log_dirs.clone(),
+            copies,
+            has_all_dirs,
             knows_any,
             is_zookeeper: host.topics().is_zookeeper,
             metadata_log: host.topics().inspected.as_ref().map(|it| it.path.clone()),
@@ -59,6 +76,9 @@ impl StaleDirCheck {
     /// Checks whether the dir `name` in `log_dir` is obsolete. `topic_id` comes from its `partition.metadata`.
     pub(crate) fn proof(&self, log_dir: &Path, name: &DirName, topic_id: Option<Uuid>) -> StaleProof {
         let missing = |why: &str| StaleProof::Missing(why.to_owned());
+        if let DirName::Delete(partition) = name {
+            return self.deleted_proof(log_dir, partition, topic_id);
+        }
         let (Some(image), Some(broker)) = (&self.image, self.broker) else {
             return missing("this host has no metadata that shows which broker it is assigned to");
         };
@@ -86,7 +106,7 @@ impl StaleDirCheck {
                     _ => StaleProof::Proved,
                 }
             }
-            DirName::Future(partition) => self.future_proof(image, broker, log_dir, partition),
+            DirName::Future(partition) => self.future_proof(image, broker, log_dir, partition, topic_id),
             _ => StaleProof::Proved,
         }
     }
@@ -104,19 +124,45 @@ impl StaleDirCheck {
         self.deleted_topics.get_or_init(|| read().unwrap_or_default()).contains(&id)
     }
 
+    /// A finished move also leaves a `-delete` dir. That is the only copy if the replica's new place has lost it since.
+    fn deleted_proof(&self, log_dir: &Path, partition: &TopicPartition, topic_id: Option<Uuid>) -> StaleProof {
+        let may_be_assigned = match (&self.image, self.broker) {
+            (Some(image), Some(broker)) => {
+                let is_same_topic = image.topic(&partition.topic).is_some_and(|it| Some(it.topic_id) == topic_id);
+                is_same_topic && image.partition(partition).is_some_and(|it| it.replicas.contains(&broker))
+            }
+            _ => !self.has_all_dirs,
+        };
+        if may_be_assigned { self.copy_proof(log_dir, partition, topic_id) } else { StaleProof::Proved }
+    }
+
+    /// Checks whether the current replica reaches as far as the copies of its topic in `log_dir`.
+    fn copy_proof(&self, log_dir: &Path, partition: &TopicPartition, topic: Option<Uuid>) -> StaleProof {
+        let missing = |why: &str| StaleProof::Missing(why.to_owned());
+        let mut places = self.log_dirs.iter().map(|dir| dir.join(partition.to_string()));
+        let Some(current) = places.find(|dir| dir.is_dir()) else {
+            return missing("no log dir has a current replica, so it may be the only copy");
+        };
+        let copies = self.copies.get(partition).into_iter().flatten();
+        for copy in copies.filter(|dir| dir.parent() == Some(log_dir) && topic_id(&RealStorage, dir) == topic) {
+            match (end_of_dir(&RealStorage, copy), end_of_dir(&RealStorage, &current)) {
+                (Ok(copy_end), Ok(current_end)) if copy_end <= current_end => {}
+                (Ok(_), Ok(_)) => return missing("it has records that the current replica lacks"),
+                _ => return missing("it could not be compared with the current replica"),
+            }
+        }
+        StaleProof::Proved
+    }
+
     fn future_proof(
         &self,
         image: &MetadataImage,
         broker: i32,
         log_dir: &Path,
         partition: &TopicPartition,
+        topic_id: Option<Uuid>,
     ) -> StaleProof {
         let missing = |why: &str| StaleProof::Missing(why.to_owned());
-        let has_current =
-            self.log_dirs.iter().filter(|dir| *dir != log_dir).any(|dir| dir.join(partition.to_string()).is_dir());
-        if !has_current {
-            return missing("no other log dir has a current replica, so it may be the only copy");
-        }
         let assigned = image.partition(partition).and_then(|of| {
             let place = of.replicas.iter().position(|id| *id == broker)?;
             of.directories.get(place).copied()
@@ -126,7 +172,7 @@ impl StaleDirCheck {
                 "the metadata assigns the replica to this log dir, so Kafka makes it the current \
                  replica at startup",
             ),
-            (Some(_), Some(_)) => StaleProof::Proved,
+            (Some(_), Some(_)) => self.copy_proof(log_dir, partition, topic_id),
             _ => missing("the metadata does not say which dir the replica is assigned to"),
         }
     }

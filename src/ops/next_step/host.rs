@@ -235,7 +235,11 @@ impl Advisor<'_> {
                 file: it.finding.file.clone()?,
             })
         });
-        let wrong: BTreeSet<_> = wrong.collect();
+        let mut wrong: BTreeSet<_> = wrong.collect();
+        // A repair of only the known ones would remove the sign that others are missing.
+        if found.of_kind(ProblemKind::TxnIndexesUnread).is_some() {
+            wrong.retain(|index| !is_index(&index.file, FileKind::TxnIndex));
+        }
         let names = wrong.iter().map(|it| DirName::parse(&it.dir_name));
         let partitions = names.filter_map(|it| it.partition().cloned()).collect::<BTreeSet<_>>();
         partitions.first()?;
@@ -249,6 +253,21 @@ impl Advisor<'_> {
         };
         let step = self.step(Request::RebuildIndexes(partitions.into_iter().collect::<Vec<_>>(), wrong));
         Some(Candidate::Try(Box::new(step), action.to_owned(), code))
+    }
+
+    /// Returns the step that reads all segments which may have lost their transaction indexes. That can take hours, so
+    /// no trial plan does it.
+    fn verify_txn_indexes(&self, found: Situation<'_>) -> Option<Proposal> {
+        found.of_kind(ProblemKind::TxnIndexesUnread)?;
+        let code = FindingCode::IndexCorrupt;
+        let affected =
+            found.problems.iter().filter(|it| it.kind() == ProblemKind::TxnIndexesUnread || it.finding.code == code);
+        let partitions = affected.filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
+        let partitions: BTreeSet<_> = partitions.collect();
+        let step = self.step(Request::RebuildIndexes(partitions.into_iter().collect(), BTreeSet::new()));
+        let command = step.request.command_line(&step.context).apply();
+        let text = format!("Find all missing transaction indexes, and have them rebuilt: {command}");
+        Some(NextStep::outside(Some(&code_name(code)), text).into())
     }
 
     /// The truncation deletes only empty segments, so it needs no proof of a copy.
@@ -343,10 +362,9 @@ impl Advisor<'_> {
         if found.has_unread_batches() {
             return self.check_batches();
         }
-        if let Some(first) = super::refetch::before_start(found) {
+        if let Some(first) = self.verify_txn_indexes(found).or_else(|| super::refetch::before_start(found)) {
             return first;
         }
-
         if let Some(Problem { finding, .. }) = found.of_kind(ProblemKind::UnfinishedJob) {
             // The step ends with a command, which a period would change.
             return NextStep::outside(Some(&code_name(finding.code)), &finding.next).into();

@@ -3,7 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::engine::{
-    CommitReach, JobOutcome, JobState, PlanStore, SavedFolders, damaged_partitions, list_jobs, wrong_txn_indexes,
+    CommitReach, IndexCheck, JobOutcome, JobState, PlanStore, SavedFolders, check_txn_indexes, damaged_partitions,
+    list_jobs,
 };
 use crate::format::file_name::DirName;
 use crate::host::Host;
@@ -88,12 +89,14 @@ impl Books<'_> {
         self.account_with(plan, outlook, effort, None).0
     }
 
-    /// Returns the account of a start now, and the problems of the indexes that Kafka would trust after it.
-    pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, Vec<Problem>) {
+    /// Returns the account of a start now, and the check of the indexes that Kafka would trust after it.
+    pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, IndexCheck) {
         let (account, mut problems) = self.account_with(Some(scan), Outlook::StartNow, effort, None);
-        if effort == Effort::Full {
-            problems.extend(wrong_txn_indexes(self.host.disk(), scan, self.applied_plans()));
-        }
+        let of_transactions = match effort {
+            Effort::Full => check_txn_indexes(self.host.disk(), scan, self.applied_plans()),
+            Effort::Given => IndexCheck::default(),
+        };
+        problems.extend(of_transactions.problems);
         // The scan has its own read errors, and repeats the warnings of an earlier verification.
         let mut known = BTreeSet::new();
         for log in scan.partitions() {
@@ -103,7 +106,7 @@ impl Books<'_> {
         problems.retain(|it| {
             it.finding.severity == Severity::Loss || !known.contains(&(it.partition.clone(), it.finding.code))
         });
-        (account, problems)
+        (account, IndexCheck { problems, ..of_transactions })
     }
 
     /// Returns the account, and the problems of the time indexes that it has read.

@@ -14,6 +14,8 @@ pub(crate) enum ProblemKind {
     Permissions,
     /// No batch was read.
     BatchesUnread,
+    /// A transaction index was deleted, and those of this partition were not all checked.
+    TxnIndexesUnread,
     /// The configuration could not be checked.
     ConfigUnchecked,
     /// An interrupted job has left a segment half split.
@@ -57,10 +59,11 @@ pub(crate) enum ProblemKind {
 }
 
 impl ProblemKind {
-    const NAMED: [Self; 22] = [
+    const NAMED: [Self; 23] = [
         Self::Log,
         Self::Permissions,
         Self::BatchesUnread,
+        Self::TxnIndexesUnread,
         Self::ConfigUnchecked,
         Self::HalfSplit,
         Self::UnfinishedJob,
@@ -88,6 +91,7 @@ impl ProblemKind {
             Self::Log => "log",
             Self::Permissions => "permissions",
             Self::BatchesUnread => "batches_unread",
+            Self::TxnIndexesUnread => "txn_indexes_unread",
             Self::ConfigUnchecked => "config_unchecked",
             Self::HalfSplit => "half_split",
             Self::UnfinishedJob => "unfinished_job",

@@ -69,22 +69,27 @@ pub(crate) fn not_checked(text: impl Into<String>) -> Problem {
 
 /// The state of each source that a check has tried to read.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct CheckSources(BTreeMap<CheckSource, SourceState>);
+pub(crate) struct CheckSources {
+    states: BTreeMap<CheckSource, SourceState>,
+    /// How many flushed segments were not compared with their transaction indexes. A healthy broker can have terabytes
+    /// of them, so an all-clear is possible, and counts them.
+    pub(crate) unread_txn_segments: u64,
+}
 
 impl CheckSources {
     /// Marks all of `sources` as read.
     pub(crate) fn read(sources: &[CheckSource]) -> Self {
-        Self(sources.iter().map(|source| (*source, SourceState::Read)).collect())
+        Self { states: sources.iter().map(|source| (*source, SourceState::Read)).collect(), ..Self::default() }
     }
 
     pub(crate) fn with(mut self, source: CheckSource, state: SourceState) -> Self {
-        self.0.insert(source, state);
+        self.states.insert(source, state);
         self
     }
 
     /// Returns one problem for each of the `needed` sources that is missing.
     pub(crate) fn missing(&self, needed: &[CheckSource]) -> Vec<Problem> {
-        let problem = |source: &CheckSource| match self.0.get(source) {
+        let problem = |source: &CheckSource| match self.states.get(source) {
             Some(SourceState::Read | SourceState::OutOfReach) => None,
             Some(SourceState::Missing(problem)) => Some(Problem::clone(problem)),
             None => Some(not_checked(format!("krescue has not checked {}.", source.label())).next("Check again.")),
@@ -93,7 +98,7 @@ impl CheckSources {
     }
 
     pub(crate) fn out_of_reach(&self) -> Vec<CheckSource> {
-        let hidden = self.0.iter().filter(|(_, state)| **state == SourceState::OutOfReach);
+        let hidden = self.states.iter().filter(|(_, state)| **state == SourceState::OutOfReach);
         hidden.map(|(source, _)| *source).collect()
     }
 }

@@ -20,6 +20,10 @@ const SMALLEST_BLOCK: u64 = 4096;
 const SPARE_BLOCKS: u64 = 16;
 /// An allowance for temporary files: one checkpoint `.tmp` per recovery thread, and those of the log dir.
 const TEMPORARY_FILES: u64 = 8;
+/// A new segment has two indexes and a producer snapshot beside its `.log`.
+const FILES_PER_SEGMENT: u64 = 4;
+/// Even a broker with few partitions uses up this many inodes within a few dozen segments.
+const MIN_SPARE_INODES: u64 = 100;
 /// Each index of a segment of up to this size fits in 4 KiB.
 const SMALL_SEGMENT: u64 = 1 << 20;
 /// This many quiet logs count in full, which leaves room for the temporary files of the recovery threads.
@@ -82,7 +86,7 @@ impl OnVolume<'_> {
     /// Returns the inodes that startup needs, and those that also last for the next segments.
     fn inode_needs(&self) -> (u64, u64) {
         let needed = self.dirs.iter().map(|dir| new_files(dir)).sum::<u64>() + TEMPORARY_FILES;
-        let comfortable = self.logs() * BLOCKS_PER_LOG + TEMPORARY_FILES;
+        let comfortable = (self.logs() * BLOCKS_PER_LOG + TEMPORARY_FILES).max(MIN_SPARE_INODES);
         (needed, needed.max(comfortable))
     }
 }
@@ -94,7 +98,7 @@ pub(crate) fn missing_inodes(facts: &StartupFacts, dir: &Path) -> u64 {
     of.and_then(|of| of.inode_needs().1.checked_sub(of.volume.free_inodes?)).unwrap_or(0)
 }
 
-/// Compares the free inodes with the files that startup creates.
+/// Compares the free inodes with the files that startup and the next segments create.
 pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for of in by_volume(facts) {
@@ -115,14 +119,18 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
             true => offline(facts, &dir.path),
             false => StartupEffect::FailsLater,
         };
-        let text = format!(
-            "Startup creates up to {needed} files, but {mount} has only {free} free inodes. {}.",
-            effect_text(at_boot)
-        );
+        let text = if free < needed {
+            let effect = effect_text(at_boot);
+            format!("Startup creates up to {needed} files, but {mount} has only {free} free inodes. {effect}.")
+        } else {
+            format!(
+                "The volume {mount} has only {free} free inodes, and each new segment takes {FILES_PER_SEGMENT}. \
+                 Kafka takes the log dir offline when none is left."
+            )
+        };
         problems.push(Problem::new(FindingCode::NoInodes, at_boot, text).dir(&dir.path).next(format!(
-            "Free inodes before you start the broker, beginning with files that are not \
-                     Kafka's. Check with df -i {mount}, and count files with: find {mount} -xdev \
-                     -type f | wc -l",
+            "Free inodes, beginning with files that are not Kafka's. Check with df -i {mount}, and count files \
+             with: find {mount} -xdev -type f | wc -l",
             mount = shell::quote_display(&mount)
         )));
     }

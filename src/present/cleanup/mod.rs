@@ -110,6 +110,7 @@ pub(crate) fn contents(line: &FreeLine) -> String {
 /// Returns what deleting the marked pieces of a line loses.
 pub fn loses(line: &FreeLine) -> String {
     match line.cost {
+        DeletionCost::Leftover(UsageKind::FutureDirs) => "no record, but the move is cancelled".to_owned(),
         DeletionCost::Leftover(_) => "nothing that Kafka still uses".to_owned(),
         DeletionCost::Uploaded => "nothing, because the records are in tiered storage".to_owned(),
         DeletionCost::Stray => "a replica that is not in the metadata".to_owned(),

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::effect::{caveats, effect, next_startup, remains};
 use super::{has_work, metadata};
+use crate::log::UsageKind;
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEvidence, RecordState};
 use crate::plan::{
@@ -181,6 +182,9 @@ fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
             }
             _ if log.is_outside() => (3, good("No record in Kafka's logs is touched.")),
             DeletionCost::Uploaded => (1, good("Kafka has uploaded these segments to tiered storage.")),
+            DeletionCost::Leftover(UsageKind::FutureDirs) => {
+                (1, good("Deleting a -future dir cancels its move. The current replica keeps the records."))
+            }
             DeletionCost::Leftover(_) => (0, good("Kafka would delete these stale files by itself.")),
         })
     };

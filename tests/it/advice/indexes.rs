@@ -68,7 +68,7 @@ fn cases(faults: &[Fault]) -> impl Iterator<Item = (Broker, Fault)> {
 }
 
 #[track_caller]
-fn follow_to_the_start(broker: &Broker, what: &str) {
+pub(super) fn follow_to_the_start(broker: &Broker, what: &str) {
     for _ in 0..3 {
         let verdict = broker.verdict();
         if next_command(&verdict).is_none() {

@@ -23,5 +23,7 @@ mod no_data_loss;
 mod other_files;
 mod replicas;
 mod space;
+mod stale_dirs;
 mod states;
+mod transaction_indexes;
 mod verdict;

@@ -36,7 +36,7 @@ pub struct CleanupWhat {
     /// Free at least this much (50GiB, 10%) on the volume of --on: stale files first, valid records last
     #[arg(long, value_name = "SIZE", value_parser = parse_size, requires = "on")]
     pub free: Option<u64>,
-    /// Delete stale files that Kafka would delete itself: -delete dirs, .deleted and .cleaned files, orphan indexes
+    /// Delete stale files: -delete dirs, -future dirs of unfinished moves, .deleted and .cleaned files, orphan indexes
     #[arg(long = "stale-files", visible_alias = "leftovers")]
     pub leftovers: bool,
     /// Delete what Kafka's next retention check would delete, in all topics or in these topics and partitions

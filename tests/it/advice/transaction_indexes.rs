@@ -1,0 +1,96 @@
+//! Aborts are rare, and a check cannot read every segment. It finds what its budget allows, and names the rest.
+
+use std::fs;
+use std::path::PathBuf;
+
+use super::broker::{Broker, HIGH_WATERMARKS, RECOVERY_POINTS};
+use super::indexes::follow_to_the_start;
+use crate::support::fixture::{BatchSpec, aborted_transaction};
+
+const SPARSE: &str = "idle-1";
+const SEGMENTS: i64 = 3;
+/// The batches of a segment, without the two of its transaction. Each has about 100 KB.
+const SMALL: i64 = 8;
+const BEYOND_BUDGET: i64 = 90;
+
+/// Gives [`SPARSE`] flushed segments that each begin with an aborted transaction, and no transaction index for them.
+/// Returns the files and the bytes that are missing.
+fn without_indexes(broker: &Broker, batches: i64) -> Vec<(PathBuf, Vec<u8>)> {
+    let timestamp = broker.read("now").parse().unwrap();
+    let mut missing = Vec::new();
+    let mut next = 0;
+    for _ in 0..SEGMENTS {
+        let base = next;
+        let mut log = aborted_transaction(base);
+        let mut index = Vec::new();
+        next += 2;
+        for _ in 0..batches {
+            let entry = [i32::try_from(next - base).unwrap(), i32::try_from(log.len()).unwrap()];
+            index.extend(entry.map(i32::to_be_bytes).concat());
+            log.extend(BatchSpec { records: 1, timestamp, value_len: 100_000, ..BatchSpec::new(next) }.encode());
+            next += 1;
+        }
+        let newest = [&timestamp.to_be_bytes()[..], &2_i32.to_be_bytes()].concat();
+        for (suffix, bytes) in [("log", log), ("index", index), ("timeindex", newest)] {
+            fs::write(broker.file(SPARSE, base, suffix), bytes).unwrap();
+        }
+        // The version, the producer, the first offset, the last one and the last stable offset.
+        let entry = [vec![0, 0], [7, base, base + 1, base + 2].map(i64::to_be_bytes).concat()].concat();
+        missing.push((broker.file(SPARSE, base, "txnindex"), entry));
+    }
+    fs::write(broker.file(SPARSE, next, "log"), aborted_transaction(next)).unwrap();
+    fs::write(broker.partition(SPARSE).join("leader-epoch-checkpoint"), "0\n1\n0 0\n").unwrap();
+    fs::copy(broker.file("consumed-0", 36, "snapshot"), broker.file(SPARSE, next, "snapshot")).unwrap();
+    for checkpoint in [RECOVERY_POINTS, HIGH_WATERMARKS] {
+        let path = format!("data1/{checkpoint}");
+        broker.write(&path, broker.read(&path).replace("idle 1 0", &format!("idle 1 {next}")));
+    }
+    broker.run("recover --hand-over clean --apply --yes-to-all").exits(0);
+    missing
+}
+
+#[track_caller]
+fn assert_restored(files: Vec<(PathBuf, Vec<u8>)>) {
+    for (path, bytes) in files {
+        assert_eq!(fs::read(&path).ok(), Some(bytes), "{}", path.display());
+    }
+}
+
+#[test]
+fn small_segments_are_read_whole() {
+    let broker = Broker::sole();
+    let missing = without_indexes(&broker, SMALL);
+    follow_to_the_start(&broker, "an abort at the start of each segment");
+    assert_restored(missing);
+    assert!(!broker.verdict()["verdict_text"].as_str().unwrap().contains("aborted transactions"));
+}
+
+#[test]
+fn an_all_clear_counts_the_segments_that_were_not_read() {
+    let broker = Broker::sole();
+    for (path, bytes) in without_indexes(&broker, BEYOND_BUDGET) {
+        fs::write(path, bytes).unwrap();
+    }
+    for (command, is_counted) in [("preflight", true), ("verify", false)] {
+        let summary = broker.result(command);
+        assert_eq!(summary["verdict"], "safe_to_start", "{summary}");
+        let text = summary["verdict_text"].as_str().unwrap();
+        assert_eq!(text.contains("Not checked: the aborted transactions of 3 flushed segments"), is_counted, "{text}");
+    }
+}
+
+#[test]
+fn one_deleted_index_leads_to_all_others() {
+    let broker = Broker::sole();
+    let mut missing = without_indexes(&broker, BEYOND_BUDGET);
+    let noticed = broker.file("transactions-0", 0, "txnindex");
+    missing.push((noticed.clone(), fs::read(&noticed).unwrap()));
+    fs::remove_file(noticed).unwrap();
+
+    let summary = broker.verdict();
+    assert_eq!(summary["verdict"], "start_with_care");
+    let (_, command) = summary["next_text"].as_str().unwrap().split_once(": krescue ").unwrap();
+    broker.run_exactly(&shlex::split(command).unwrap(), "--yes-to-all").exits(0);
+    follow_to_the_start(&broker, "after the verification");
+    assert_restored(missing);
+}
