@@ -1,6 +1,7 @@
 //! The next step after a refusal.
 
 use super::{Advisor, Proposal, Step};
+use crate::check::step::NextStep;
 use crate::ops::ErrorCode;
 use crate::ops::cleanup::{CleanupInspection, ways_for};
 use crate::ops::metadata::{Sources, recommended_request};
@@ -10,6 +11,7 @@ use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::cleanup::{Also, Choices, DeletionCost, RowName};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 use crate::present::command_line::short_hash;
+use crate::present::text::bytes;
 
 impl Advisor<'_> {
     /// Returns the step that leads on from the refusal of `request`.
@@ -143,11 +145,24 @@ impl Advisor<'_> {
                 _ => {}
             }
         }
-        let freed = shortage.and_then(|it| self.free_space(&it.path, it.bytes));
+        let Some(shortage) = shortage else {
+            return Proposal::outside(&refusal.error);
+        };
+        let freed = self.free_space(&shortage.path, shortage.bytes);
+        if !matches!(step.request, Request::Undo(_)) {
+            return freed.unwrap_or_else(|| Proposal::outside(&refusal.error));
+        }
         // Deleting records to restore others gains nothing, and can make the undo impossible.
         let deletes = |it: &Step| matches!(&it.request, Request::Cleanup { choices, .. } if !choices.is_lossless);
-        let freed =
-            freed.filter(|it| !(matches!(step.request, Request::Undo(_)) && it.step.as_ref().is_some_and(deletes)));
-        freed.unwrap_or_else(|| Proposal::outside(&refusal.error))
+        freed.filter(|it| !it.step.as_ref().is_some_and(deletes)).unwrap_or_else(|| {
+            let text = format!(
+                "The undo needs {} more on the volume of {}. Enlarge it, or move a file that is not Kafka's. Then \
+                 repeat the undo before you start the broker: {}",
+                bytes(shortage.bytes),
+                shortage.path.display(),
+                step.request.command_line(&step.context)
+            );
+            NextStep::outside(code.as_deref(), text).into()
+        })
     }
 }

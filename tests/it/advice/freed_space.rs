@@ -153,6 +153,27 @@ fn a_job_that_frees_nothing_stops_after_one_segment_and_has_copied_no_other() {
 }
 
 #[test]
+fn an_undo_on_a_full_volume_names_the_missing_space() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    broker.run(&format!("cleanup --stale-files --quarantine none {APPLY}")).exits(0);
+    broker.run(&format!("cleanup --past-retention --quarantine none {APPLY}")).exits(0);
+    let before = contents(&broker.partition("plain-0"));
+    broker.fill_volume(0);
+    let applied = delete_oldest(&broker, APPLY).summary();
+    let undo = format!("undo {} {APPLY}", applied["plan"].as_str().unwrap());
+    let refused = broker.run(&undo).exits(4).summary();
+    let text = refused["next_text"].as_str().unwrap();
+    let kib = text.strip_prefix("The undo needs ").and_then(|rest| rest.split_once(" KiB more"));
+    let kib: u64 = kib.unwrap_or_else(|| panic!("{refused}")).0.split('.').next().unwrap().parse().unwrap();
+    broker.fill_volume(free_bytes(&broker.path("disk")) + (kib << 10));
+    broker.run(&undo).exits(0);
+    assert_eq!(contents(&broker.partition("plain-0")), before);
+}
+
+#[test]
 fn the_result_is_the_measured_figure() {
     if !inside() {
         return;
