@@ -69,6 +69,7 @@ mod retention_verdicts;
 mod safety;
 mod salvaging;
 mod set_aside;
+mod stalled_disk;
 mod start_during_apply;
 mod start_stop;
 #[expect(dead_code, reason = "no change is half done here")]

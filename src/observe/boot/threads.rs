@@ -52,6 +52,17 @@ impl ProcessIdentity {
         stat.is_ok_and(|it| matches!(state_and_start(&it), Some(("T", _))))
     }
 
+    /// Checks whether a thread of process `pid` with this `name` is in an uninterruptible wait, as for a disk.
+    pub(crate) fn waits_for_disk(proc: &Path, pid: u32, name: &str) -> bool {
+        let Ok(threads) = fs::read_dir(proc.join(pid.to_string()).join("task")) else {
+            return false;
+        };
+        let waiting = format!(" ({name}) D ");
+        threads
+            .flatten()
+            .any(|thread| fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(&waiting)))
+    }
+
     /// Returns whether the process is still running.
     pub fn is_running(&self, proc: &Path) -> bool {
         Self::of(proc, self.pid) == Some(*self)

@@ -23,6 +23,8 @@ const MAX_AGE_MS: i64 = 30_000;
 const DEFAULT_CHECKPOINT_MS: u64 = 5_000;
 /// A checkpoint must be this late. By default, the controller has fenced the broker after 9 seconds.
 const MIN_HANG_SECONDS: u64 = 20;
+/// The threads that write the checkpoints, by the 15 characters that Linux keeps of a name.
+const SCHEDULER_THREAD: &str = "kafka-scheduler";
 
 /// Only the process shows this: a frozen broker does not fetch the record that fences it.
 pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
@@ -38,10 +40,9 @@ pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
 /// Finds a JVM that hangs, which needs neither a peer nor a login.
 ///
 /// Two independent threads write all the time: one the metadata log, and one the high watermarks. A lost quorum stops
-/// only the first.
+/// only the first. A stalled data disk may stop only the second, whose thread then waits in the kernel.
 pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let host = facts.host;
-    let metadata_seconds = quorum::silent_seconds(host)?;
     let checkpoints = host.log_dirs.iter().map(|dir| dir.join(HIGH_WATERMARK_CHECKPOINT));
     let written_at = checkpoints.filter_map(|file| unless_hung(&file, modified_at)?).max()?;
     // Kafka writes that file only after its startup, and only while it has partitions.
@@ -50,15 +51,23 @@ pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     }
     let setting = host.candidate.broker.properties.get("replica.high.watermark.checkpoint.interval.ms");
     let interval_ms = setting.map_or(Ok(DEFAULT_CHECKPOINT_MS), |value| value.trim().parse()).ok()?;
-    let seconds = facts.now.seconds_since(written_at).min(metadata_seconds);
-    let is_serving = matches!(starting_process(host), Err(StartupProbe::NotStarting));
-    if !is_serving || seconds < MIN_HANG_SECONDS + interval_ms / 1000 {
+    let min_seconds = MIN_HANG_SECONDS + interval_ms / 1000;
+    let seconds = facts.now.seconds_since(written_at);
+    if seconds < min_seconds || !matches!(starting_process(host), Err(StartupProbe::NotStarting)) {
         return None;
     }
-    let reason = format!(
-        "The broker hangs: it has written neither its metadata log nor its checkpoints for {}.",
-        duration(seconds)
-    );
+    let reason = if ProcessIdentity::waits_for_disk(Path::new("/proc"), facts.pid?, SCHEDULER_THREAD) {
+        format!("The broker hangs on a disk: it has been unable to write its checkpoints for {}.", duration(seconds))
+    } else {
+        let seconds = seconds.min(quorum::silent_seconds(host)?);
+        if seconds < min_seconds {
+            return None;
+        }
+        format!(
+            "The broker hangs: it has written neither its metadata log nor its checkpoints for {}.",
+            duration(seconds)
+        )
+    };
     let words = "check its GC log and its disks, and restart it if it stays hung.";
     let step = format!("{} This prints a thread dump to its output: kill -QUIT {}", capitalized(words), facts.pid?);
     Some(Diagnosis::new("broker_hung", Harm::Outage, reason, step).on_screen(None, words))
