@@ -60,7 +60,7 @@ pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
 pub(crate) use read::follower_logs::{read_broker_epoch, read_histories, topic_id};
 pub(crate) use read::gaps::read_around_bad_sectors;
-pub(crate) use read::log_end::end_of_dir;
+pub(crate) use read::log_end::offsets_of_dir;
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
 pub(crate) use read::metadata_dir::{read_current_files, read_valid_records};
 pub(crate) use read::obsolete_strays::obsolete_strays;

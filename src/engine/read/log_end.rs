@@ -2,6 +2,8 @@
 //!
 //! A corrupt batch ends the log, as it does in recovery.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
 
@@ -54,18 +56,19 @@ pub(in crate::engine) fn log_end(
     SegmentTail { path, base_offset, len, start: None }.read(storage, options, buffer)
 }
 
-/// Returns the log end offset of the partition dir `dir`. A dir without segments ends at 0.
-pub(crate) fn end_of_dir(storage: &dyn Storage, dir: &Path) -> Result<Offset, DiskError> {
+/// Returns the offsets from the first segment of the partition dir `dir` to its log end.
+pub(crate) fn offsets_of_dir(storage: &dyn Storage, dir: &Path) -> Result<Range<Offset>, DiskError> {
     let bases = storage.list(dir)?.into_iter().filter_map(|file| match PartitionFile::parse(&file.name) {
         PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
         _ => None,
     });
-    let Some(base) = bases.max() else {
-        return Ok(Offset::ZERO);
+    let bases: BTreeSet<_> = bases.collect();
+    let (Some(&first), Some(&last)) = (bases.first(), bases.last()) else {
+        return Ok(Offset::ZERO..Offset::ZERO);
     };
     let options = ReadOptions { pace: &ReadRateLimiter::unlimited(), keeps_cache: false, counter: &AtomicU64::new(0) };
-    let path = dir.join(segment_file_name(base, FileKind::Log));
-    Ok(log_end(storage, &path, base, options, &mut WindowBuffer::default())?.next_offset)
+    let path = dir.join(segment_file_name(last, FileKind::Log));
+    Ok(first..log_end(storage, &path, last, options, &mut WindowBuffer::default())?.next_offset)
 }
 
 impl SegmentTail<'_> {

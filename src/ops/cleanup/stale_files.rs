@@ -6,12 +6,15 @@ use std::sync::{Arc, OnceLock};
 
 use crate::cluster::MetadataImage;
 use crate::disk::{LogDirListing, RealStorage, Storage as _};
-use crate::engine::{end_of_dir, obsolete_strays, read_valid_records, topic_id};
+use crate::engine::{damaged_partitions, obsolete_strays, offsets_of_dir, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
 use crate::host::Host;
 use crate::plan::cleanup::StaleProof;
+use crate::plan::preflight::LogDirFacts;
 use crate::terms::{TopicPartition, Uuid, limits};
+
+const NO_CURRENT_REPLICA: &str = "no other log dir has a current replica, so it may be the only copy";
 
 /// The facts that confirm whether a dir is obsolete.
 #[derive(Debug, Clone)]
@@ -22,6 +25,8 @@ pub(crate) struct StaleDirCheck {
     log_dirs: Vec<PathBuf>,
     /// The `-future` and `-delete` dirs of each partition.
     copies: BTreeMap<TopicPartition, Vec<PathBuf>>,
+    /// The partitions whose current replica has a gap or known damage.
+    impaired: BTreeSet<TopicPartition>,
     /// Whether every log dir could be listed.
     has_all_dirs: bool,
     /// The directory id of each log dir.
@@ -59,7 +64,9 @@ impl StaleDirCheck {
                 }
             }
         }
+        let has_move = copies.keys().any(|partition| current_dir(&host.log_dirs, partition).is_some());
         Self {
+            impaired: if has_move { impaired_partitions(host) } else { BTreeSet::new() },
             broker: configured.or(host.identity.node_id),
             ids: host.log_dirs.iter().filter_map(|dir| Some((dir.clone(), directory_id(dir)?))).collect(),
             log_dirs: host.log_dirs.clone(),
@@ -136,17 +143,19 @@ impl StaleDirCheck {
         if may_be_assigned { self.copy_proof(log_dir, partition, topic_id) } else { StaleProof::Proved }
     }
 
-    /// Checks whether the current replica reaches as far as the copies of its topic in `log_dir`.
+    /// Checks whether the current replica has all offsets of the copies of its topic in `log_dir`.
     fn copy_proof(&self, log_dir: &Path, partition: &TopicPartition, topic: Option<Uuid>) -> StaleProof {
         let missing = |why: &str| StaleProof::Missing(why.to_owned());
-        let mut places = self.log_dirs.iter().map(|dir| dir.join(partition.to_string()));
-        let Some(current) = places.find(|dir| dir.is_dir()) else {
-            return missing("no log dir has a current replica, so it may be the only copy");
+        let Some(current) = current_dir(&self.log_dirs, partition) else {
+            return missing(NO_CURRENT_REPLICA);
         };
+        if self.impaired.contains(partition) {
+            return missing("the current replica has missing or damaged records, which it may hold");
+        }
         let copies = self.copies.get(partition).into_iter().flatten();
         for copy in copies.filter(|dir| dir.parent() == Some(log_dir) && topic_id(&RealStorage, dir) == topic) {
-            match (end_of_dir(&RealStorage, copy), end_of_dir(&RealStorage, &current)) {
-                (Ok(copy_end), Ok(current_end)) if copy_end <= current_end => {}
+            match (offsets_of_dir(&RealStorage, copy), offsets_of_dir(&RealStorage, &current)) {
+                (Ok(held), Ok(kept)) if held.is_empty() || kept.start <= held.start && held.end <= kept.end => {}
                 (Ok(_), Ok(_)) => return missing("it has records that the current replica lacks"),
                 _ => return missing("it could not be compared with the current replica"),
             }
@@ -163,6 +172,9 @@ impl StaleDirCheck {
         topic_id: Option<Uuid>,
     ) -> StaleProof {
         let missing = |why: &str| StaleProof::Missing(why.to_owned());
+        if current_dir(&self.log_dirs, partition).is_none() {
+            return missing(NO_CURRENT_REPLICA);
+        }
         let assigned = image.partition(partition).and_then(|of| {
             let place = of.replicas.iter().position(|id| *id == broker)?;
             of.directories.get(place).copied()
@@ -176,6 +188,22 @@ impl StaleDirCheck {
             _ => missing("the metadata does not say which dir the replica is assigned to"),
         }
     }
+}
+
+fn current_dir(log_dirs: &[PathBuf], partition: &TopicPartition) -> Option<PathBuf> {
+    log_dirs.iter().map(|dir| dir.join(partition.to_string())).find(|dir| dir.is_dir())
+}
+
+fn impaired_partitions(host: &Host) -> BTreeSet<TopicPartition> {
+    let state_dir = host.context().settings.state_dir.as_ref();
+    let mut impaired = state_dir.map(|dir| damaged_partitions(&dir.value)).unwrap_or_default();
+    for log in host.startup().dirs.iter().flat_map(LogDirFacts::logs) {
+        let has_gap = !log.gaps.gaps.is_empty() || !log.emptied_segments().is_empty();
+        if has_gap && let DirName::Normal(partition) = &log.parsed {
+            impaired.insert(partition.clone());
+        }
+    }
+    impaired
 }
 
 /// Reads a log dir's id.

@@ -146,7 +146,15 @@ impl Advisor<'_> {
         if let Some(proposal) = self.repair_unreadable(found, &files) {
             return proposal;
         }
-        let sources = [Self::fix, Self::metadata, Self::indexes, Self::refetch, Self::gap_at_end, Self::recovery];
+        let sources = [
+            Self::fix,
+            Self::metadata,
+            Self::restore_from_move,
+            Self::indexes,
+            Self::refetch,
+            Self::gap_at_end,
+            Self::recovery,
+        ];
         let mut refused = None;
         if let Some(full) = found.serious().find(|it| remedy(it) == Remedy::FreeSpace) {
             // One cleanup makes room for the startup and for every repair before it.

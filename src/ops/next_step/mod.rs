@@ -4,6 +4,7 @@ mod by_hand;
 mod failing_disk;
 mod faster;
 mod host;
+mod move_copies;
 mod producers;
 mod refetch;
 mod refusal;

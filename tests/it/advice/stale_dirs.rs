@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use super::broker::{Broker, delete_segment};
+use super::broker::{Broker, delete_segment, edit, losses, next_command};
+use super::freed_space::shell;
 use crate::support::apply::copy_tree;
 
 const MOVED: &str = "consumed-0";
@@ -11,7 +12,10 @@ const CLEANUP: &str = "cleanup --stale-files --quarantine none";
 
 type Fault = (&'static str, fn(&Broker));
 
-const FAULTS: [Fault; 3] = [
+const FAULTS: [Fault; 6] = [
+    ("without its head", |broker| delete_segment(&broker.file(MOVED, 0, "log"))),
+    ("with a gap", make_gap),
+    ("corrupt", corrupt),
     ("missing", |broker| fs::remove_dir_all(broker.partition(MOVED)).unwrap()),
     ("shorter", |broker| delete_segment(&broker.file(MOVED, 137, "log"))),
     ("created again", |broker| {
@@ -21,6 +25,15 @@ const FAULTS: [Fault; 3] = [
         fs::write(broker.file(MOVED, 0, "log"), "").unwrap();
     }),
 ];
+
+fn make_gap(broker: &Broker) {
+    delete_segment(&broker.file(MOVED, 36, "log"));
+}
+
+fn corrupt(broker: &Broker) {
+    edit(&broker.file(MOVED, 36, "log"), |bytes| bytes[5000..6000].fill(0));
+    broker.run("verify").exits(3);
+}
 
 /// Returns whether a cleanup deletes a copy with this `suffix`, after `fault` has changed the current replica.
 fn is_deleted(suffix: &str, fault: fn(&Broker)) -> bool {
@@ -39,6 +52,33 @@ fn a_copy_stays_if_the_current_replica_lacks_its_records() {
         for (what, fault) in FAULTS {
             assert!(!is_deleted(suffix, fault), "{suffix}, {what}");
         }
+    }
+}
+
+/// Returns the segments of the current replica, joined.
+fn batches(broker: &Broker) -> Vec<u8> {
+    let bases = [0, 36, 70, 101, 137].into_iter();
+    bases.flat_map(|base| fs::read(broker.file(MOVED, base, "log")).unwrap_or_default()).collect()
+}
+
+#[test]
+fn the_next_steps_take_lost_records_from_the_copy() {
+    let missing = FAULTS.into_iter().find(|(what, _)| *what == "missing").unwrap();
+    for (suffix, (what, fault)) in
+        [("delete", missing), ("delete", ("gap", make_gap)), ("future", ("corrupt", corrupt))]
+    {
+        let broker = Broker::sole();
+        let before = batches(&broker);
+        copy_tree(&broker.partition(MOVED), &broker.path(format!("data2/{MOVED}.{ID}-{suffix}")));
+        fault(&broker);
+        let summary = broker.verdict();
+        if next_command(&summary).is_some() {
+            broker.follow(&summary);
+        } else {
+            shell(&broker, summary["next_text"].as_str().unwrap().split_once("check again: ").unwrap().1);
+        }
+        assert!(batches(&broker) == before, "{what}: {summary}");
+        assert!(losses(&broker.verdict()).is_empty(), "{what}");
     }
 }
 
