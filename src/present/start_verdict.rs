@@ -44,13 +44,18 @@ pub(crate) fn start_statements(assessment: &Assessment, loss: &LossAccount) -> V
     }
     if assessment.verdict == StartVerdict::SafeToStart {
         statements.extend(out_of_reach_text(&assessment.out_of_reach));
-        if assessment.unread_txn_segments > 0 {
-            let segments = plural(assessment.unread_txn_segments, "flushed segment", "flushed segments");
-            let verify = CommandLine::verify();
-            statements.push(format!("Not checked: the aborted transactions of {segments}, which only {verify} reads"));
-        }
     }
+    statements.extend(unread_transactions_statement(assessment));
     [first, statements].concat()
+}
+
+/// Says what a verdict that allows the start has not read of the transactions.
+pub(crate) fn unread_transactions_statement(assessment: &Assessment) -> Option<String> {
+    if assessment.verdict == StartVerdict::DoNotStart || assessment.unread_txn_segments == 0 {
+        return None;
+    }
+    let segments = plural(assessment.unread_txn_segments, "flushed segment", "flushed segments");
+    Some(format!("Not checked: the aborted transactions of {segments}, which only {} reads", CommandLine::verify()))
 }
 
 /// Returns the cause of a verdict without the loss account, as sentences without their final periods.

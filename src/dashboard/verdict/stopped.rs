@@ -16,7 +16,7 @@ use crate::plan::loss::{LossEntry, Unchecked};
 use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::pressure::{cause_text, filled_text};
-use crate::present::start_verdict::start_statements;
+use crate::present::start_verdict::{start_statements, unread_transactions_statement};
 use crate::present::text::{bytes, finding_sentence};
 use crate::terms::rights;
 
@@ -151,7 +151,13 @@ impl StartText {
         };
         // The label already says that no problem was found.
         let skipped = usize::from(has_loss && is_safe && sentences.len() > 1);
-        let brief: Vec<_> = sentences.iter().take(shown).skip(skipped).cloned().collect();
+        let mut brief: Vec<_> = sentences.iter().take(shown).skip(skipped).cloned().collect();
+        if is_safe && let Some(unread) = unread_transactions_statement(&report.assessment) {
+            let unread = sentence(&unread);
+            if !brief.contains(&unread) {
+                brief.push(unread);
+            }
+        }
         Self { brief: brief.join(" "), sentences }
     }
 }

@@ -43,6 +43,9 @@ enum Suspicion {
     Missing(Reverse<u64>),
     /// The file may lack its last entries.
     Short,
+    /// The cluster has transactions, but this partition shows none. Its producers may have expired from the snapshots.
+    /// Most partitions are like that, so these segments are only counted.
+    NoSign,
 }
 
 /// How much of a segment is read.
@@ -68,7 +71,7 @@ enum Outcome {
 #[derive(Debug, Default)]
 pub(crate) struct IndexCheck {
     pub(crate) problems: Vec<Problem>,
-    /// How many segments of partitions with transactions were not compared to their end.
+    /// How many segments that may have transactions were not compared to their end.
     pub(crate) unread_segments: u64,
 }
 
@@ -92,22 +95,25 @@ pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
 
 /// Checks the transaction indexes of the segments that `scan` has not read.
 ///
-/// `applied` yields the plans of the finished jobs, newest first.
+/// `may_have_transactions` is about the cluster. `applied` yields the plans of the finished jobs, newest first.
 pub(crate) fn check_txn_indexes(
     storage: &dyn Storage,
     scan: &RecoveryPlan,
+    may_have_transactions: bool,
     applied: impl Iterator<Item = RecoveryPlan>,
 ) -> IndexCheck {
     let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
     let logs: Vec<_> = logs.filter(|(_, log)| is_served_and_intact(log)).collect();
-    let suspects = map_while_waiting(&logs, |&(log_dir, log)| suspects_of(storage, log_dir, log));
+    let suspects =
+        map_while_waiting(&logs, |&(log_dir, log)| suspects_of(storage, log_dir, log, may_have_transactions));
     let mut suspects: Vec<_> = suspects.into_iter().flatten().collect();
     skip_recovered(storage, scan, applied, &mut suspects);
     suspects.order_by_key(|it| it.suspicion);
+    let without_sign = suspects.split_off(suspects.partition_point(|it| it.suspicion < Suspicion::NoSign));
     spend_budget(&mut suspects);
     let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage));
 
-    let mut check = IndexCheck::default();
+    let mut check = IndexCheck { problems: Vec::new(), unread_segments: without_sign.len() as u64 };
     let mut is_one_deleted = false;
     let mut in_doubt = BTreeSet::new();
     for (suspect, outcome) in suspects.iter().zip(outcomes) {
@@ -221,9 +227,15 @@ fn lengths(log: &PartitionPlan, kind: FileKind) -> BTreeMap<Offset, u64> {
 }
 
 /// The scan has just read the small files that this reads, so they are cached.
-fn suspects_of<'a>(storage: &dyn Storage, log_dir: &'a Path, log: &'a PartitionPlan) -> Vec<Suspect<'a>> {
+fn suspects_of<'a>(
+    storage: &dyn Storage,
+    log_dir: &'a Path,
+    log: &'a PartitionPlan,
+    may_have_transactions: bool,
+) -> Vec<Suspect<'a>> {
     let indexes = lengths(log, FileKind::TxnIndex);
-    if indexes.is_empty() && has_transactional_producer(storage, log_dir, log) != Some(true) {
+    let has_sign = !indexes.is_empty() || has_transactional_producer(storage, log_dir, log) == Some(true);
+    if !has_sign && !may_have_transactions {
         return Vec::new();
     }
     let index_len = |number: usize| indexes.get(&log.segments.get(number)?.base_offset).copied();
@@ -236,7 +248,9 @@ fn suspects_of<'a>(storage: &dyn Storage, log_dir: &'a Path, log: &'a PartitionP
         let offsets = segment.base_offset..end.unwrap_or(segment.base_offset);
         let mut suspect =
             Suspect { log_dir, log, offsets, len: segment.bytes, suspicion: Suspicion::Short, extent: Extent::Nothing };
-        if index_len(number).is_none() {
+        if !has_sign {
+            suspect.suspicion = Suspicion::NoSign;
+        } else if index_len(number).is_none() {
             let neighbor = number.checked_sub(1).and_then(index_len).max(index_len(number + 1));
             suspect.suspicion = Suspicion::Missing(Reverse(neighbor.unwrap_or(0)));
         } else if suspect.read_index(storage).is_some_and(|bytes| is_malformed(&bytes, &suspect.offsets)) {

@@ -14,6 +14,7 @@ use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::cleanup::split_transactions::name_split_transactions;
 use crate::ops::cluster::missing::MissingRecords;
+use crate::ops::cluster::transactions;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::ops::retention::{HostLogs, Unsure};
@@ -92,8 +93,11 @@ impl Books<'_> {
     /// Returns the account of a start now, and the check of the indexes that Kafka would trust after it.
     pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, IndexCheck) {
         let (account, mut problems) = self.account_with(Some(scan), Outlook::StartNow, effort, None);
+        // Kafka creates this topic for the first transactional producer.
+        let image = self.host.topics().image.as_ref();
+        let has_transactions = image.is_none_or(|image| image.topic(transactions::STATE_TOPIC).is_some());
         let of_transactions = match effort {
-            Effort::Full => check_txn_indexes(self.host.disk(), scan, self.applied_plans()),
+            Effort::Full => check_txn_indexes(self.host.disk(), scan, has_transactions, self.applied_plans()),
             Effort::Given => IndexCheck::default(),
         };
         problems.extend(of_transactions.problems);

@@ -56,27 +56,68 @@ fn assert_restored(files: Vec<(PathBuf, Vec<u8>)>) {
     }
 }
 
+/// Returns how many segments the all-clear of `command` names as not checked.
+#[track_caller]
+fn unread_segments(broker: &Broker, command: &str) -> i64 {
+    let summary = broker.result(command);
+    assert_eq!(summary["verdict"], "safe_to_start", "{summary}");
+    let text = summary["verdict_text"].as_str().unwrap();
+    let Some((_, rest)) = text.split_once("Not checked: the aborted transactions of ") else { return 0 };
+    rest.split(' ').next().unwrap().parse().unwrap()
+}
+
 #[test]
 fn small_segments_are_read_whole() {
     let broker = Broker::sole();
     let missing = without_indexes(&broker, SMALL);
     follow_to_the_start(&broker, "an abort at the start of each segment");
     assert_restored(missing);
-    assert!(!broker.verdict()["verdict_text"].as_str().unwrap().contains("aborted transactions"));
 }
 
 #[test]
 fn an_all_clear_counts_the_segments_that_were_not_read() {
+    let by_size = [SMALL, BEYOND_BUDGET].map(|batches| {
+        let broker = Broker::sole();
+        for (path, bytes) in without_indexes(&broker, batches) {
+            fs::write(path, bytes).unwrap();
+        }
+        assert_eq!(unread_segments(&broker, "verify"), 0);
+        unread_segments(&broker, "preflight")
+    });
+    assert_eq!(by_size[1], by_size[0] + SEGMENTS);
+}
+
+#[test]
+fn a_partition_that_no_longer_shows_its_transactions_is_counted() {
     let broker = Broker::sole();
-    for (path, bytes) in without_indexes(&broker, BEYOND_BUDGET) {
+    let missing = without_indexes(&broker, SMALL);
+    for (path, bytes) in &missing {
         fs::write(path, bytes).unwrap();
     }
-    for (command, is_counted) in [("preflight", true), ("verify", false)] {
-        let summary = broker.result(command);
-        assert_eq!(summary["verdict"], "safe_to_start", "{summary}");
-        let text = summary["verdict_text"].as_str().unwrap();
-        assert_eq!(text.contains("Not checked: the aborted transactions of 3 flushed segments"), is_counted, "{text}");
+    let before = unread_segments(&broker, "preflight");
+    for file in fs::read_dir(broker.partition(SPARSE)).unwrap() {
+        let path = file.unwrap().path();
+        if path.extension().is_some_and(|it| it == "txnindex") {
+            fs::remove_file(path).unwrap();
+        } else if path.extension().is_some_and(|it| it == "snapshot") {
+            // The producer has expired.
+            fs::copy(broker.file("consumed-0", 36, "snapshot"), path).unwrap();
+        }
     }
+    assert!(unread_segments(&broker, "preflight") >= before + SEGMENTS);
+    broker.run("verify --fix --apply --yes-to-all").exits(0);
+    follow_to_the_start(&broker, "without a sign");
+    assert_restored(missing);
+}
+
+#[cfg(feature = "tui")]
+#[test]
+#[ignore = "slow"]
+fn the_banner_shows_what_was_not_checked() {
+    let broker = Broker::sole();
+    broker.run("recover --hand-over clean --apply --yes-to-all").exits(0);
+    let mut terminal = broker.dashboard((80, 24));
+    terminal.wait_for("the verdict", |screen| screen.contains("SAFE TO START") && screen.contains("aborted"));
 }
 
 #[test]

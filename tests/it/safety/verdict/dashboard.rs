@@ -109,7 +109,7 @@ fn an_applied_cleanup_keeps_the_verdict() {
     let broker = Crashed::new();
     let mut terminal = open(&broker);
     terminal.type_keys(":cleanup leftovers\r");
-    terminal.see_dialog();
+    terminal.see("w Enable changes");
     confirm(&mut terminal);
     terminal.see("Freed ");
     terminal.type_keys("7");

@@ -61,7 +61,10 @@ fn json_keeps_a_line_for_every_finding_and_adds_the_verdict() {
 fn a_fully_checked_host_without_problems_is_safe_to_start() {
     let broker = Crashed::recovered();
     let ran = broker.run(&["preflight"]).exits(0);
-    assert_eq!(first_line(&ran), "SAFE TO START: no problems in what Kafka reads at startup.");
+    // This cluster has transactions, and only `verify` reads the flushed segments.
+    let all_clear = "SAFE TO START: no problems in what Kafka reads at startup.";
+    assert!(first_line(&ran).starts_with(&format!("{all_clear} Not checked: the aborted transactions of ")), "{ran:?}");
+    assert_eq!(first_line(&broker.run(&["verify"]).exits(0)), all_clear);
     let ran = broker.run(&["preflight", "--json"]).exits(0);
     assert_eq!(ran.summary()["verdict"], "safe_to_start");
 }
