@@ -84,8 +84,8 @@ fn put_back(facts: &StartupFacts, partition: &TopicPartition, copy: &Path) -> Op
         (watermark, copy.starts_with(&dir.path))
     })?;
     let text = format!(
-        "A move has left a copy of {partition}, which may lack the newest records. Kafka would delete them all after \
-         the start. Put the copy in place, and check again: mv -T {} {}",
+        "A move has left a copy of {partition}, which may lack the newest records. Kafka would discard that copy after \
+         the start. Put it in place, and check again: mv -T {} {}",
         shell::quote_path(copy),
         shell::quote_path(last_place.path.join(partition.to_string()))
     );
