@@ -39,6 +39,50 @@ def drill_full_claim_bitnami():
     check_full_claim(Broker(BITNAMI).start().seed())
 
 
+def drill_storage_limit():
+    """A backup stays below the pod's limit. The kubelet shows what the refused one would have caused."""
+    broker = Broker(APACHE)
+    # The plugin's copy of the binary counts too, and krescue leaves a tenth of the limit free.
+    binary_mib = os.path.getsize(shutil.which("krescue")) // MIB
+    broker.container["resources"] = {"limits": {"ephemeral-storage": f"{(binary_mib + 16) * 10 // 9}Mi"}}
+    ballast = broker.claim / "ballast"
+    ballast.write_bytes(bytes(MIB // 2))
+    fill_claim(broker.start().seed())
+    uid = broker.json()["metadata"]["uid"]
+    log_dir = broker.settings["KAFKA_LOG_DIRS"]
+
+    def cleanup(size, **options):
+        arguments = "cleanup", "--free", size, "--on", log_dir, "--from-topic", "clicks", "--apply", "--yes-to-all"
+        return broker.plugin("--hold", "--", *arguments, input="y\n", **options)
+
+    def clicks():
+        return {path.name: path.read_bytes() for path in broker.log_dir.glob("clicks-0/*.log")}
+
+    before = clicks()
+    refused = cleanup("40MiB", codes=(4,))
+    assert_says(refused, "ephemeral-storage", "--quarantine none")
+    assert "can be undone" not in " ".join(refused.text.split()) and clicks() == before
+    applied = cleanup("4MiB")
+    assert_says(applied, "can be undone")
+    assert clicks() != before
+
+    # The kubelet has measured the broker's pod too by the time that it evicts a pod which started later.
+    write = f"dd if=/dev/zero of=/tmp/file bs=1M count={binary_mib + 40}; sleep 1000"
+    writer = {"name": "writer", "image": APACHE.image, "command": ["sh", "-c", write]}
+    writer |= {key: broker.container[key] for key in ("resources", "securityContext")}
+    control = {"containers": [writer], "securityContext": broker.spec["securityContext"], "terminationGracePeriodSeconds": 1}
+    apply("Pod", "control", spec=control)
+    wait_for("the eviction", lambda: get("pod", "control")["status"].get("reason") == "Evicted")
+    assert broker.json()["metadata"]["uid"] == uid
+    broker.assert_held()
+
+    plan = re.search(r"undo ([0-9a-f]{8,})", applied.text)[1]
+    # The undo needs a little more than the cleanup has freed.
+    ballast.unlink()
+    broker.plugin("--", "undo", plan, "--apply", "--yes-to-all")
+    assert clicks() == before
+
+
 def drill_operator():
     names = {"plural": "kafkas", "kind": "Kafka"}
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
@@ -244,17 +288,24 @@ def check_torn_tail(broker):
     broker.oracle.check("orders", lost=range(first_lost, 600))
 
 
+def fill_claim(broker):
+    """Writes to the topic clicks until the broker is in a crash loop."""
+    broker.oracle.create("clicks", config={"segment.bytes": MIB})
+
+    def is_in_crash_loop():
+        status = broker.status()
+        # A restart can free a little space, and the broker then stays up until the next records.
+        if status["ready"]:
+            broker.oracle.produce("clicks", 400, size=20_000, may_fail=True, timeout=15)
+        return status["restartCount"] > 2 and "running" not in status["state"]
+
+    wait_for("the records to fill the claim", is_in_crash_loop, timeout=480)
+
+
 def check_full_claim(broker):
     """A topic fills the claim. Two commands bring the broker back."""
     identity = broker.identity()
-    broker.oracle.create("clicks", config={"segment.bytes": MIB})
-
-    def has_crashed():
-        broker.oracle.produce("clicks", 400, size=20_000, may_fail=True, timeout=15)
-        return broker.status()["restartCount"] > 1
-
-    wait_for("the records to fill the claim", has_crashed)
-    broker.wait_for_back_off()
+    fill_claim(broker)
 
     with Terminal(*broker.command("--hold")) as terminal:
         terminal.expect("DO NOT START|DISK FULL")
