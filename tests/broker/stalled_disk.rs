@@ -1,4 +1,4 @@
-//! A broker whose data disk takes no writes, while its metadata log on another disk goes on.
+//! A broker whose data disk takes no writes, while its metadata log on another disk keeps growing.
 
 use std::fs;
 use std::path::{Path, PathBuf};
