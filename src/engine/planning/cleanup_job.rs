@@ -110,6 +110,7 @@ pub struct StartupNeeds {
 ///
 /// A log dir cannot be listed.
 pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
+    // Released callers do not expect their lookup to be asked about `-delete` dirs.
     let released = Arc::clone(&spec.proof);
     let proof: ProofLookup = Arc::new(move |log_dir, name, topic_id| match name {
         DirName::Delete(_) => StaleProof::Proved,

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::{DirFacts, read_whole};
-use super::log_end::log_end;
-use crate::disk::{DiskError, EntryKind, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
+use super::log_end::offsets_of_dir;
+use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
 use crate::engine::planning::discover::same_dirs;
 use crate::format::clean_shutdown::parse_broker_epoch;
 use crate::format::file_name::{
-    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
+    CLEAN_SHUTDOWN_MARKER, DirName, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
 };
 use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::PartitionMetadata;
@@ -120,26 +120,13 @@ fn read_log(
     manner: ReadOptions<'_>,
     buffer: &mut WindowBuffer,
 ) -> Result<Option<FollowerLog>, DiskError> {
-    let listed = storage.list(dir)?;
-    let bases = listed.iter().filter_map(|entry| {
-        let is_file = entry.stat.kind == EntryKind::File && entry.is_utf8;
-        match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment { offset, kind: FileKind::Log } if is_file => Some((offset, entry.name.as_str())),
-            _ => None,
-        }
-    });
-    let bases: BTreeMap<Offset, &str> = bases.collect();
-    let first = bases.keys().next().copied().unwrap_or(Offset::ZERO);
-    let log_start = log_start.unwrap_or(first).max(first);
-    let log_end = match bases.last_key_value() {
-        Some((base, name)) => log_end(storage, &dir.join(name), *base, manner, buffer)?.next_offset,
-        None => log_start,
-    };
+    let on_disk = offsets_of_dir(storage, dir, manner, buffer)?;
+    let log_start = log_start.unwrap_or(on_disk.start).max(on_disk.start);
     let Some(mut epochs) = epochs(storage, dir) else {
         return Ok(None);
     };
     // Clamp the values as Kafka does at startup.
-    let log_end = log_end.max(log_start);
+    let log_end = on_disk.end.max(log_start);
     epochs.truncate_from_end(log_end);
     epochs.truncate_from_start(log_start);
     Ok(Some(FollowerLog {

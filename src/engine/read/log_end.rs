@@ -2,15 +2,14 @@
 //!
 //! A corrupt batch ends the log, as it does in recovery.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::atomic::AtomicU64;
 
-use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, Storage, WindowBuffer};
+use crate::disk::{DiskError, EntryKind, ReadOptions, SegmentBytes, Storage, WindowBuffer};
 use crate::engine::segments::last_position_before;
 use crate::format::batch::frame;
-use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
 use crate::terms::{Offset, Timestamp, limits};
 
@@ -57,18 +56,25 @@ pub(in crate::engine) fn log_end(
 }
 
 /// Returns the offsets from the first segment of the partition dir `dir` to its log end.
-pub(crate) fn offsets_of_dir(storage: &dyn Storage, dir: &Path) -> Result<Range<Offset>, DiskError> {
-    let bases = storage.list(dir)?.into_iter().filter_map(|file| match PartitionFile::parse(&file.name) {
-        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
-        _ => None,
+pub(crate) fn offsets_of_dir(
+    storage: &dyn Storage,
+    dir: &Path,
+    options: ReadOptions<'_>,
+    buffer: &mut WindowBuffer,
+) -> Result<Range<Offset>, DiskError> {
+    let listed = storage.list(dir)?;
+    let segments = listed.iter().filter_map(|entry| {
+        let is_file = entry.stat.kind == EntryKind::File && entry.is_utf8;
+        match PartitionFile::parse(&entry.name) {
+            PartitionFile::Segment { offset, kind: FileKind::Log } if is_file => Some((offset, entry.name.as_str())),
+            _ => None,
+        }
     });
-    let bases: BTreeSet<_> = bases.collect();
-    let (Some(&first), Some(&last)) = (bases.first(), bases.last()) else {
+    let segments: BTreeMap<Offset, &str> = segments.collect();
+    let (Some(first), Some((last, name))) = (segments.keys().next(), segments.last_key_value()) else {
         return Ok(Offset::ZERO..Offset::ZERO);
     };
-    let options = ReadOptions { pace: &ReadRateLimiter::unlimited(), keeps_cache: false, counter: &AtomicU64::new(0) };
-    let path = dir.join(segment_file_name(last, FileKind::Log));
-    Ok(first..log_end(storage, &path, last, options, &mut WindowBuffer::default())?.next_offset)
+    Ok(*first..log_end(storage, &dir.join(name), *last, options, buffer)?.next_offset)
 }
 
 impl SegmentTail<'_> {

@@ -28,7 +28,7 @@ use crate::terms::{CommandLine, Offset, Order, limits};
 const MAX_SAMPLES: usize = 32;
 /// About this many bytes are read of each.
 const SAMPLE_BYTES: u64 = 256 << 10;
-/// What the samples leave of this many bytes goes to whole segments.
+/// The bytes that a check may read. The samples come first, and the rest is spent on whole segments.
 const BUDGET_BYTES: u64 = MAX_SAMPLES as u64 * SAMPLE_BYTES;
 /// Opening the files of a segment costs as much as reading this many bytes.
 const MIN_COST_BYTES: u64 = 64 << 10;
@@ -67,7 +67,7 @@ enum Outcome {
     Unreadable,
 }
 
-/// What a check has found out about the indexes that Kafka trusts.
+/// The result of checking the indexes that Kafka does not rebuild at startup.
 #[derive(Debug, Default)]
 pub(crate) struct IndexCheck {
     pub(crate) problems: Vec<Problem>,

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 use crate::cluster::MetadataImage;
-use crate::disk::{LogDirListing, RealStorage, Storage as _};
+use crate::disk::{LogDirListing, ReadOptions, ReadRateLimiter, RealStorage, Storage as _, WindowBuffer};
 use crate::engine::{damaged_partitions, obsolete_strays, offsets_of_dir, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
@@ -131,7 +132,7 @@ impl StaleDirCheck {
         self.deleted_topics.get_or_init(|| read().unwrap_or_default()).contains(&id)
     }
 
-    /// A finished move also leaves a `-delete` dir. That is the only copy if the replica's new place has lost it since.
+    /// A finished move also leaves a `-delete` dir, which may hold records that the moved replica has lost since.
     fn deleted_proof(&self, log_dir: &Path, partition: &TopicPartition, topic_id: Option<Uuid>) -> StaleProof {
         let may_be_assigned = match (&self.image, self.broker) {
             (Some(image), Some(broker)) => {
@@ -152,9 +153,12 @@ impl StaleDirCheck {
         if self.impaired.contains(partition) {
             return missing("the current replica has missing or damaged records, which it may hold");
         }
+        let options =
+            ReadOptions { pace: &ReadRateLimiter::unlimited(), keeps_cache: false, counter: &AtomicU64::new(0) };
+        let offsets = |dir: &Path| offsets_of_dir(&RealStorage, dir, options, &mut WindowBuffer::default());
         let copies = self.copies.get(partition).into_iter().flatten();
         for copy in copies.filter(|dir| dir.parent() == Some(log_dir) && topic_id(&RealStorage, dir) == topic) {
-            match (offsets_of_dir(&RealStorage, copy), offsets_of_dir(&RealStorage, &current)) {
+            match (offsets(copy), offsets(&current)) {
                 (Ok(held), Ok(kept)) if held.is_empty() || kept.start <= held.start && held.end <= kept.end => {}
                 (Ok(_), Ok(_)) => return missing("it has records that the current replica lacks"),
                 _ => return missing("it could not be compared with the current replica"),

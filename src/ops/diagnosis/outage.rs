@@ -23,7 +23,7 @@ const MAX_AGE_MS: i64 = 30_000;
 const DEFAULT_CHECKPOINT_MS: u64 = 5_000;
 /// A checkpoint must be this late. By default, the controller has fenced the broker after 9 seconds.
 const MIN_HANG_SECONDS: u64 = 20;
-/// The threads that write the checkpoints, by the 15 characters that Linux keeps of a name.
+/// The name of the threads that write the checkpoints. Linux keeps only its first 15 characters.
 const SCHEDULER_THREAD: &str = "kafka-scheduler";
 
 /// Only the process shows this: a frozen broker does not fetch the record that fences it.

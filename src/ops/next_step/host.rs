@@ -244,7 +244,7 @@ impl Advisor<'_> {
             })
         });
         let mut wrong: BTreeSet<_> = wrong.collect();
-        // A repair of only the known ones would remove the sign that others are missing.
+        // Rebuilding only the known transaction indexes would hide that others may be missing too.
         if found.of_kind(ProblemKind::TxnIndexesUnread).is_some() {
             wrong.retain(|index| !is_index(&index.file, FileKind::TxnIndex));
         }

@@ -77,7 +77,7 @@ fn put_back(facts: &StartupFacts, partition: &TopicPartition, copy: &Path) -> Op
     if isr.iter().any(|id| Some(*id) != facts.config.node_id) {
         return None;
     }
-    // Beside its high watermark, the next check can count what the copy lacks.
+    // In the log dir with the highest checkpointed high watermark, the next check can count the records that it lacks.
     let last_place = facts.dirs.iter().max_by_key(|dir| {
         let checkpoint = dir.checkpoints.iter().find(|it| it.name == HIGH_WATERMARK_CHECKPOINT);
         let watermark = checkpoint.and_then(|it| OffsetCheckpoint::parse(it.file.bytes()?).ok()?.get(partition));

@@ -9,6 +9,7 @@ use crate::format::quantity::size_text;
 use crate::log::{FindingCode, Severity};
 use crate::plan::EntryKind;
 use crate::plan::preflight::ProblemKind;
+use crate::plan::volumes::SpaceFacts;
 use crate::terms::shell;
 
 /// The blocks that the recovery of one log writes: two snapshots and a checkpoint.
@@ -22,8 +23,6 @@ const SPARE_BLOCKS: u64 = 16;
 const TEMPORARY_FILES: u64 = 8;
 /// A new segment has two indexes and a producer snapshot beside its `.log`.
 const FILES_PER_SEGMENT: u64 = 4;
-/// Even a broker with few partitions uses up this many inodes within a few dozen segments.
-const MIN_SPARE_INODES: u64 = 100;
 /// Each index of a segment of up to this size fits in 4 KiB.
 const SMALL_SEGMENT: u64 = 1 << 20;
 /// This many quiet logs count in full, which leaves room for the temporary files of the recovery threads.
@@ -86,7 +85,7 @@ impl OnVolume<'_> {
     /// Returns the inodes that startup needs, and those that also last for the next segments.
     fn inode_needs(&self) -> (u64, u64) {
         let needed = self.dirs.iter().map(|dir| new_files(dir)).sum::<u64>() + TEMPORARY_FILES;
-        let comfortable = (self.logs() * BLOCKS_PER_LOG + TEMPORARY_FILES).max(MIN_SPARE_INODES);
+        let comfortable = (self.logs() * BLOCKS_PER_LOG + TEMPORARY_FILES).max(SpaceFacts::MIN_SPARE_INODES);
         (needed, needed.max(comfortable))
     }
 }

@@ -135,6 +135,15 @@ pub struct SpaceFacts {
 }
 
 impl SpaceFacts {
+    /// With fewer free inodes, Kafka cannot create the files that it needs at startup.
+    const MIN_INODES: u64 = 16;
+    /// Fewer free inodes get a warning. Even a broker with few partitions uses them up within a few dozen segments.
+    pub(crate) const MIN_SPARE_INODES: u64 = 100;
+
+    pub(crate) fn is_out_of_inodes(&self) -> bool {
+        self.free_inodes.is_some_and(|free| free < Self::MIN_INODES)
+    }
+
     /// Returns the bytes that are in use.
     pub fn used(&self) -> u64 {
         self.total.saturating_sub(self.free_root)

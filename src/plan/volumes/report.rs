@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DirProblem, DirState, Growth, OpenDeletedFiles, UsedSample, VolumeFacts, Written, growth};
+use super::{DirProblem, DirState, Growth, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts, Written, growth};
 
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
@@ -127,7 +127,7 @@ impl VolumeReport {
             } else if space.used_percent() >= self.full_at {
                 findings.push(volume(Severity::Warning, format!("The volume is {}% full.", space.used_percent())));
             }
-            if space.free_inodes.is_some_and(|free| free < 16) {
+            if space.is_out_of_inodes() {
                 findings.push(
                     volume(
                         Severity::Fatal,
@@ -142,6 +142,9 @@ impl VolumeReport {
                          .deleted files first.",
                     ),
                 );
+            } else if let Some(free) = space.free_inodes.filter(|free| *free < SpaceFacts::MIN_SPARE_INODES) {
+                let text = format!("Only {free} inodes are free. Kafka takes the log dir offline when none is left.");
+                findings.push(volume(Severity::Warning, text).next("Delete files that are not Kafka's."));
             }
             if space.reserved() >= MIN_REPORTED_BYTES {
                 findings
@@ -419,7 +422,7 @@ fn problem(problem: &DirProblem) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::volumes::{DirUsage, SpaceFacts};
+    use crate::plan::volumes::DirUsage;
 
     const GIB: u64 = 1 << 30;
 
@@ -504,6 +507,20 @@ mod tests {
         assert_eq!(row(90), (Some(1000), 0));
         assert_eq!(row(80), (Some(0), 1));
         assert_eq!(row(50), (Some(0), 1));
+    }
+
+    #[test]
+    fn few_inodes_are_a_warning_before_they_are_fatal() {
+        let severities = |free_inodes| {
+            let mut facts = facts("/a", vec![]);
+            facts.space.as_mut().unwrap().free_inodes = Some(free_inodes);
+            let report = VolumeReport::of(vec![facts], &[], Timestamp(0), 100);
+            report.findings(&report.rows[0]).iter().map(|it| it.severity).collect::<Vec<_>>()
+        };
+        assert_eq!(severities(15), [Severity::Fatal]);
+        assert_eq!(severities(16), [Severity::Warning]);
+        assert_eq!(severities(99), [Severity::Warning]);
+        assert_eq!(severities(100), []);
     }
 
     #[test]

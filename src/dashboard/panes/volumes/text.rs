@@ -19,8 +19,6 @@ use crate::terms::{Order, Timestamp};
 
 /// A projection further ahead than this many seconds is not worth a headline.
 const HORIZON_SECONDS: u64 = 30 * 86_400;
-/// With fewer free inodes Kafka cannot create the files that it needs at startup.
-const MIN_INODES: u64 = 16;
 
 /// Returns the label of a log dir: the shortest end of its path that is unique.
 pub fn label(world: &World, dir: &Path) -> String {
@@ -257,8 +255,7 @@ fn has_failed(row: &VolumeRow) -> bool {
 }
 
 fn is_out_of_inodes(row: &VolumeRow) -> bool {
-    let free_inodes = row.facts.space.and_then(|space| space.free_inodes);
-    free_inodes.is_some_and(|free| free < MIN_INODES)
+    row.facts.space.is_some_and(|space| space.is_out_of_inodes())
 }
 
 /// Returns the condition of a log dir in a word or two, and how urgent it is.
