@@ -89,9 +89,10 @@
 //! | `client` | Speaks the Kafka protocol and validates every response | terms, format |
 //! | `observe` | Watches server logs, processes and the cluster. Decides nothing | terms, format, client, mirror |
 //! | `settings` | Reads the environment and the configuration files | terms, format, plan |
+//! | `context` | The settings and the clock of one run, and the error that it can end with | terms, format, engine, client, settings |
 //! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, cluster, plan, observe, present (view models and units) |
 //! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check |
-//! | `host` | Finds and opens a broker, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, check, present, ops (the context and the connections) |
+//! | `host` | Finds and opens a broker, connects to its cluster, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, context, check, present |
 //! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, host |
 //! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, present |
 //! | `dashboard::run` | The event loop: threads and channels over `ops` | all that `ops` uses, ops |
@@ -114,6 +115,7 @@ pub mod client;
 #[doc(hidden)]
 pub mod cluster;
 mod compat;
+mod context;
 #[doc(hidden)]
 pub mod dashboard;
 pub mod demo;

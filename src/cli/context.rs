@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use super::args::GlobalArgs;
+use crate::context::host_name;
 use crate::disk::forbid_changes;
-use crate::ops::context::{demo_folder, host_name};
+use crate::ops::demo_folder;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::state_dir::default_in_pod;
 use crate::ops::{Context, DataOrigin, OpError, clock};

@@ -19,6 +19,7 @@ mod metadata_batch;
 mod mirror;
 mod recordings;
 mod retention;
+pub(crate) mod story;
 mod template;
 mod tree;
 pub(crate) mod volumes;

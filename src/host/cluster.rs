@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
+use super::comparisons::{Comparisons, compare_with_leaders};
+use super::connection::{BlockingClient, client_of, runtime};
+use super::leader_copies::leader_copies;
 use crate::client::{Address, Client, ClientError, ClusterMetadata, OffsetSpec, network};
 use crate::cluster::MetadataImage;
+use crate::context::{Context, OpError, clock};
 use crate::disk::Storage;
 use crate::host::Identity;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::cluster::comparisons::{Comparisons, compare_with_leaders};
-use crate::ops::cluster::connection::{BlockingClient, client_of, runtime};
-use crate::ops::cluster::leader_copies::leader_copies;
-use crate::ops::{Context, OpError, clock};
 use crate::plan::cleanup::{GroupCommits, LeaderCopy};
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::{EvidenceSource, ReplicaEvidence};

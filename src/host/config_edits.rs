@@ -8,15 +8,15 @@ use std::path::PathBuf;
 use super::Candidate;
 use super::Host;
 use super::Presence;
+use super::connection::{live_client, runtime};
 use crate::client::{Client, ConfigEntry, ConfigOrigin, ConfigResource, Recipient};
+use crate::context::Context;
 use crate::format::config_table::{Key, Release, Type};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::properties::Properties;
 use crate::observe::log_dirs_in_use;
 use crate::observe::process_usage::jvm_began_ms;
 use crate::observe::{is_broker, read_text};
-use crate::ops::Context;
-use crate::ops::cluster::connection::{live_client, runtime};
 
 /// The start time of a process is rounded down by less than this, in ms.
 const SLACK_MS: i64 = 2_000;

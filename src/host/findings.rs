@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use super::Host;
+use crate::context::error::subfolder_advice;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::settings::SettingsError;
 
@@ -10,7 +11,7 @@ impl Host {
     /// Returns the findings of opening the host, each with its log dir if it has one.
     pub(crate) fn findings(&self) -> Vec<(Option<PathBuf>, Finding)> {
         let broken = self.broken.iter().map(|error| {
-            if let Some((dir, finding)) = crate::ops::preflight::config::subfolder_finding(error) {
+            if let Some((dir, finding)) = subfolder_finding(error) {
                 return (Some(dir), finding);
             }
             let (dir, text) = broken_dir(error);
@@ -51,11 +52,21 @@ pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, String) {
         Some(cause) => format!("{error}: {cause}"),
         None => error.to_string(),
     };
-    let text = match crate::ops::preflight::config::subfolder_advice(error) {
+    let text = match subfolder_advice(error) {
         Some(advice) => format!("{text}. {advice}"),
         None => text,
     };
     (dir, text)
+}
+
+/// Returns the directory and the finding if `error` is about a directory that has the log dir inside it.
+pub(crate) fn subfolder_finding(error: &SettingsError) -> Option<(PathBuf, Finding)> {
+    let SettingsError::LogDirInSubfolder { path, .. } = error else {
+        return None;
+    };
+    let text = format!("{error}. Its partitions were not checked.");
+    let finding = Finding::new(FindingCode::LogDirInSubfolder, Severity::Fatal, text);
+    Some((path.clone(), finding.next(subfolder_advice(error)?)))
 }
 
 /// Checks whether any finding is more than a harmless note.

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use super::broken_dir;
 use super::{Candidate, Host};
+use crate::context::{ErrorCode, OpError};
 use crate::disk::{CHECK_LOG_DIRS, LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text};
 use crate::engine::is_failed_dir;
-use crate::ops::{ErrorCode, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::terms::{CommandLine, TopicPartition};

@@ -6,12 +6,12 @@ use std::sync::OnceLock;
 
 use super::candidate::real_path;
 use super::hung_dirs::check_answering;
+use super::lists;
 use super::{find_candidates, only_candidate};
+use crate::context::{Context, OpError};
 use crate::disk::{RealStorage, Storage as _, Volume};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
-use crate::ops::offline::lists;
-use crate::ops::{Context, OpError};
 use crate::terms::{TopicPartition, shell};
 
 /// The selection of this process's command line if it has a whole topic, and the arguments that repeat it.

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{find_candidates, only_candidate};
-use crate::ops::{Context, ErrorCode, OpError};
+use crate::context::{Context, ErrorCode, OpError};
 use crate::terms::shell;
 
 /// Refuses a path outside the broker's log dirs.

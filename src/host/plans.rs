@@ -5,7 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::Host;
+use super::last_run::stopped_with_disk_error;
 use super::reads::lock;
+use crate::context::Context;
+use crate::demo::story;
 use crate::disk::FileVersion;
 use crate::engine::{
     AcknowledgedCut, EngineError, JobSummary, PlanHandle, PlanSources, PlanSpec, PlanUse, Reading, SavedFolders,
@@ -13,9 +16,6 @@ use crate::engine::{
 };
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::host::disk_errors::has_disk_errors;
-use crate::ops::Context;
-use crate::ops::context::story;
-use crate::ops::startup::last_stop::stopped_with_disk_error;
 use crate::plan::preflight::StartupFacts;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 use crate::settings::check_state_dir;

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use super::Candidate;
 use super::launch::Launches;
+use crate::context::Context;
 use crate::disk::{LockState, lock_state, writers_in};
 use crate::engine::BrokerActivity;
-use crate::ops::Context;
 use crate::present::facts;
 use crate::settings::BrokerConfig;
 

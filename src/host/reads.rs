@@ -7,12 +7,11 @@ use super::cluster::ClusterEvidence;
 use super::config_edits::{self, ConfigEdits};
 use super::disk_errors::DiskErrors;
 use super::{Host, Network, TopicSettings, WhileRunning, cluster_topic_settings};
+use crate::context::Context;
 use crate::disk::Snapshot;
 use crate::engine::{CommitReach, FactsRequest, GroupsLookup, ScanCache, ScanStore, read_commits};
 use crate::log::Finding;
 use crate::mirror::{GROUPS_TOPIC, Thinning};
-use crate::ops::Context;
-use crate::ops::metadata::substitute_settings;
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::preflight::{ControllerFacts, PortFacts, StartupFacts, StartupUser};
 use crate::plan::volumes::Pressure;
@@ -111,9 +110,9 @@ impl Host {
         })
     }
 
-    /// Returns this host with the topic settings of the controllers or of a backup, if the metadata log has lost them.
-    pub(crate) fn with_substitute_settings(&self) -> Option<Self> {
-        let topics = self.reads.substitute.get_or_init(|| substitute_settings(&self.context, self));
+    /// Returns this host with the topic settings that `find` gives in place of its own. The first answer is remembered.
+    pub(crate) fn with_substitute(&self, find: impl FnOnce() -> Option<TopicSettings>) -> Option<Self> {
+        let topics = self.reads.substitute.get_or_init(find);
         Some(self.with_topics(topics.clone()?))
     }
 

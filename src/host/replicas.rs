@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use super::cluster::{ClusterEvidence, LocalBroker};
+use super::connection::client_properties_beside;
+use super::metadata::image_if_lost;
 use super::reads::ClusterAnswer;
 use super::{Host, Network};
 use crate::engine::Replicas;
 use crate::log::Finding;
-use crate::ops::cluster::connection::client_properties_beside;
-use crate::ops::metadata::image_if_lost;
 use crate::plan::loss::Holders;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::terms::{TopicPartition, shell};

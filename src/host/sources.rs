@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use super::Host;
 use super::topics::MetadataDamage;
+use crate::context::DataOrigin;
 use crate::disk::is_answering_dir;
-use crate::ops::DataOrigin;
 use crate::plan::preflight::SourceState;
 use crate::terms::{CommandLine, rights};
 

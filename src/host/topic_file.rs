@@ -4,15 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::{find_candidates, only_candidate};
-use crate::cluster::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
+use crate::cluster::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig, ReportedConfig};
+use crate::context::Context;
 use crate::disk::{LogDirListing, RealStorage};
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::Context;
-use crate::ops::retention::ReportedSettings;
 use crate::present::text::plural;
 use crate::settings::topic_config::{TopicConfigFile, TopicEntry};
 use crate::terms::CommandLine;
+
+/// The settings in effect according to a running broker, by topic and then by key.
+pub type ReportedSettings = BTreeMap<String, BTreeMap<String, ReportedConfig>>;
 
 /// Returns the problems of the `--topic-config` file, for a command whose report has no place for them.
 pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::client::network;
 use crate::client::zookeeper::{Ensemble, ZooKeeperError};
 use crate::cluster::MetadataImage;
-use crate::ops::clock;
+use crate::context::clock;
 use crate::settings::BrokerConfig;
 
 /// How long an answer is used again, so that the steps of one command read ZooKeeper once.

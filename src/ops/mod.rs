@@ -6,14 +6,11 @@
 pub mod admin;
 pub(crate) mod check;
 pub(crate) mod cleanup;
-pub(crate) mod clock;
 pub mod cluster;
-pub(crate) mod context;
 pub(crate) mod deleted;
+pub(crate) mod demo_folder;
 pub(crate) mod diagnosis;
 pub(crate) mod diagnostics;
-pub(crate) mod error;
-mod error_code;
 pub(crate) mod export;
 #[doc(hidden)]
 pub mod fuzzing;
@@ -38,9 +35,8 @@ pub(crate) mod status;
 pub(crate) mod verify;
 pub(crate) mod volumes;
 
-pub use context::{Context, DataOrigin};
-pub use error::{Exit, OpError};
-pub use error_code::ErrorCode;
+pub(crate) use crate::context::clock;
+pub use crate::context::{Context, DataOrigin, ErrorCode, Exit, OpError};
 
 #[doc(hidden)]
 pub use crate::compat::ops::*;

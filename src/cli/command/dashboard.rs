@@ -8,7 +8,7 @@ use crate::dashboard::kit::view::Theme;
 use crate::dashboard::run::{Opening, Show, Start, run_from};
 use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::host::{SearchResult, find_candidates, only_candidate};
-use crate::ops::context::DataOrigin;
+use crate::ops::DataOrigin;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::recording::Recording;
 use crate::ops::{Context, Exit, OpError};

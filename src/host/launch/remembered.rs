@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::docker::DockerContainer;
 use super::files::ContainerFiles;
 use super::{Launch, in_dir};
+use crate::context::Context;
 use crate::disk::files;
 use crate::host::Candidate;
 use crate::observe::{ContainerName, read_text, server_log_of, version_of_jar_name};
-use crate::ops::Context;
 use crate::settings::{BrokerConfig, Source, Sourced, may_hold_secret};
 
 /// The file in the state dir. It is only a hint: krescue ignores one that it cannot parse.

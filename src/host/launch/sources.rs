@@ -8,13 +8,13 @@ use super::files::ContainerFiles;
 use super::installation::{add_installation, expand};
 use super::remembered::LastBroker;
 use super::{Launch, Standing, docker_dir, in_dir};
+use crate::context::{Context, DataOrigin};
 use crate::host::Candidate;
 use crate::host::candidate::real_path;
 use crate::host::pod::Pod;
 use crate::observe::{
     BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text, unit_starts,
 };
-use crate::ops::{Context, DataOrigin};
 use crate::terms::Order;
 use crate::terms::rights;
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::ops::{ErrorCode, OpError};
+use crate::context::{ErrorCode, OpError};
 use crate::terms::limits;
 
 /// The longest name of a pod that is also a valid host name.

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use super::Candidate;
 use super::launch::{LastBroker, Launches, ReadConfig, Standing};
 use super::pod::Pod;
-use crate::ops::{Context, ErrorCode, OpError};
+use crate::context::{Context, ErrorCode, OpError};
 use crate::settings::{BrokerConfig, SettingsError, Sourced};
 use crate::terms::shell;
 
@@ -318,7 +318,7 @@ mod tests {
             &format!("[Service]\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n", crashed.display()),
         );
         let error = only_candidate(found_in(root)).unwrap_err();
-        assert_eq!(error.exit, crate::ops::Exit::Usage);
+        assert_eq!(error.exit, crate::context::Exit::Usage);
         assert_eq!(error.hints.len(), 2, "{error:?}");
     }
 

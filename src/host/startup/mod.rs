@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use self::metadata::configured_metadata_dir;
 pub(crate) use self::metadata::metadata_log_facts;
+use super::ports::Ports;
 use super::reads::lock;
 use crate::client::Address;
 use crate::disk::read_mounts;
@@ -16,7 +17,6 @@ use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::host::Host;
 use crate::host::ports::{controllers, has_role, listeners};
 use crate::observe::{Heap, heap_of, max_map_count, mount_error, named_mounts, open_files_of, unit_setting};
-use crate::ops::preflight::Ports;
 
 use crate::plan::preflight::{
     ConfigFacts, ExpectedMount, HostFacts, Limit, LogDirFacts, MetadataStore, PartitionFacts, StartupFacts,
@@ -119,7 +119,7 @@ fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
             heap: heap.map(|heap| Limit { value: heap.bytes, source: heap.source }),
             mounts: mounts(root, &dirs),
             // Files that a demo writes get the time of the wall clock, not the demo's.
-            clock: (!context.now_given && context.whose == crate::ops::DataOrigin::Broker).then_some(context.now),
+            clock: (!context.now_given && context.whose == crate::context::DataOrigin::Broker).then_some(context.now),
         },
         dirs,
         image,

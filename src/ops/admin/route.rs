@@ -16,7 +16,7 @@ use super::workflow::{client_options, krescue_command};
 use crate::client::{Client, ClusterMetadata};
 use crate::engine::{ClusterStore, Confirmed, LiveStore};
 use crate::host::launch::entered;
-use crate::ops::cluster::HostBroker;
+use crate::ops::cluster::connection::{BlockingClient, HostBroker, LiveClient};
 use crate::ops::leaders::{elect, keep, reassignments, reset};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
@@ -32,6 +32,20 @@ pub(crate) struct Route<'a> {
     pub(crate) client: &'a Client,
     /// This host's broker. While it is stopped, its files show what an election gives up.
     pub(crate) host: Option<&'a HostBroker>,
+}
+
+impl LiveClient {
+    /// Returns the route that changes this cluster.
+    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
+        Route { context, client: &self.client, host: self.host.as_ref() }
+    }
+}
+
+impl BlockingClient {
+    /// Returns the route that changes this cluster.
+    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
+        Route { context, client: &self.client, host: self.host.as_ref() }
+    }
 }
 
 impl<'a> Route<'a> {

@@ -3,7 +3,6 @@
 use crate::client::Client;
 use crate::ops::Context;
 use crate::ops::cluster::connection::bootstrap_list;
-use crate::ops::mirror::request::command_config_option;
 use crate::ops::offline::planning_options;
 use crate::terms::{CommandLine, shell};
 
@@ -20,4 +19,10 @@ pub fn kafka_options(context: &Context, bootstrap: &str) -> String {
 /// Returns the command for this run's cluster whose quoted `arguments` a released type holds as text.
 pub(crate) fn krescue_command(context: &Context, arguments: &str) -> String {
     format!("{} {arguments}", CommandLine::dashboard().with(&planning_options(context)))
+}
+
+/// Returns the `--command-config` option with a leading space, or nothing if it was not given.
+pub(in crate::ops) fn command_config_option(context: &Context) -> String {
+    let file = context.command_config.as_ref();
+    file.map_or_else(String::new, |file| format!(" --command-config {}", shell::quote(file.as_os_str())))
 }

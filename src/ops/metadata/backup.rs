@@ -5,14 +5,16 @@ use std::io::{self};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use super::leader::{fetch_committed, high_watermark};
-use super::node::{inspect, read_node, unreadable};
+use super::leader::high_watermark;
+use super::node::inspect;
 use crate::cluster::inspection::LogEnd;
 use crate::disk::{RealStorage, files};
 use crate::engine::{read_current_files, remember_backup_dir};
 use crate::format::quantity::duration_text;
 use crate::host::Host;
 use crate::host::candidate::real_path;
+use crate::host::metadata::controllers::fetch_committed;
+use crate::host::metadata::{read_node, unreadable};
 use crate::ops::offline::writable_state_dir;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Backup, BackupOrigin, BackupSource, GUARD_FILE, LocalNode};

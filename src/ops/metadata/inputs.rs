@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-use super::node::unreadable;
 use crate::cluster::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
 use crate::disk::{LockState, RealStorage, lock_state};
 use crate::engine::{inspect_metadata_dir, read_current_files, read_valid_records};
@@ -13,6 +12,7 @@ use crate::format::text::host_output;
 use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::identity::read_meta;
+use crate::host::metadata::unreadable;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::metadata::{FACTS_KIND, FACTS_SCHEMA, GUARD_FILE, LocalNode, LogCopy, NodeFacts, check_facts};

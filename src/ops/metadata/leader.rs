@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::restore::with_backup_hint;
-use super::silence::{other_controllers, own_addresses};
 use crate::client::{Address, Client, Quorum};
 use crate::cluster::inspection::{LogEnd, read_from};
 use crate::cluster::{FoldFinding, fold_dir};
 use crate::host::Host;
-use crate::ops::cluster::connection::{controller_client, lacks_controller_login, live_client, runtime};
+use crate::host::metadata::controllers::{client_for, other_controllers, parsed};
+use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};
 use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder};
@@ -56,26 +56,6 @@ pub(super) fn require_leader(context: &Context, host: &Host, node: &LocalNode) -
     Ok(leader.metadata)
 }
 
-/// Returns the committed log of the quorum's leader, or else the error of each controller.
-pub(super) fn fetch_committed(context: &Context, node: &LocalNode) -> Result<Result<LogFiles, Vec<String>>, OpError> {
-    if lacks_controller_login(context, |key| node.property(key)) {
-        return Ok(Err(vec!["the controller listener needs client settings from --command-config".to_owned()]));
-    }
-    let fetch = async |address: &Address| -> Result<LogFiles, OpError> {
-        let client = client_for(context, node, address)?;
-        let quorum = client.quorum().await?;
-        Ok(client.metadata_log(address, &node.cluster_id(), &quorum).await?)
-    };
-    let (runtime, mut errors) = (runtime()?, Vec::new());
-    for address in parsed(own_addresses(node)).chain(parsed(other_controllers(node))) {
-        match runtime.block_on(fetch(&address)) {
-            Ok(files) => return Ok(Ok(files)),
-            Err(error) => errors.push(format!("controller {address}: {}", error.in_one_line())),
-        }
-    }
-    Ok(Err(errors))
-}
-
 /// Asks a broker for the quorum's high watermark.
 pub(super) fn high_watermark(context: &Context, host: &Host) -> Result<Offset, OpError> {
     runtime()?.block_on(async {
@@ -106,10 +86,6 @@ fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
     error.hint("If the quorum is healthy, name a running broker with --bootstrap HOST:PORT, and the client settings with --command-config FILE.")
 }
 
-fn parsed(addresses: Vec<String>) -> impl Iterator<Item = Address> {
-    addresses.into_iter().filter_map(|it| Address::parse(&it).ok())
-}
-
 /// Asks the controllers, and else a broker, which cannot supply the log. The error has one text for each try.
 async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result<Leader, Vec<String>> {
     let mut errors = Vec::new();
@@ -126,10 +102,6 @@ async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result
         }
     }
     Err(errors)
-}
-
-fn client_for(context: &Context, node: &LocalNode, address: &Address) -> Result<Client, OpError> {
-    controller_client(context, |key| node.property(key), address)
 }
 
 async fn ask_controller(context: &Context, node: &LocalNode, address: &Address) -> Result<Leader, OpError> {

@@ -1,7 +1,6 @@
 //! Checks, shows and repairs a node's KRaft metadata log.
 
 mod backup;
-mod image;
 mod inputs;
 mod leader;
 mod node;
@@ -12,13 +11,12 @@ mod substitute;
 
 pub(crate) use self::silence::stopped_brokers;
 pub(crate) use backup::{read_backup, save_backup};
-pub(crate) use image::{committed_image, image_if_lost};
-pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};
+pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair};
 pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_request};
 pub(crate) use restore::{better_backup, forgotten_topics};
-pub(crate) use substitute::substitute_settings;
 
 use super::{ErrorCode, OpError};
+pub(crate) use crate::host::metadata::{committed_image, read_node};
 use crate::plan::metadata::{Refusal, RefusalKind};
 
 impl From<Refusal> for OpError {

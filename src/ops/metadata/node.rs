@@ -1,21 +1,16 @@
-//! Reads this host's node.
+//! Opens this host's node for a repair, and exports its facts.
 
-use std::sync::Arc;
-
-use crate::cluster::inspection::ReadableRecords;
-use crate::disk::{DiskError, RealStorage};
-use crate::engine::obsolete_strays;
-use crate::engine::{read_replica_ends, read_valid_records};
-use crate::host::startup::metadata_log_facts;
-use crate::host::{Host, SearchResult, only_candidate};
-use crate::host::{HostAccess, WhileRunning};
+use crate::disk::RealStorage;
+use crate::engine::read_replica_ends;
+use crate::host::metadata::{read_node, unreadable};
+use crate::host::{Host, HostAccess, SearchResult, only_candidate};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::{find_plan, resume_command, undo_command};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{GUARD_FILE, LocalNode, NodeFacts};
-use crate::plan::preflight::{LockFacts, LogContents, METADATA_LOG_DIR};
+use crate::plan::preflight::{LockFacts, METADATA_LOG_DIR};
 use crate::settings::input::read_input;
-use crate::terms::{CommandLine, rights};
+use crate::terms::CommandLine;
 
 /// Finds the node. Its log dirs may be unusable, as on a controller that has only a metadata log dir.
 pub(crate) fn inspect(context: &Context) -> Result<Host, OpError> {
@@ -30,27 +25,6 @@ pub(crate) fn inspect_for_plan(context: &Context) -> Result<Host, OpError> {
     let mut topics = host.topics().clone();
     topics.findings.retain(|it| !topics.absent_topics.contains(it));
     Ok(host.with_topics(topics))
-}
-
-/// Reads the node's metadata log, and the names and small files of its partitions.
-pub(crate) fn read_node(host: &Host) -> Result<LocalNode, OpError> {
-    let startup = Arc::unwrap_or_clone(host.startup());
-    if !startup.config.is_kraft() {
-        return Err(OpError::refused("this broker is in ZooKeeper mode, so it has no metadata log"));
-    }
-    let log = metadata_log_facts(host, &startup, WhileRunning::Read);
-    let records = match (&startup.config.metadata_dir, &log.contents) {
-        (Some(home), LogContents::Inspected(_)) => {
-            read_valid_records(&RealStorage, &home.join(METADATA_LOG_DIR)).map_err(|error| unreadable(&error))?
-        }
-        _ => ReadableRecords::default(),
-    };
-    let properties = host.candidate.broker.properties.clone();
-    let mut node = LocalNode::new(startup, log, properties, records);
-    if node.stray_count() > 0 {
-        node.obsolete_strays = obsolete_strays(&RealStorage, &node.records, &host.log_dirs, node.id());
-    }
-    Ok(node)
 }
 
 /// Reads a node for a plan, and refuses one that is running or that no repair can start from.
@@ -106,10 +80,4 @@ pub(crate) fn export(context: &Context) -> Result<NodeFacts, OpError> {
         node.check_understood()?;
     }
     read_facts(context, &host, &mut node)
-}
-
-pub(super) fn unreadable(error: &DiskError) -> OpError {
-    OpError::failed(error.message())
-        .code(ErrorCode::FileUnreadable)
-        .hint(rights::by_user("Run krescue as root or as the broker's user, and check the disk.", "Check the disk."))
 }

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use crate::client::{Address, network};
 use crate::cluster::MetadataImage;
+use crate::host::metadata::controllers::other_controllers;
 use crate::ops::{ErrorCode, OpError};
-use crate::plan::metadata::{LocalNode, configured_endpoints};
+use crate::plan::metadata::LocalNode;
 use crate::terms::CommandLine;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -62,39 +63,6 @@ impl Controllers {
             .hint("A firewall or a network policy can hide a healthy quorum, and this repair could then replace its metadata.")
             .hint("Check on each of their hosts that Kafka is stopped. Then make the plan again with --assume-stopped."))
     }
-}
-
-/// Returns the addresses of the other controllers, from the configuration and from the voter records.
-pub(super) fn other_controllers(node: &LocalNode) -> Vec<String> {
-    let own = own_addresses(node);
-    let voters = node.list("controller.quorum.voters").filter_map(|it| it.split_once('@'));
-    let voters = voters.filter(|(id, _)| id.trim().parse() != Ok(node.id())).map(|(_, address)| address);
-    let servers = node.list("controller.quorum.bootstrap.servers");
-    let configured = voters.chain(servers.filter(|it| !own.iter().any(|own| own == it)));
-    let recorded = node.records.voters.iter().flatten().filter(|it| it.id != node.id());
-    let recorded = recorded.filter_map(|it| it.endpoints.first().map(address_text));
-    let mut addresses: Vec<String> = Vec::new();
-    for address in configured.map(str::to_owned).chain(recorded) {
-        if !addresses.contains(&address) {
-            addresses.push(address);
-        }
-    }
-    addresses
-}
-
-/// Returns the addresses of this node's controller listener.
-pub(super) fn own_addresses(node: &LocalNode) -> Vec<String> {
-    let own = format!("{}@", node.id());
-    let voters = node.list("controller.quorum.voters");
-    let mut addresses: Vec<String> = voters.filter_map(|it| it.strip_prefix(&own)).map(str::to_owned).collect();
-    addresses.extend(configured_endpoints(node).iter().map(address_text));
-    addresses.dedup();
-    addresses
-}
-
-fn address_text((_, host, port): &(String, String, u16)) -> String {
-    let (host, port) = (host.clone(), *port);
-    Address { host, port }.to_string()
 }
 
 /// Returns those of the brokers `ids` whose registered listeners all refuse a connection.

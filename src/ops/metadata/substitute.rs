@@ -2,20 +2,26 @@
 
 use std::path::PathBuf;
 
-use super::image::{committed_image, has_other_controllers};
-use super::node::read_node;
 use super::restore::newest_backup;
 use crate::cluster::MetadataImage;
 use crate::disk::LogDirListing;
 use crate::engine::topic_id;
 use crate::format::file_name::DirName;
+use crate::host::metadata::{committed_image, has_other_controllers, read_node};
 use crate::host::topics::MetadataDamage;
 use crate::host::{Host, TopicSettings};
 use crate::ops::Context;
 
+impl Host {
+    /// Returns this host with the topic settings of the controllers or of a backup, if the metadata log has lost them.
+    pub(crate) fn with_substitute_settings(&self) -> Option<Self> {
+        self.with_substitute(|| substitute_settings(self.context(), self))
+    }
+}
+
 /// Returns the settings of the controllers, or else those of the newest backup. Returns `None` if the node's own are
 /// complete, or if neither source has better ones.
-pub(crate) fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> {
+fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> {
     let own = host.topics();
     if own.is_zookeeper || !host.presence.is_down() {
         return None;

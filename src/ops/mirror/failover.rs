@@ -1,10 +1,10 @@
 //! Inspects a failover: the records that it loses, and where each consumer group resumes on the target.
 
 use super::left_out::{LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding, unverified_finding};
-use super::request::command_config_option;
 use super::sources::MirrorInspection;
 use super::{ClusterLocation, MirrorSources};
 use crate::mirror::{FailoverPosition, Flow, FlowName, FlowStatus, PositionNote, failover_positions, flow_status};
+use crate::ops::admin::workflow::command_config_option;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::mirror::finding::MirrorFinding;
 use crate::present::text::plural;

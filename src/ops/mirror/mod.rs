@@ -9,10 +9,9 @@ pub(crate) mod input_files;
 pub(crate) mod left_out;
 pub(crate) mod plan;
 mod rates;
-pub(crate) mod request;
 pub(crate) mod sources;
 pub(crate) mod translate;
 
+pub use crate::context::mirror_sources::{ClusterLocation, ClusterSource, MirrorSources};
 pub use plan::{failover_client, make_failover_plan};
-pub use request::{ClusterLocation, ClusterSource, MirrorSources};
 pub use sources::read_mirror;

@@ -16,7 +16,7 @@ use crate::mirror::{
     detail_requests, known_flows, version_of,
 };
 use crate::ops::cluster::connection::{BlockingClient, ExpectedCluster};
-use crate::ops::context::demo_folder;
+use crate::ops::demo_folder;
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::preflight::config::refuse_mount_points;
 use crate::ops::{Context, ErrorCode, OpError};

@@ -8,6 +8,8 @@
 //!          loss account   refusal
 //! ```
 
+pub(crate) use crate::host::lists;
+
 pub(crate) mod accept;
 pub(crate) mod account;
 pub(crate) mod backup_room;
@@ -20,7 +22,6 @@ pub(crate) mod evacuation;
 pub(crate) mod gate;
 pub(crate) mod inventory;
 pub(crate) mod job;
-pub(crate) mod lists;
 pub(crate) mod options;
 pub(crate) mod outcome;
 pub(crate) mod prepare;

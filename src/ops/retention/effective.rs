@@ -8,6 +8,7 @@ use crate::cluster::{
     ReportedConfig, SettingsTable, misplaced_keys,
 };
 use crate::host::config_edits::ConfigEdits;
+use crate::host::topic_file::ReportedSettings;
 use crate::host::{Candidate, TopicSettings};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::retention::{BrokerRules, cleaner_map_keys};
@@ -31,9 +32,6 @@ pub struct EffectiveConfig {
     /// Whether `server.properties` has changes that the running broker may not use.
     pub(super) has_unknown_edits: bool,
 }
-
-/// The settings in effect according to a running broker, by topic and then by key.
-pub type ReportedSettings = BTreeMap<String, BTreeMap<String, ReportedConfig>>;
 
 impl EffectiveConfig {
     /// Collects the levels of a broker.

@@ -9,9 +9,11 @@ pub(crate) mod segment_size;
 pub(crate) mod tiering;
 pub(crate) mod uploads;
 
-pub use effective::{EffectiveConfig, ReportedSettings};
+pub use effective::EffectiveConfig;
 pub use evidence::Unsure;
 pub use host_logs::HostLogs;
 
 #[doc(hidden)]
 pub use crate::compat::inspection::retention::*;
+
+pub use crate::host::topic_file::ReportedSettings;

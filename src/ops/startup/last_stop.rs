@@ -3,7 +3,6 @@
 use super::still_full::{has_cleanup_since, is_still_full};
 use super::unit_failures::UnitFailures;
 use crate::check::verdict::{Impact, is_unreadable};
-use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -11,7 +10,7 @@ use crate::engine::{jobs_dir, list_jobs};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::host::Host;
 use crate::host::candidate::real_path;
-use crate::host::launch::DAEMON_OUTPUTS;
+use crate::host::last_run::{journal_of, last_logged_run, logged_dirs, modified_at, server_logs};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, LoggedLoss, RunEnd, is_about_failed_dir, paths_in};
 use crate::ops::{Context, DataOrigin};
@@ -21,8 +20,6 @@ use crate::terms::{Order, Timestamp};
 
 /// A write to the log dirs this many ms after the last log line belongs to a later run.
 const LATER_RUN_MS: i64 = 60_000;
-/// The JVM's output repeats the server log without the earlier runs, so it is used only if it is this many ms newer.
-const OUTPUT_DELAY_MS: i64 = 2_000;
 
 /// Returns the last stop of a stopped broker, and its problems. `problems` are those of the preflight rules.
 pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem]) -> Option<(LastStop, Vec<Problem>)> {
@@ -60,12 +57,6 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
 fn may_have_log(host: &Host) -> bool {
     let is_known = host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty();
     host.context().whose == DataOrigin::Broker && is_known
-}
-
-/// Returns the log dirs as the server log names them. Brokers that share an installation also share that file.
-fn logged_dirs(host: &Host) -> Vec<PathBuf> {
-    let dirs = host.candidate.broker.log_dirs.value.iter();
-    dirs.map(|dir| real_path(&host.launch.as_seen_by_broker(dir))).collect()
 }
 
 /// Returns what the startups of this broker have deleted. [`last_stop`] reports a log that cannot be read.
@@ -127,11 +118,6 @@ impl FailureWatch {
     }
 }
 
-fn server_logs(host: &Host) -> Vec<PathBuf> {
-    let config = host.candidate.broker.path.as_deref();
-    host.launch.logs_of_last_run(config)
-}
-
 /// Returns the last run of this broker, and the name of the log that shows it.
 fn last_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let logged = last_logged_run(host)?;
@@ -156,43 +142,6 @@ fn last_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io:
         })
     });
     Ok(failed.map(|it| (it.run, journal_of(unit))).or(logged))
-}
-
-/// Checks whether the broker's last run ended with a disk error. Unlike the kernel log, its own log outlasts a reboot.
-pub(crate) fn stopped_with_disk_error(host: &Host) -> bool {
-    matches!(last_logged_run(host), Ok(Some((run, _))) if run.ended_with_disk_error())
-}
-
-pub(super) fn journal_of(unit: &str) -> String {
-    format!("the journal of {unit}")
-}
-
-/// Returns the last run in the newest log that Kafka wrote to.
-pub(super) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
-    let candidate = &host.candidate;
-    let ours = logged_dirs(host);
-    let is_ours = |run: &LastRun| {
-        let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
-        run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
-    };
-    let mut files = server_logs(host);
-    files.order_by_cached_key(|file| {
-        let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|it| file.ends_with(it)));
-        std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
-    });
-    for file in files {
-        match LastRun::read(&file) {
-            Ok(Some(run)) if is_ours(&run) => return Ok(Some((run, file.display().to_string()))),
-            Err(error) if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
-                return Err((file, error));
-            }
-            Ok(_) | Err(_) => {}
-        }
-    }
-    Ok(candidate.unit.as_ref().and_then(|unit| {
-        let run = LastRun::of_journal(unit).filter(is_ours)?;
-        Some((run, journal_of(unit)))
-    }))
 }
 
 /// Returns when Kafka last wrote its high watermarks, which it does every 5 seconds. A job of krescue writes them too.
@@ -294,11 +243,6 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
         _ => false,
     };
     if is_gone && !problems.iter().any(is_unreadable) { CauseNow::Gone } else { CauseNow::Unknown }
-}
-
-pub(crate) fn modified_at(path: &Path) -> Option<Timestamp> {
-    let meta = path.metadata().ok()?;
-    Some(Timestamp(meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000))
 }
 
 /// Returns when the contents, the owner or the mode of a file last changed.

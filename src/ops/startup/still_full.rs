@@ -1,10 +1,10 @@
 //! Finds the volumes that have not been freed since Kafka ran out of space.
 
-use super::last_stop::last_logged_run;
 use crate::check::health::startup::freed_threshold;
 use crate::disk::VolumeSpace;
 use crate::engine::PlanStore;
 use crate::host::Host;
+use crate::host::last_run::last_logged_run;
 use crate::plan::PlanKind;
 use crate::plan::preflight::SpaceNeed;
 use crate::terms::Timestamp;

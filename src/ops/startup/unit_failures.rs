@@ -2,9 +2,9 @@
 
 use jiff::tz::TimeZone;
 
-use super::last_stop::{journal_of, modified_at};
 use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::host::Host;
+use crate::host::last_run::{journal_of, modified_at};
 use crate::host::launch::BrokerService;
 use crate::observe::{TimedPhase, UnitHistory, UnitState, UnitTimeout};
 use crate::plan::preflight::{Problem, StartupFacts};

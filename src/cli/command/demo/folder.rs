@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use super::args::Scenario;
 use crate::disk::files;
 use crate::engine::{JobState, list_jobs};
-use crate::ops::context::demo_folder::is_marked;
+use crate::ops::demo_folder::is_marked;
 use crate::ops::{ErrorCode, OpError};
 use crate::settings::is_tmpfs;
 

@@ -13,12 +13,13 @@ use self::args::{DemoArgs, Scenario};
 use super::dashboard::{has_terminal, open, open_recording};
 use crate::cli::args::GlobalArgs;
 use crate::dashboard::Show;
+use crate::demo::story;
 use crate::demo::{
     DemoError, DemoTree, FullVolume, Marker, fill_disk, hurry_retention, write_dying_disk, write_lost_metadata,
     write_mirror, write_no_leader, write_only_copy, write_size_limited, write_undamaged,
 };
 use crate::disk::{enter_user_namespace, tree_usage};
-use crate::ops::context::{demo_folder, story};
+use crate::ops::demo_folder;
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::{Context, ErrorCode, Exit, OpError, simulation};
 use crate::present::service::ServiceAction;

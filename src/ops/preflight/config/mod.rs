@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::config_edits::dropped_log_dirs;
-use crate::log::{Finding, FindingCode, Severity};
+use crate::log::{FindingCode, Severity};
 
 use crate::host::ports::has_role;
-use crate::host::{Host, Presence, VersionBasis};
+use crate::host::{Host, Presence, VersionBasis, subfolder_finding};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::settings::{
@@ -147,29 +147,6 @@ fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
     // An edit of a generated file would not last.
     let is_generated = variable.is_some() || host.launch.is_config_derived;
     if is_generated { problem } else { problem.file(path.display().to_string()).line(line) }.next(issue.next)
-}
-
-/// Returns what to do if `error` is about a directory that has the log dir inside it.
-pub(crate) fn subfolder_advice(error: &SettingsError) -> Option<String> {
-    let SettingsError::LogDirInSubfolder { inside, origin, .. } = error else {
-        return None;
-    };
-    let names: Vec<String> = inside.iter().map(|dir| dir.display().to_string()).collect();
-    let list = names.join(",");
-    Some(match origin {
-        Source::Flag { name } => format!("Use {name} {} instead.", shell::quote(&list)),
-        origin => format!("Name {list} instead ({origin})."),
-    })
-}
-
-/// Returns the directory and the finding if `error` is about a directory that has the log dir inside it.
-pub(crate) fn subfolder_finding(error: &SettingsError) -> Option<(PathBuf, Finding)> {
-    let SettingsError::LogDirInSubfolder { path, .. } = error else {
-        return None;
-    };
-    let text = format!("{error}. Its partitions were not checked.");
-    let finding = Finding::new(FindingCode::LogDirInSubfolder, Severity::Fatal, text);
-    Some((path.clone(), finding.next(subfolder_advice(error)?)))
 }
 
 /// Fails with advice if one of `dirs`, which `flag` names, has the log dir inside it.

@@ -7,8 +7,8 @@ use std::process::ExitCode;
 
 use super::ErrorCode;
 use crate::engine::EngineError;
-use crate::settings::SettingsError;
-use crate::terms::{CommandLine, rights};
+use crate::settings::{SettingsError, Source};
+use crate::terms::{CommandLine, rights, shell};
 
 /// The exit code of the process. Scripts rely on these numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -146,14 +146,26 @@ impl From<SettingsError> for OpError {
             SettingsError::Policy { .. } => Exit::Refused,
             _ => Exit::Usage,
         };
-        let hint =
-            super::preflight::config::subfolder_advice(&error).unwrap_or_else(|| settings_hint(&error).to_owned());
+        let hint = subfolder_advice(&error).unwrap_or_else(|| settings_hint(&error).to_owned());
         let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
         if let Some(source) = error.source() {
             this = this.because(source);
         }
         this
     }
+}
+
+/// Returns what to do if `error` is about a directory that has the log dir inside it.
+pub(crate) fn subfolder_advice(error: &SettingsError) -> Option<String> {
+    let SettingsError::LogDirInSubfolder { inside, origin, .. } = error else {
+        return None;
+    };
+    let names: Vec<String> = inside.iter().map(|dir| dir.display().to_string()).collect();
+    let list = names.join(",");
+    Some(match origin {
+        Source::Flag { name } => format!("Use {name} {} instead.", shell::quote(&list)),
+        origin => format!("Name {list} instead ({origin})."),
+    })
 }
 
 /// Returns whether a file was read, but is too large or is not text.

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::ops::Context;
+use super::Context;
 use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, shell};
 
 /// The files, log dirs and clusters to read. If none is named, the log dirs of this host's broker are read.
@@ -56,12 +56,6 @@ impl MirrorSources {
         let options = file.fold(GlobalOptions::default(), GlobalOptions::command_config);
         CommandLine::text_of([options.arguments(), self.arguments(subcommand)].concat())
     }
-}
-
-/// Returns the `--command-config` option with a leading space, or nothing if it was not given.
-pub(in crate::ops) fn command_config_option(context: &Context) -> String {
-    let file = context.command_config.as_ref();
-    file.map_or_else(String::new, |file| format!(" --command-config {}", shell::quote(file.as_os_str())))
 }
 
 /// One `--cluster` option.

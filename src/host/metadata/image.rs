@@ -1,11 +1,11 @@
 //! Reads the current cluster metadata from the controllers, which works while no broker is running.
 
-use super::leader::fetch_committed;
+use super::controllers::fetch_committed;
 use super::node::read_node;
 use crate::cluster::inspection::read_from;
 use crate::cluster::{MetadataImage, fold_dir};
+use crate::context::Context;
 use crate::host::Host;
-use crate::ops::Context;
 
 /// Returns the metadata of the quorum's leader, or `None` if no controller supplies all of it.
 pub(crate) fn committed_image(context: &Context, host: &Host) -> Option<MetadataImage> {
@@ -28,7 +28,7 @@ pub(crate) fn image_if_lost(context: &Context, host: &Host) -> Option<MetadataIm
     (is_lost && has_other_controllers(host)).then(|| committed_image(context, host))?
 }
 
-pub(super) fn has_other_controllers(host: &Host) -> bool {
+pub(crate) fn has_other_controllers(host: &Host) -> bool {
     let properties = &host.candidate.broker.properties;
     let is_list = |key: &str| properties.get(key).is_some_and(|it| it.contains(','));
     properties.get("process.roles").is_some_and(|roles| {

@@ -2,7 +2,7 @@
 
 use super::client_of;
 use crate::client::{Address, Client};
-use crate::ops::{Context, OpError};
+use crate::context::{Context, OpError};
 use crate::settings::read_client_properties;
 
 pub(crate) fn controller_client<'a>(

@@ -1,15 +1,17 @@
-//! The settings, the clock and the host that every command runs with.
+//! The settings, the clock and the host that every command runs with, and the error that it can end with.
 
-pub(crate) mod demo_folder;
-pub(crate) mod story;
+pub(crate) mod clock;
+pub(crate) mod error;
+mod error_code;
+pub(crate) mod mirror_sources;
 
 use std::path::PathBuf;
 
-use super::mirror::MirrorSources;
-use super::{OpError, clock};
-use crate::demo::{MARKER, VERSION_KEY};
+pub use self::error::{Exit, OpError};
+pub use self::error_code::ErrorCode;
+use self::mirror_sources::MirrorSources;
 use crate::engine::Who;
-use crate::settings::{Settings, Source, Sourced};
+use crate::settings::{Settings, Sourced};
 use crate::terms::Timestamp;
 
 /// The settings and the environment of one run.
@@ -43,28 +45,6 @@ pub enum DataOrigin {
 }
 
 impl Context {
-    /// Takes the clock, the host name and the recorded cluster of a demo, if the broker's files are in its folder.
-    pub(crate) fn enter_demo(&mut self) -> Result<(), OpError> {
-        let log_dirs = self.settings.log_dirs.iter().flat_map(|dirs| &dirs.value);
-        let config = self.settings.config.iter().map(|config| &config.value);
-        let Some((folder, marker)) = demo_folder::enter(log_dirs.chain(config))? else {
-            return Ok(());
-        };
-        self.whose = DataOrigin::Demo;
-        if let Some(host) = marker.host {
-            self.host = host;
-        }
-        if let Some(version) = marker.kafka_version {
-            let source = Source::File { path: MARKER.into(), key: VERSION_KEY.to_owned(), line: 2 };
-            self.settings.kafka_version.get_or_insert(Sourced::new(version, source));
-        }
-        if !self.now_given {
-            self.now = clock::now();
-        }
-        super::simulation::shared::attach(self, &folder);
-        Ok(())
-    }
-
     /// Returns the state dir.
     ///
     /// # Errors

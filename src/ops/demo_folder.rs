@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 
 use crate::client::network;
 use crate::client::recorded::{self, RecordedCluster};
-use crate::demo::{ANSWERS, MARKER, Marker};
+use crate::demo::{ANSWERS, MARKER, Marker, VERSION_KEY};
 use crate::disk::{confine_changes, first_contact};
-use crate::ops::{OpError, clock};
+use crate::ops::{Context, DataOrigin, OpError, clock};
+use crate::settings::{Source, Sourced};
 
 /// The reason that every attempt to connect reports.
 const REASON: &str = "a demo never opens a network connection";
@@ -40,12 +41,34 @@ pub(crate) fn confine_by_state_dir(state_dir: &Path) {
     }
 }
 
+impl Context {
+    /// Takes the clock, the host name and the recorded cluster of a demo, if the broker's files are in its folder.
+    pub(crate) fn enter_demo(&mut self) -> Result<(), OpError> {
+        let log_dirs = self.settings.log_dirs.iter().flat_map(|dirs| &dirs.value);
+        let config = self.settings.config.iter().map(|config| &config.value);
+        let Some((folder, marker)) = enter(log_dirs.chain(config))? else {
+            return Ok(());
+        };
+        self.whose = DataOrigin::Demo;
+        if let Some(host) = marker.host {
+            self.host = host;
+        }
+        if let Some(version) = marker.kafka_version {
+            let source = Source::File { path: MARKER.into(), key: VERSION_KEY.to_owned(), line: 2 };
+            self.settings.kafka_version.get_or_insert(Sourced::new(version, source));
+        }
+        if !self.now_given {
+            self.now = clock::now();
+        }
+        super::simulation::shared::attach(self, &folder);
+        Ok(())
+    }
+}
+
 /// Switches this process to the clock and the recorded cluster of a demo, if all `broker_paths` are inside its folder.
 ///
 /// One path outside is enough to keep the wall clock: a real broker is never judged by the time or the cluster of a demo.
-pub(super) fn enter<'a>(
-    broker_paths: impl IntoIterator<Item = &'a PathBuf>,
-) -> Result<Option<(PathBuf, Marker)>, OpError> {
+fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<Option<(PathBuf, Marker)>, OpError> {
     let mut folders = broker_paths.into_iter().map(|path| folder_of(path));
     let Some(Some(folder)) = folders.next() else {
         return Ok(None);

@@ -15,6 +15,7 @@ pub(crate) use self::hidden::partitions_in;
 use crate::client::KafkaError;
 use crate::client::{Address, Client, ClientError, FindBrokers, network};
 use crate::cluster::MetadataImage;
+use crate::context::{Context, ErrorCode, Exit, OpError};
 use crate::format::properties::Properties;
 use crate::host::cluster::peers;
 use crate::host::launch::{enter_container_of, expand};
@@ -22,8 +23,6 @@ use crate::host::old_listeners::derive_listeners;
 use crate::host::{Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate};
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::read_text;
-use crate::ops::admin::route::Route;
-use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::{BrokerListener, jvm_properties, read_client_properties};
 use crate::terms::{CommandLine, shell};
 
@@ -137,13 +136,6 @@ pub(crate) fn client_of(list: Vec<Address>, properties: Option<&Properties>) -> 
     Client::of_properties(list, &all, SAMPLE_TIMEOUT)
 }
 
-impl LiveClient {
-    /// Returns the route that changes this cluster.
-    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
-        Route { context, client: &self.client, host: self.host.as_ref() }
-    }
-}
-
 impl BlockingClient {
     /// Adds a runtime to a client that has no local broker.
     ///
@@ -182,11 +174,6 @@ impl BlockingClient {
     pub(crate) fn of_live(live: LiveClient) -> Result<Self, OpError> {
         let LiveClient { client, found_by, node_id, host } = live;
         Ok(Self { client, found_by, node_id, host, runtime: runtime()? })
-    }
-
-    /// Returns the route that changes this cluster.
-    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
-        Route { context, client: &self.client, host: self.host.as_ref() }
     }
 
     /// Blocks until `future` has finished.

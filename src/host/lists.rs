@@ -7,9 +7,9 @@ use std::io::Read as _;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
+use crate::context::{Context, ErrorCode, OpError};
 use crate::disk::files;
 use crate::format::argument::parse_partition;
-use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::RowName;
 use crate::present::loss::MAX_NAMES;
 use crate::terms::{CommandLine, TopicPartition, limits};
@@ -26,7 +26,7 @@ pub(crate) fn parse_name(word: &str) -> Option<u64> {
 }
 
 /// Returns the name of `list` if it is saved.
-pub(super) fn name_of(list: &List) -> Option<String> {
+pub(crate) fn name_of(list: &List) -> Option<String> {
     let hash = hash_of(list);
     let saved = SAVED.lock().unwrap_or_else(PoisonError::into_inner);
     saved.contains(&hash).then(|| format!("@{hash:016x}"))
@@ -66,7 +66,7 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<List, OpError> {
 }
 
 /// Returns the partitions that `rows` move, or none if there is any other row.
-pub(super) fn moved_by(rows: &[RowName]) -> List {
+pub(crate) fn moved_by(rows: &[RowName]) -> List {
     let moved = rows.iter().map(|row| match row {
         RowName::Move(name) => parse_partition(name).ok(),
         _ => None,

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use crate::client::Client;
+use crate::context::{Context, ErrorCode, OpError};
 use crate::host::{Candidate, Identity, find_candidates};
-use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::rights;
 
 /// The cluster that a client must be talking to.

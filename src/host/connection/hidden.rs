@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use super::HostBroker;
 use crate::client::{Client, ClientError};
 use crate::disk::{EntryKind, RealStorage, Storage as _};
 use crate::format::file_name::DirName;
 use crate::observe::cluster::{ClusterSample, HiddenTopics, LocalPartitions, find_hidden_topics};
-use crate::ops::cluster::HostBroker;
 use crate::terms::TopicPartition;
 
 impl HostBroker {

@@ -1,0 +1,67 @@
+//! Finds the broker's last run in its server logs, or else in the journal of its unit.
+
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use super::Host;
+use super::candidate::real_path;
+use super::launch::DAEMON_OUTPUTS;
+use crate::observe::server_log::LastRun;
+use crate::terms::{Order, Timestamp};
+
+/// The JVM's output repeats the server log without the earlier runs, so it is used only if it is this many ms newer.
+const OUTPUT_DELAY_MS: i64 = 2_000;
+
+pub(crate) fn server_logs(host: &Host) -> Vec<PathBuf> {
+    let config = host.candidate.broker.path.as_deref();
+    host.launch.logs_of_last_run(config)
+}
+
+/// Returns the log dirs as the server log names them. Brokers that share an installation also share that file.
+pub(crate) fn logged_dirs(host: &Host) -> Vec<PathBuf> {
+    let dirs = host.candidate.broker.log_dirs.value.iter();
+    dirs.map(|dir| real_path(&host.launch.as_seen_by_broker(dir))).collect()
+}
+
+/// Checks whether the broker's last run ended with a disk error. Unlike the kernel log, its own log outlasts a reboot.
+pub(crate) fn stopped_with_disk_error(host: &Host) -> bool {
+    matches!(last_logged_run(host), Ok(Some((run, _))) if run.ended_with_disk_error())
+}
+
+pub(crate) fn journal_of(unit: &str) -> String {
+    format!("the journal of {unit}")
+}
+
+/// Returns the last run in the newest log that Kafka wrote to.
+pub(crate) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+    let candidate = &host.candidate;
+    let ours = logged_dirs(host);
+    let is_ours = |run: &LastRun| {
+        let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
+        run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
+    };
+    let mut files = server_logs(host);
+    files.order_by_cached_key(|file| {
+        let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|it| file.ends_with(it)));
+        std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
+    });
+    for file in files {
+        match LastRun::read(&file) {
+            Ok(Some(run)) if is_ours(&run) => return Ok(Some((run, file.display().to_string()))),
+            Err(error) if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+                return Err((file, error));
+            }
+            Ok(_) | Err(_) => {}
+        }
+    }
+    Ok(candidate.unit.as_ref().and_then(|unit| {
+        let run = LastRun::of_journal(unit).filter(is_ours)?;
+        Some((run, journal_of(unit)))
+    }))
+}
+
+pub(crate) fn modified_at(path: &Path) -> Option<Timestamp> {
+    let meta = path.metadata().ok()?;
+    Some(Timestamp(meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000))
+}
