@@ -72,8 +72,8 @@
 //!
 //! # Layers
 //!
-//! `tests/it/architecture` checks the code against this table. Within `cli`, only the commands that open the dashboard
-//! may use `dashboard`.
+//! `tests/it/architecture` checks the code against this table. Each row names only earlier rows. Within `cli`, only the
+//! commands that open the dashboard may use `dashboard`.
 //!
 //! | Layer | Job | May use |
 //! |---|---|---|
@@ -90,7 +90,7 @@
 //! | `observe` | Watches server logs, processes and the cluster. Decides nothing | terms, format, client, mirror |
 //! | `settings` | Reads the environment and the configuration files | terms, format, plan |
 //! | `context` | The settings and the clock of one run, and the error that it can end with | terms, format, engine, client, settings |
-//! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, cluster, plan, observe, present (view models and units) |
+//! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, cluster, plan, observe |
 //! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check |
 //! | `host` | Finds and opens a broker, connects to its cluster, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, context, check, present |
 //! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, host |

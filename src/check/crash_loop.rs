@@ -5,7 +5,7 @@ use crate::observe::{Attempt, BootReport, History, TimeEstimate};
 use crate::plan::preflight::ASSUMED_RATES;
 use crate::terms::{CommandLine, Timestamp, shell};
 
-use crate::present::text;
+use crate::format::quantity::{duration_text, plural_text};
 
 /// The start of the description of a crash loop.
 const LABEL: &str = "CRASH LOOP: ";
@@ -227,7 +227,7 @@ fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
     if let Some(unit) = &supervision.unit
         && let Some((ms, key)) = unit.deadline()
     {
-        let who = format!("{key}={} of {}", text::duration(ms / 1000), unit.name);
+        let who = format!("{key}={} of {}", duration_text(ms / 1000), unit.name);
         return Some((ms, who, Setting::Unit(&unit.name, key)));
     }
     let ends = history.failed.iter().filter(|attempt| attempt.was_killed());
@@ -241,7 +241,7 @@ fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
     }
     let most = *ages.iter().max()?;
     let ms = u64::try_from(most).ok()?;
-    let age = text::duration(ms / 1000);
+    let age = duration_text(ms / 1000);
     let (who, setting) = if lacks_memory(history) {
         ("lack of memory, which", Setting::Memory)
     } else if supervision.in_pod {
@@ -266,17 +266,17 @@ fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
     let span = first.zip(last).map(|(first, last)| last - first.0);
     let within = span
         .and_then(|ms| u64::try_from(ms / 1000).ok())
-        .map_or_else(String::new, |seconds| format!(" in {}", text::duration(seconds)));
+        .map_or_else(String::new, |seconds| format!(" in {}", duration_text(seconds)));
     let mut sentence = format!("{} failed startups{within}, {}", failed.len(), ends(failed));
     let supervision = &prospect.history.supervision;
     if let Some(kills) = supervision.cgroup.as_ref().and_then(|group| group.oom_kills)
         && kills > 0
     {
-        sentence = format!("{sentence}. Its cgroup had {} for memory", text::plural(kills, "kill", "kills"));
+        sentence = format!("{sentence}. Its cgroup had {} for memory", plural_text(kills, "kill", "kills"));
     }
     let needs = prospect.began.zip(prospect.left).map(|(began, left)| {
         let ms = prospect.now.0.saturating_sub(began.0).saturating_add(left.likely_ms);
-        text::duration(u64::try_from(ms / 1000).unwrap_or(0))
+        duration_text(u64::try_from(ms / 1000).unwrap_or(0))
     });
     sentence = match (kill, needs) {
         (Some(kill), Some(needs)) => {
@@ -288,7 +288,7 @@ fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
     if let Some(unit) = &supervision.unit
         && let (Some(burst), Some(ms)) = (unit.burst.filter(|burst| *burst > 0), unit.burst_ms)
     {
-        sentence = format!("{sentence}. systemd gives up after {burst} starts in {}", text::duration(ms / 1000));
+        sentence = format!("{sentence}. systemd gives up after {burst} starts in {}", duration_text(ms / 1000));
     }
     Some(sentence)
 }
@@ -336,7 +336,7 @@ fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
             format!("{} MB/s per log dir, because the broker is CPU-bound, and ", DISK_RATE / 1_000_000)
         }
     };
-    let restart = text::duration(RESTART_S);
+    let restart = duration_text(RESTART_S);
     Some(format!("{advice} (assumed: {basis}{restart} to stop and start)"))
 }
 
@@ -344,7 +344,7 @@ fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
 fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
     let left = u64::try_from(prospect.left?.likely_ms).ok()?.div_ceil(1000);
     let offline = prospect.offline.map(|(seconds, _)| seconds.saturating_add(RESTART_S));
-    let offline_text = offline.map_or_else(|| "an unknown time".to_owned(), |s| format!("about {}", text::duration(s)));
+    let offline_text = offline.map_or_else(|| "an unknown time".to_owned(), |s| format!("about {}", duration_text(s)));
     let stop = "Stopping discards all progress";
     if kill.is_some() {
         return Some(format!(

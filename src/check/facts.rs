@@ -8,13 +8,13 @@ use std::sync::Arc;
 use super::denied::Denials;
 use super::health::diagnosis::Diagnosis;
 use super::report::{BrokerState, Stage, StartRisk};
+use crate::check::last_stop::LastStop;
 use crate::log::Finding;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{CheckSources, Problem};
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::volumes::Pressure;
-use crate::present::startup::last_stop::LastStop;
 use crate::terms::Offset;
 
 /// What a check has read so far. Each problem has the severity that it would have without any [`Evidence`].

@@ -11,7 +11,9 @@ use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::has_lost_tail;
 use crate::plan::preflight::Problem;
-use crate::present::leaders::CANNOT_LEAD;
+
+const CANNOT_LEAD: &str =
+    "This replica cannot become leader, so starting the broker makes no other replica lose records.";
 
 /// Judges a broker. `process` describes a broker whose log dirs are in use.
 pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> HostReport {

@@ -1,8 +1,8 @@
 //! The fixed set of verdicts on a host.
 
 use super::verdict::StartVerdict;
+use crate::check::urgency::Urgency;
 use crate::plan::RecoveryPlan;
-use crate::present::urgency::Urgency;
 
 /// The verdicts on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,6 +2,7 @@
 //!
 //! [`judge`] turns [`CheckFacts`] into a [`HostReport`](report::HostReport), which nothing edits afterward.
 
+pub mod cluster_facts;
 pub(crate) mod crash_loop;
 pub(crate) mod denied;
 pub(crate) mod facts;
@@ -9,9 +10,11 @@ pub(crate) mod gaps;
 pub(crate) mod health;
 mod judge;
 pub(crate) mod label;
+pub(crate) mod last_stop;
 pub(crate) mod problems;
 pub(crate) mod report;
 pub(crate) mod step;
+pub mod urgency;
 pub(crate) mod verdict;
 pub(crate) mod voters;
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::check::health::Health;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::label::Label;
+use crate::check::last_stop::LastStop;
 use crate::check::step::NextStep;
 use crate::check::verdict::{Assessment, Impact, StartVerdict};
 use crate::log::{FindingCode, Severity};
@@ -12,7 +13,6 @@ use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::volumes::Pressure;
-use crate::present::startup::last_stop::LastStop;
 
 /// How far a check has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]

@@ -43,6 +43,31 @@ pub(crate) fn counted(count: impl std::fmt::Display, noun: &str) -> String {
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
 
+/// Returns `number` with a comma between thousands.
+pub(crate) fn count_text(number: u64) -> String {
+    let digits = number.to_string();
+    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// Returns `one` or `many` after the count: `1 log`, `12 logs`.
+pub(crate) fn plural_text(number: u64, one: &str, many: &str) -> String {
+    let noun = if number == 1 { one } else { many };
+    format!("{} {noun}", count_text(number))
+}
+
+/// Returns `part` of `whole` in percent, rounded down so that 100 means all; `None` of nothing.
+pub(crate) fn percent_of(part: u64, whole: u64) -> Option<u64> {
+    let percent = u128::from(part) * 100 / u128::from(whole.max(1));
+    (whole > 0).then(|| u64::try_from(percent).unwrap_or(u64::MAX).min(100))
+}
+
 /// Lists the first `max` items, and counts the rest.
 pub(crate) fn short_list(items: impl IntoIterator<Item = impl ToString>, max: usize) -> String {
     let mut items = items.into_iter().fuse();

@@ -26,8 +26,6 @@ pub(crate) fn better_here() -> String {
 
 pub(crate) const UNREGISTERED: &str = "Kafka cannot reorder its replicas, because one is on a broker that was unregistered. \
     With kafka-reassign-partitions.sh, leave that broker out and put this one first. Then elect again";
-pub(crate) const CANNOT_LEAD: &str =
-    "This replica cannot become leader, so starting the broker makes no other replica lose records.";
 
 /// Returns `broker 3` or `brokers 1, 2`.
 pub(crate) fn brokers(all: impl IntoIterator<Item = i32>) -> String {

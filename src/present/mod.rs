@@ -11,6 +11,7 @@ pub mod command_line;
 pub mod confirm;
 pub(crate) mod crash_cost;
 pub(crate) mod deleted;
+pub(crate) mod diagnosis;
 pub(crate) mod dump;
 pub(crate) mod explain;
 pub mod facts;
@@ -39,8 +40,9 @@ pub(crate) mod service;
 pub mod start_verdict;
 pub(crate) mod status;
 pub(crate) mod transactions;
-pub mod urgency;
 pub mod volumes;
 
 pub mod startup;
 pub mod text;
+
+pub use crate::check::urgency;

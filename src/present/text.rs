@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 
-use crate::format::quantity::short_list;
+use crate::format::quantity::{count_text, percent_of, plural_text, short_list};
 use crate::terms::Timestamp;
 
 /// The placeholder for an unknown number.
@@ -24,15 +24,7 @@ pub fn bytes_of(done: u64, total: u64) -> String {
 
 /// Returns `number` with a comma between thousands.
 pub fn count(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
+    count_text(number)
 }
 
 /// Returns an offset with a comma between thousands and its sign.
@@ -43,8 +35,7 @@ pub fn offset(offset: crate::terms::Offset) -> String {
 
 /// Returns `one` or `many` behind the count: `1 log`, `12 logs`.
 pub fn plural(number: u64, one: &str, many: &str) -> String {
-    let noun = if number == 1 { one } else { many };
-    format!("{} {noun}", count(number))
+    plural_text(number, one, many)
 }
 
 /// Returns a span of `seconds`, in its two largest units: `45 s`, `18 min`, `1 h 12 min`, `3 d 4 h`.
@@ -59,8 +50,7 @@ pub fn rate(bytes_per_second: u64) -> String {
 
 /// Returns `part` of `whole` in percent, rounded down so that 100 means all; `None` of nothing.
 pub fn percent(part: u64, whole: u64) -> Option<u64> {
-    let percent = u128::from(part) * 100 / u128::from(whole.max(1));
-    (whole > 0).then(|| u64::try_from(percent).unwrap_or(u64::MAX).min(100))
+    percent_of(part, whole)
 }
 
 /// Formats progress as ` (42%, about 4 min left)`, with the parts that are known.

@@ -5,13 +5,13 @@ use super::diagnosis::{Diagnosis, Harm};
 use super::facts::EmergencySetting;
 use crate::check::label::Label;
 use crate::check::problems::DiskDamage;
+use crate::check::urgency::Urgency;
+use crate::format::quantity::percent_of;
 use crate::observe::cluster::Cause;
 use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, CatchUp};
 use crate::plan::preflight::{CheckSource, Problem};
 use crate::plan::volumes::{DirState, Pressure};
-use crate::present::text::percent;
-use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
 
 /// How far a startup is.
@@ -33,7 +33,7 @@ impl StartupProgress {
             phase: report.phase,
             is_recovery: report.dirs.iter().any(|dir| dir.unclean == Some(true)),
             partitions,
-            percent: bytes.map_or_else(|| percent(done, partitions), |it| percent(it.bytes_done, it.bytes_total)),
+            percent: bytes.map_or_else(|| percent_of(done, partitions), |it| percent_of(it.bytes_done, it.bytes_total)),
             seconds_left: bytes.and_then(|it| u64::try_from(it.left?.likely_ms).ok()).map(|ms| ms.div_ceil(1000)),
         }
     }

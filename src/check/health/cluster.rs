@@ -1,6 +1,6 @@
 //! Sums up the cluster's answer for the verdict on a running broker.
 
-use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
+use crate::check::cluster_facts::{ClusterFacts, ClusterTotals};
 
 /// How the cluster sees this host's broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

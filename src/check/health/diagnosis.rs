@@ -4,7 +4,6 @@ use serde::Serialize;
 
 use crate::check::step::NextStep;
 use crate::plan::preflight::CheckSources;
-use crate::present::next_step::NextFields;
 
 /// What a cause does, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -42,16 +41,6 @@ pub(crate) struct DiagnosisRun {
     pub(crate) sources: CheckSources,
 }
 
-/// A diagnosis in JSON.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct DiagnosisFields {
-    code: &'static str,
-    harm: Harm,
-    text: String,
-    #[serde(flatten)]
-    next: NextFields,
-}
-
 impl Diagnosis {
     pub(crate) const QUORUM_LOST: &str = "quorum_lost";
     pub(crate) const FOLLOWER_BEHIND: &str = "follower_behind";
@@ -81,19 +70,6 @@ impl Diagnosis {
 
     pub(crate) fn on_screen(self, key: Option<char>, words: impl Into<String>) -> Self {
         Self { on_screen: Some((key, words.into())), ..self }
-    }
-
-    /// Returns the step, followed by its command if it is a plan.
-    pub(crate) fn step_text(&self) -> String {
-        let text = self.step.text().unwrap_or_default();
-        match self.step.command() {
-            Some(command) => format!("{text} This shows the plan: {command}"),
-            None => text,
-        }
-    }
-
-    pub(crate) fn fields(&self) -> DiagnosisFields {
-        DiagnosisFields { code: self.code, harm: self.harm, text: self.reason.clone(), next: self.step.fields() }
     }
 }
 

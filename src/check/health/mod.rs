@@ -20,7 +20,7 @@ pub(crate) use self::facts::{
 };
 use super::label::Label;
 use super::step::{NextStep, StepKind};
-use crate::present::urgency::Urgency;
+use crate::check::urgency::Urgency;
 
 /// A verdict and its causes.
 #[derive(Debug, Clone, PartialEq)]

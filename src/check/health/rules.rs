@@ -8,6 +8,7 @@ use super::startup::{is_overcome, may_recover, registration_remedy};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
 use crate::check::problems::DiskDamage;
+use crate::check::urgency::Urgency;
 use crate::check::verdict::fails_next_startup;
 use crate::log::FindingCode;
 use crate::observe::CatchUp;
@@ -15,7 +16,6 @@ use crate::observe::cluster::{self, BrokerVolume, Cause, InSyncIn};
 use crate::observe::server_log::BootPhase;
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::{DirState, Pressure};
-use crate::present::urgency::Urgency;
 
 /// What a rule is about. The problems of one area follow from each other, so only the worst is named.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::live::{AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine};
-use crate::check::health::diagnosis::{Diagnosis, DiagnosisFields};
+use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
 use crate::check::verdict::StartVerdict;
@@ -14,6 +14,7 @@ use crate::plan::loss::LossAccount;
 use crate::plan::preflight::StartupEffect;
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
+use crate::present::diagnosis::DiagnosisFields;
 use crate::present::health::health_headline;
 use crate::present::next_step::NextFields;
 use crate::present::start_verdict::start_headline;

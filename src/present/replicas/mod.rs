@@ -1,12 +1,12 @@
 //! The text about replicas that the dashboard and the commands share: lag, rates, causes and remedies.
 
 pub(crate) mod cluster;
-pub mod facts;
 pub(crate) mod report;
 
 pub(crate) use cluster::{HIDDEN_TOPICS_REMEDY, hidden_text, state_with_hidden};
 pub use cluster::{cluster_line, quorum, state, state_text, title, truncation_summary};
 
+pub use crate::check::cluster_facts as facts;
 use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};
 use crate::plan::TruncationCause;
 use crate::present::replicas::facts::ReplicaForecast;

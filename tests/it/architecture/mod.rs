@@ -20,25 +20,45 @@ const UPPER_LAYERS: [&str; 5] = ["present", "host", "ops", "dashboard", "cli"];
 /// The only parts of `cli` that may use `dashboard`.
 const OPEN_THE_DASHBOARD: [&str; 3] = ["cli/command/dashboard.rs", "cli/command/demo", "cli/command/replay.rs"];
 
-/// Returns the "may use" cell of each layer's row, split at its commas.
-fn layer_table() -> BTreeMap<String, Vec<String>> {
-    let mut table = BTreeMap::<String, Vec<String>>::new();
-    for line in read("lib.rs").lines() {
-        let Some(row) = line.strip_prefix("//! | ") else {
-            continue;
-        };
+/// Returns each layer in the order of the table in `text`, with its "may use" cell split at the commas.
+fn layer_rows(text: &str) -> Vec<(String, Vec<String>)> {
+    let mut rows: Vec<(String, Vec<String>)> = Vec::new();
+    for row in text.lines().filter_map(|line| line.strip_prefix("//! | `")) {
         let cells: Vec<String> = row.split('|').map(|it| it.trim().replace('`', "")).collect();
         let mut allowed = Vec::new();
-        for entry in cells[2].split(", ") {
+        for entry in cells[2].split(", ").filter(|entry| *entry != "nothing") {
             // "all that X uses" stands for the entries of X's row.
             match entry.strip_prefix("all that ").and_then(|it| it.strip_suffix(" uses")) {
-                Some(layer) => allowed.extend(table[layer].iter().cloned()),
+                Some(layer) => {
+                    let earlier = rows.iter().find(|(name, _)| name == layer);
+                    let (_, entries) = earlier.unwrap_or_else(|| panic!("{layer} is not an earlier row"));
+                    allowed.extend(entries.iter().cloned());
+                }
                 None => allowed.push(entry.to_owned()),
             }
         }
-        table.insert(cells[0].clone(), allowed);
+        rows.push((cells[0].clone(), allowed));
     }
-    table
+    rows
+}
+
+fn layer_table() -> BTreeMap<String, Vec<String>> {
+    layer_rows(&read("lib.rs")).into_iter().collect()
+}
+
+/// Returns the entries that name no earlier row. A table without any has no cycle.
+fn upward_entries(text: &str) -> Vec<String> {
+    let mut earlier = BTreeSet::new();
+    let mut wrong = Vec::new();
+    for (layer, entries) in layer_rows(text) {
+        for used in entries.iter().filter_map(|entry| entry.split(' ').next()) {
+            if !earlier.contains(used) {
+                wrong.push(format!("the row of {layer} names {used}, which is not an earlier row"));
+            }
+        }
+        earlier.insert(layer);
+    }
+    wrong
 }
 
 fn may_use(file: &SourceFile, layer: &str, table: &BTreeMap<String, Vec<String>>) -> bool {
@@ -62,7 +82,8 @@ fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
         }
     }
     let mut wrong = BTreeSet::new();
-    for file in files.iter().filter(|file| file.layer().is_some()) {
+    // Tests may use any layer, whether they are inline or in a file of their own.
+    for file in files.iter().filter(|file| file.layer().is_some() && !file.is_tests()) {
         for mut path in file.paths().into_iter().filter(|path| !path.is_empty() && !is_in_compat(path)) {
             let mut used = vec![path[0].clone()];
             while let Some(origin) = (1..=path.len()).find_map(|end| origins.get(&path[..end])) {
@@ -90,6 +111,27 @@ fn assert_none(wrong: impl IntoIterator<Item = String>) {
 #[test]
 fn each_layer_uses_only_the_layers_in_its_row() {
     assert_none(forbidden_uses(&all_files()));
+}
+
+#[test]
+fn each_row_names_only_earlier_rows() {
+    assert_none(upward_entries(&read("lib.rs")));
+}
+
+#[test]
+fn a_later_row_and_an_unknown_one_are_found() {
+    let table = "//! | Layer | Job | May use |\n\
+        //! | `a` | | nothing |\n\
+        //! | `b` | | a, c (events) |\n\
+        //! | `c` | | all that `b` uses, d |";
+    assert_eq!(
+        upward_entries(table),
+        [
+            "the row of b names c, which is not an earlier row",
+            "the row of c names c, which is not an earlier row",
+            "the row of c names d, which is not an earlier row",
+        ]
+    );
 }
 
 #[test]

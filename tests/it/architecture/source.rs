@@ -50,6 +50,11 @@ impl SourceFile {
         self.path.starts_with("dashboard/screen") || module.contains(&"view".to_owned()) && module[1] != "state"
     }
 
+    /// Checks whether the file is a test module.
+    pub(super) fn is_tests(&self) -> bool {
+        self.path.ends_with("tests.rs")
+    }
+
     pub(super) fn is_compat(&self) -> bool {
         self.path.starts_with("compat")
     }

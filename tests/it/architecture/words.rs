@@ -26,6 +26,7 @@ const TYPED_TEXT: &[&str] = &["dashboard/panes/replicas/state/table.rs", "dashbo
 
 /// The one reader of each sentence or keyword that a stored file or public type holds in place of a value.
 const STORED_SENTENCES: &[&str] = &[
+    "check/cluster_facts.rs",
     "dashboard/state/logs/row.rs",
     "compat/live_apply.rs",
     "log/finding.rs",
@@ -35,7 +36,6 @@ const STORED_SENTENCES: &[&str] = &[
     "present/admin/next_check.rs",
     "present/metadata.rs",
     "present/mirror/mod.rs",
-    "present/replicas/facts.rs",
     "terms/io_failure.rs",
     "dashboard/kit/view/theme.rs",
 ];
