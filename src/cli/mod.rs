@@ -4,6 +4,7 @@ mod admin_run;
 mod apply;
 #[doc(hidden)]
 pub mod args;
+mod choices;
 #[doc(hidden)]
 pub mod command;
 mod confirm;

@@ -3,12 +3,13 @@
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _, Write};
 
+use super::args::GlobalArgs;
 use super::args::command::Command;
-use super::args::{GlobalArgs, Invocation};
+use super::args::invocation::Invocation;
+use super::choices::list_choices;
 use super::command::dump::DumpDepth;
 use super::command::metadata::args::{MetadataArgs, MetadataCommand};
 use super::command::status::args::StatusArgs;
-use super::incomplete::list_choices;
 use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter, status_line};
 use super::report::JsonReport;
 use super::{command, help};
@@ -301,8 +302,8 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Jobs(args) => command::jobs(&plain()?, args, out),
         Command::Stop(args) => command::stop(&plain()?, args, out),
         Command::Job(args) => command::job(&plain()?, args),
-        Command::Completions(args) => command::completions(args, out),
-        Command::Man => command::man(out),
+        Command::Completions(args) => command::completions(args, help::documented(), out),
+        Command::Man => command::man(help::documented(), out),
         Command::AcceptLoss(args) => command::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Evacuate(args) => command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Elect(args) => command::elect(&plain()?, args, out),

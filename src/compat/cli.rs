@@ -31,6 +31,7 @@ pub mod target {
 }
 
 pub(crate) mod args {
+    pub use crate::cli::args::parse::normalized;
     pub use crate::cli::command::audit::AuditArgs;
     pub use crate::cli::command::balance::BalanceArgs;
     pub use crate::cli::command::cleanup::args::{CleanupArgs, CleanupWhat};

@@ -4,22 +4,20 @@ mod answers;
 pub(super) mod command;
 mod global;
 mod guesses;
-mod invocation;
+pub(super) mod invocation;
 mod output;
+pub(crate) mod parse;
 mod printed;
 pub(super) mod shared;
+mod word;
 mod words;
 
 #[doc(hidden)]
 pub use crate::compat::cli::args::*;
 pub use crate::compat::cli_args::{Args, Command, DemoArgs, Scenario};
 pub use answers::{Answers, HandOverArg};
-pub(super) use command::Incomplete;
 pub use global::GlobalArgs;
-pub(super) use invocation::Invocation;
 pub(super) use output::OutputArgs;
-#[doc(hidden)]
-pub use words::normalized;
 
 #[cfg(test)]
 mod tests {
@@ -29,6 +27,7 @@ mod tests {
     use clap::CommandFactory as _;
 
     use super::command::Command;
+    use super::invocation::Invocation;
     use super::*;
     use crate::plan::TruncationTarget;
     use crate::settings::Quarantine;

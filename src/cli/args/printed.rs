@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::error::ErrorKind;
 
 use super::GlobalArgs;
-use super::words::{Word, items};
+use super::word::{Word, items};
 use crate::host::names::{log_dir_mounted_at, log_dirs_named};
 use crate::ops::Context;
 use crate::settings::{Flags, parse_rate};

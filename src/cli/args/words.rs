@@ -12,49 +12,15 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
-use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command};
 
 use super::printed::{expand_log_dirs, is_unit_of, ungroup_digits};
+use super::word::{Word, items};
 use crate::disk::VolumeSpace;
 use crate::format::argument::{parse_percent, share_of};
 use crate::terms::shell::has_name_form;
-
-/// The options whose own parser splits a comma-separated list.
-const SELF_SPLITTING: [&str; 4] = ["bootstrap", "what-if", "cluster", "set"];
-
-/// A word of the command line.
-pub(super) struct Word<'a> {
-    /// The `--name=` before an attached value, or nothing.
-    prefix: OsString,
-    pub(super) text: OsString,
-    /// The name of the last command before it.
-    pub(super) command: &'a str,
-    /// The argument that this word is a value of.
-    pub(super) value_of: Option<&'a Arg>,
-    /// The number of commands before it, with the program as the first.
-    depth: usize,
-}
-
-impl Word<'_> {
-    pub(super) fn is_value_of(&self, long: &str) -> bool {
-        self.value_of.and_then(Arg::get_long) == Some(long)
-    }
-
-    pub(super) fn is_list(&self) -> bool {
-        self.value_of.is_some_and(|arg| {
-            arg.get_value_delimiter() == Some(',') || arg.get_long().is_some_and(|long| SELF_SPLITTING.contains(&long))
-        })
-    }
-}
-
-/// Rewrites a command line of krescue. It is public for the fuzzer.
-pub fn normalized(words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
-    static PARSER: LazyLock<Command> = LazyLock::new(crate::cli::help::grammar);
-    normalize(&PARSER, words)
-}
 
 /// Returns the rewritten `words`, whose first is the program's name.
 pub(super) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
@@ -194,13 +160,6 @@ fn takes_many(arg: &Arg) -> bool {
     arg.get_num_args().is_some_and(|range| range.max_values() > 1)
 }
 
-/// Returns the items of a comma-separated list, without blanks and empty items.
-pub(super) fn items(list: &OsStr) -> impl Iterator<Item = &OsStr> {
-    let items = list.as_bytes().split(|byte| *byte == b',');
-    let items = items.map(<[u8]>::trim_ascii).filter(|item| !item.is_empty());
-    items.map(OsStr::from_bytes)
-}
-
 /// Splits `a=1,b=[x,y]` into settings. An item without `=` continues a list value.
 fn settings(list: &str) -> Vec<OsString> {
     // Some values are JSON, whose commas and brackets are their own.
@@ -290,7 +249,8 @@ fn resolve_percentage(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::args::Invocation;
+    use crate::cli::args::invocation::Invocation;
+    use crate::cli::args::parse::normalized;
 
     /// Parses a command line whose words are separated by `|`.
     fn parsed(line: &str) -> String {

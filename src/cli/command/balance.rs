@@ -4,16 +4,15 @@ use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
-use serde::Serialize;
 
 use crate::cli::admin_run::AdminRun;
 use crate::cli::args::Answers;
-use crate::cli::output::{self, Align, Fold, Style, Table};
+use crate::cli::output;
 use crate::cli::plan_run::PlanRun;
-use crate::cli::report::{JsonReport, Report as _, Summary};
+use crate::cli::report::balance::{end_without_moves, write_balance};
+use crate::cli::report::{JsonReport, Summary};
 use crate::cli::value::parse_whole_percent;
 use crate::host::Presence;
-use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::balance::plan_live_balance;
 use crate::ops::admin::move_route::inspect_local_broker;
 use crate::ops::admin::throttle;
@@ -22,8 +21,7 @@ use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{AdminPlan, AdminRequest, LiveAction, Pace, PlanFormat};
-use crate::present::balance::BalanceReport;
-use crate::present::text::{bytes, sentence};
+use crate::present::text::sentence;
 use crate::settings::parse_rate;
 use crate::terms::shell;
 
@@ -174,64 +172,4 @@ fn remove_throttle(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -
         output::paragraph(out, 0, text)?;
     }
     Ok(Exit::Ok)
-}
-
-/// The bytes of the partitions in one log dir. The fields are documented in `docs/json.md`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct BalanceLine {
-    dir: String,
-    bytes: u64,
-    share: u64,
-    bytes_after: u64,
-}
-
-/// Writes the answer, the log dirs before and after the moves, and what was left out.
-pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<()> {
-    let dirs = &report.balance.dirs;
-    if json {
-        let mut json = JsonReport::new(out);
-        for it in dirs {
-            json.line_of(
-                "balance",
-                &BalanceLine {
-                    dir: it.dir.display().to_string(),
-                    bytes: it.bytes,
-                    share: it.share,
-                    bytes_after: it.bytes_after,
-                },
-            )?;
-        }
-        return report.left_out.iter().try_for_each(|text| {
-            let finding = Finding::new(FindingCode::Volume, Severity::Warning, text);
-            json.finding(None, None, &finding)
-        });
-    }
-    output::verdict::write(out, Style::Heading, report.headline())?;
-    let mut table = Table::new(&[
-        ("LOG DIR", Align::Left),
-        ("NOW", Align::Right),
-        ("AFTER", Align::Right),
-        ("SHARE", Align::Right),
-    ]);
-    for it in dirs {
-        let [now, after, share] = [it.bytes, it.bytes_after, it.share].map(bytes);
-        table.row(vec![it.dir.display().to_string(), now, after, share]);
-        table.fold(Fold::Item(1));
-    }
-    writeln!(out)?;
-    table.write(out)?;
-    for (index, text) in report.left_out.iter().enumerate() {
-        let label = format!("{} ", output::warning("Warning:"));
-        Fold::Item(index).write(out, |out| output::hanging(out, label, text))?;
-    }
-    Ok(())
-}
-
-/// Ends a run that has nothing to move, and returns its exit code.
-pub(crate) fn end_without_moves(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<Exit> {
-    let exit = if report.balance.ends_even() && !report.lacks_dir { Exit::Ok } else { Exit::Findings };
-    if json {
-        JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
-    }
-    Ok(exit)
 }

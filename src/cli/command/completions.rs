@@ -4,7 +4,6 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::help;
 use crate::ops::{Exit, OpError};
 
 pub(super) const HELP: &str = "\
@@ -23,10 +22,14 @@ pub struct CompletionsArgs {
 }
 
 /// Writes the completion script of a shell.
-pub(in crate::cli) fn completions(args: &CompletionsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+pub(in crate::cli) fn completions(
+    args: &CompletionsArgs,
+    mut root: clap::Command,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
     // The generator panics if its writer fails, as on a closed pipe, so it writes to memory.
     let mut script = Vec::new();
-    clap_complete::generate(args.shell, &mut help::documented(), "krescue", &mut script);
+    clap_complete::generate(args.shell, &mut root, "krescue", &mut script);
     out.write_all(&script)?;
     Ok(Exit::Ok)
 }

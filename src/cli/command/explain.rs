@@ -167,7 +167,7 @@ mod tests {
     use clap::error::ErrorKind;
 
     use super::*;
-    use crate::cli::args::Invocation;
+    use crate::cli::args::invocation::Invocation;
 
     /// The placeholders that the catalog's `krescue` commands may use, each with a valid value.
     const EXAMPLES: [(&str, &str); 14] = [

@@ -2,7 +2,6 @@
 
 use std::io::{self, Write};
 
-use crate::cli::help;
 use crate::ops::{Exit, OpError};
 
 pub(super) const HELP: &str = "\
@@ -12,9 +11,8 @@ Examples:
   krescue man > /usr/local/share/man/man1/krescue.1
 ";
 
-/// Writes the manual: one page, then one for each command.
-pub(in crate::cli) fn man(out: &mut dyn Write) -> Result<Exit, OpError> {
-    let mut root = help::documented();
+/// Writes the manual: one page for `root`, then one for each command.
+pub(in crate::cli) fn man(mut root: clap::Command, out: &mut dyn Write) -> Result<Exit, OpError> {
     root.build();
     render(&root, out)?;
     Ok(Exit::Ok)

@@ -5,10 +5,11 @@
 
 mod overview;
 
-use clap::builder::{StyledStr, Styles};
+use clap::builder::StyledStr;
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
-use super::args::Invocation;
+use self::overview::heading;
+use super::args::invocation::Invocation;
 use super::args::shared::with_shared_arguments;
 use super::command::HELP;
 
@@ -108,12 +109,6 @@ fn with_headings(text: &str) -> String {
         .lines()
         .map(|line| if line.ends_with(':') && line.split(' ').count() <= 3 { heading(line) } else { line.to_owned() });
     lines.collect::<Vec<_>>().join("\n")
-}
-
-/// Returns a heading. clap removes its escape codes when color is off.
-fn heading(text: &str) -> String {
-    let style = *Styles::default().get_header();
-    format!("{style}{text}{style:#}")
 }
 
 #[cfg(test)]

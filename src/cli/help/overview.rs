@@ -3,8 +3,6 @@
 use clap::builder::{StyledStr, Styles};
 use clap::{Arg, Command};
 
-use super::heading;
-
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Inspect:", &["status", "preflight", "scan", "verify", "watch", "dump", "export"]),
     ("Recover:", &["recover", "prescan", "salvage", "evacuate", "accept-loss", "truncate", "metadata", "undo"]),
@@ -102,4 +100,10 @@ fn option_name(arg: &Arg) -> String {
     let value = value.and_then(<[_]>::first).map(ToString::to_string);
     let words: Vec<String> = [short, long, value].into_iter().flatten().collect();
     words.join(" ")
+}
+
+/// Returns a heading. clap removes its escape codes when color is off.
+pub(super) fn heading(text: &str) -> String {
+    let style = *Styles::default().get_header();
+    format!("{style}{text}{style:#}")
 }

@@ -1,6 +1,6 @@
 //! Bars for progress and disk usage.
 
-use super::Style;
+use super::style::Style;
 use crate::present::volumes::{FILLING_UP, NEARLY_FULL};
 
 /// The width of a usage bar in columns, without its percentage.

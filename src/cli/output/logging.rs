@@ -11,7 +11,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{Layer as _, fmt};
 
 use super::escape::EventWriter;
-use super::options;
+use super::options::options;
 use super::status_line::Shared;
 use crate::disk::files;
 use crate::ops::{ErrorCode, OpError, diagnostics};

@@ -3,18 +3,62 @@
 use std::fmt::Display;
 use std::io::{self, Write};
 
-use clap::Subcommand as _;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::ascii::to_ascii;
 use super::escape::{escape, line_break};
-use super::{command, heading, options};
-use crate::cli::args::command::Command;
+use super::options::{options, verbose};
+use super::style::{command, dim, heading};
 
 /// Longer lines are hard to read, however wide the terminal is.
 const MAX_COLUMNS: usize = 120;
 /// With less room than this beside the indent, text is not wrapped.
 const MIN_COLUMNS: usize = 24;
+/// The commands of krescue. A test compares them with the parser, which imports this module.
+const COMMANDS: [&str; 42] = [
+    "__job",
+    "accept-loss",
+    "audit",
+    "balance",
+    "cleanup",
+    "completions",
+    "cordon",
+    "delete-records",
+    "demo",
+    "dump",
+    "elect",
+    "evacuate",
+    "explain",
+    "export",
+    "groups",
+    "jobs",
+    "json",
+    "man",
+    "metadata",
+    "mirror",
+    "move",
+    "options",
+    "preflight",
+    "prescan",
+    "quarantine",
+    "quota",
+    "recover",
+    "replay",
+    "replicas",
+    "rescue-pod",
+    "retention",
+    "salvage",
+    "scan",
+    "segments",
+    "status",
+    "stop",
+    "transactions",
+    "truncate",
+    "undo",
+    "verify",
+    "volumes",
+    "watch",
+];
 /// Programs that krescue's advice names, apart from itself and Kafka's `*.sh` tools.
 const PROGRAMS: [&str; 15] = [
     "chmod",
@@ -49,6 +93,14 @@ pub(crate) fn paragraph(out: &mut dyn Write, indent: usize, text: impl Display) 
 pub(crate) fn hanging(out: &mut dyn Write, prefix: impl Display, text: impl Display) -> io::Result<()> {
     for line in layout(&prefix.to_string(), &text.to_string(), options().columns) {
         writeln!(out, "{line}")?;
+    }
+    Ok(())
+}
+
+/// Writes a dimmed paragraph, but only with `--verbose`.
+pub(crate) fn detail(out: &mut dyn Write, text: impl Display) -> io::Result<()> {
+    if verbose() {
+        paragraph(out, 0, dim(text))?;
     }
     Ok(())
 }
@@ -130,7 +182,7 @@ fn starts_command(word: &str, following: &str) -> bool {
     let word = word.trim_start_matches('(');
     if word == "krescue" {
         let name = following.trim_end_matches(['.', ',', ')']);
-        return name.starts_with('-') || name == "help" || Command::has_subcommand(name);
+        return name.starts_with('-') || name == "help" || COMMANDS.contains(&name);
     }
     word.starts_with('`') || word.contains(".sh") || PROGRAMS.contains(&word)
 }
@@ -166,6 +218,14 @@ mod tests {
         }
         let sentence = "krescue cannot read the log dir of this broker";
         assert_eq!(layout("", sentence, Some(30)).len(), 2);
+    }
+
+    #[test]
+    fn the_commands_are_those_of_the_parser() {
+        let grammar = crate::cli::help::grammar();
+        let mut names: Vec<&str> = grammar.get_subcommands().map(clap::Command::get_name).collect();
+        names.sort_unstable();
+        assert_eq!(names, COMMANDS);
     }
 
     #[test]

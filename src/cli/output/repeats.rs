@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::fmt::Display;
 use std::hash::Hash;
 
+use super::options::verbose;
 use crate::present::loss::fitting_names;
 use crate::present::text::count;
 
@@ -28,7 +29,7 @@ pub(crate) fn group_by<T, K: Eq + Hash + Clone>(
 /// Lists the first `max` names and counts the rest: "a-0, a-1 and 7 more". With `--verbose`, lists all of them.
 pub(crate) fn name_some(names: impl IntoIterator<Item = impl Display>, max: usize) -> String {
     let mut shown: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
-    let fitting = if super::verbose() { shown.len() } else { fitting_names(&shown, max) };
+    let fitting = if verbose() { shown.len() } else { fitting_names(&shown, max) };
     match shown.drain(fitting..).count() {
         0 => shown.join(", "),
         rest => format!("{} and {} more", shown.join(", "), count(rest as u64)),

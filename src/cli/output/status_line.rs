@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use rustix::fs::{FileType, fstat};
 
 use super::ascii::to_ascii;
-use super::{options, terminal_columns};
+use super::options::{options, terminal_columns};
 use crate::disk::activity::{BYTES_READ, DIRS_LISTED, FILES_OPENED};
 use crate::disk::spawn_without_signals;
 use crate::present::text::{bytes, duration, plural};

@@ -3,8 +3,11 @@
 use std::fmt::Display;
 use std::io::{self, Write};
 
+use super::ascii::AsciiWriter;
+use super::escape::TextWriter;
+use super::options::{Colored, options};
 use super::status_line::Shared;
-use super::{AsciiWriter, Colored, TextWriter, options, warning};
+use super::style::warning;
 
 /// Returns standard error. Styles are removed if only standard output gets color.
 pub(crate) fn stderr() -> Box<dyn Write> {

@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use anstyle::AnsiColor;
 
 use super::escape::own;
-use super::has_color;
+use super::options::has_color;
 
 /// What a piece of text means to the reader. The words must carry the meaning too, because color may be off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

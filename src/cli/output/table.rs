@@ -4,8 +4,10 @@ use std::borrow::Cow;
 use std::io::{self, Write};
 
 use super::escape::escape;
-use super::paragraph::layout;
-use super::{Fold, heading, options, width};
+use super::fold::Fold;
+use super::options::options;
+use super::paragraph::{layout, width};
+use super::style::heading;
 
 /// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

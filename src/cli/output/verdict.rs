@@ -6,7 +6,8 @@ use std::fmt::Display;
 use std::io::{self, Write};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::{Style, paragraph, width};
+use super::paragraph::{paragraph, width};
+use super::style::Style;
 
 struct Verdict {
     style: Style,

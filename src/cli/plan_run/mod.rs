@@ -1,39 +1,42 @@
 //! The command line's side of the route from a request to a job: show the plan, ask, apply it and report the result.
 
 mod evacuation;
-mod observer;
 mod printing;
 mod text;
 
 use std::io::Write;
 use std::sync::Arc;
 
-use self::observer::Printer;
 use super::apply::{Applied, apply};
 use super::args::Answers;
-use super::command::balance::end_without_moves;
-use super::command::cleanup::{report_afterwards, report_live_ways};
+use super::command::cleanup::{self, report_afterwards, report_live_ways};
 use super::confirm::{self, check_allowed};
 use super::output;
-use super::planning::ScanProgress;
+use super::planning::{ScanProgress, follow};
+use super::report::balance::{end_without_moves, write_balance};
 use super::report::findings::write_next_step;
+use super::report::nodes::write_nodes;
 use super::report::repair_options::write_options;
 use super::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
-use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
+use crate::engine::{CleanupDraft, Confirmed, DraftPlan, PlanHandle, PlanStore, Reading, StoredPlan};
 use crate::host::{Candidate, Host};
 use crate::ops::check::check_structure;
+use crate::ops::cleanup::CleanupInspection;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::{self, Refusal, Token};
 use crate::ops::offline::outcome::{exit_of_shown, exit_without_job};
-use crate::ops::offline::prepare::{self, Planner, Prepared, Purpose};
+use crate::ops::offline::prepare::{self, Observer, Planner, Prepared, Purpose};
 use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::offline::salvage::refusals;
 use crate::ops::offline::stored::{check_best, check_stored, inspect_broker_of};
 use crate::ops::offline::{PreparedPlan, find_plan, resume_command};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
+use crate::plan::metadata::NodeFacts;
+use crate::present::balance::BalanceReport;
 use crate::present::offline::decision::start_warning;
 use crate::present::offline::has_work;
 use crate::present::offline::salvage::loses_records;
@@ -404,5 +407,53 @@ impl<'a> PlanRun<'a> {
         }
         summary.advice.set_verdict(&result);
         Ok(())
+    }
+}
+
+/// Prints what the making of a plan shows before the plan itself.
+struct Printer<'a, 'run> {
+    run: &'a mut PlanRun<'run>,
+    host: &'a Host,
+    /// The report of a balance, which also says why it needs no move.
+    balance: Option<BalanceReport>,
+}
+
+impl<'a, 'run> Printer<'a, 'run> {
+    fn new(run: &'a mut PlanRun<'run>, host: &'a Host) -> Self {
+        Self { run, host, balance: None }
+    }
+}
+
+impl Observer for Printer<'_, '_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        follow(handle, |line| self.run.progress_line(line))
+    }
+
+    /// Prints each reason for refusing a salvage as a finding, so that a script can answer it.
+    fn on_scanned(&mut self, plan: &RecoveryPlan) -> Result<(), OpError> {
+        if !self.run.json {
+            return Ok(());
+        }
+        self.run.with_report(|report| {
+            for dir in &plan.log_dirs {
+                for log in &dir.partitions {
+                    refusals(log).try_for_each(|it| report.finding(Some(&dir.path), Some(log), it))?;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
+        cleanup::report(self.run, self.host, read, made)
+    }
+
+    fn on_balance(&mut self, report: &BalanceReport) -> Result<(), OpError> {
+        self.balance = Some(report.clone());
+        Ok(write_balance(self.run.out, report, self.run.json)?)
+    }
+
+    fn on_nodes(&mut self, nodes: &[&NodeFacts]) -> Result<(), OpError> {
+        Ok(write_nodes(self.run.out, nodes, self.run.json)?)
     }
 }

@@ -6,11 +6,12 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::line::{
-    FindingLine, Line, LogDirLine, PartitionLine, ProblemLine, RunLine, SegmentLine, StepLine, SummaryLine, Totals,
-    path, time,
+    Advice, BootFindingLine, FindingLine, LogDirLine, PartitionLine, ProblemLine, ProgressLine, RunLine, SegmentLine,
+    StepLine, SummaryLine, Totals, path, time,
 };
-use super::range_line::range_lines;
-use super::{Advice, Detail, PartitionState, Parts, Report, Summary};
+use super::live::{AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine};
+use super::parts::{Detail, Parts, Report, Summary};
+use super::range_line::{RangeLine, range_lines};
 use crate::disk::{RealStorage, Storage as _};
 use crate::log::Finding;
 use crate::ops::next_step::Proposal;
@@ -20,8 +21,44 @@ use crate::plan::{
     LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, SegmentSummary, Step, StepAction, Verdict,
 };
 use crate::present::confirm::PlanSummary;
+use crate::present::offline::PartitionState;
 use crate::present::offline::known_ends;
 use crate::terms::Offset;
+
+/// One line of JSON output. Its `kind` field is the name of the variant, unless that is renamed.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(crate) enum Line<'a> {
+    /// The first line of a run.
+    Run(&'a RunLine),
+    LogDir(LogDirLine),
+    Partition(Box<PartitionLine<'a>>),
+    Segment(SegmentLine<'a>),
+    Finding(FindingLine<'a>),
+    Step(StepLine<'a>),
+    /// A damaged range and its repair.
+    Range(Box<RangeLine<'a>>),
+    Progress(ProgressLine),
+    /// The last line of a run.
+    Summary(SummaryLine<'a>),
+    /// A problem that `preflight` found.
+    #[serde(rename = "finding")]
+    Problem(Box<ProblemLine<'a>>),
+    /// A problem during a startup.
+    #[serde(rename = "finding")]
+    BootFinding(BootFindingLine<'a>),
+    /// The progress of a move that the running broker performs.
+    #[serde(rename = "progress")]
+    Moving(MovingLine),
+    /// A plan for the running cluster.
+    #[serde(rename = "live_plan")]
+    AdminPlan(Box<AdminPlanLine<'a>>),
+    /// What a broker has freed since a change of retention.
+    Freed(FreedLine),
+    /// The last line of a change to the running cluster.
+    #[serde(rename = "summary")]
+    LiveSummary(LiveSummaryLine),
+}
 
 pub(crate) struct JsonReport<'a> {
     out: &'a mut dyn Write,

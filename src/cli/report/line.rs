@@ -4,7 +4,6 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::live::{AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
@@ -20,41 +19,6 @@ use crate::present::next_step::NextFields;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
-
-/// One line of JSON output. Its `kind` field is the name of the variant, unless that is renamed.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum Line<'a> {
-    /// The first line of a run.
-    Run(&'a RunLine),
-    LogDir(LogDirLine),
-    Partition(Box<PartitionLine<'a>>),
-    Segment(SegmentLine<'a>),
-    Finding(FindingLine<'a>),
-    Step(StepLine<'a>),
-    /// A damaged range and its repair.
-    Range(Box<super::range_line::RangeLine<'a>>),
-    Progress(ProgressLine),
-    /// The last line of a run.
-    Summary(SummaryLine<'a>),
-    /// A problem that `preflight` found.
-    #[serde(rename = "finding")]
-    Problem(Box<ProblemLine<'a>>),
-    /// A problem during a startup.
-    #[serde(rename = "finding")]
-    BootFinding(BootFindingLine<'a>),
-    /// The progress of a move that the running broker performs.
-    #[serde(rename = "progress")]
-    Moving(MovingLine),
-    /// A plan for the running cluster.
-    #[serde(rename = "live_plan")]
-    AdminPlan(Box<AdminPlanLine<'a>>),
-    /// What a broker has freed since a change of retention.
-    Freed(FreedLine),
-    /// The last line of a change to the running cluster.
-    #[serde(rename = "summary")]
-    LiveSummary(LiveSummaryLine),
-}
 
 /// The broker that a command inspects, and the settings that it uses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

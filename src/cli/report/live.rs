@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::Advice;
+use super::line::Advice;
 use crate::plan::{
     AdminChange, AdminPlan, Class, ClusterAction, ClusterPlan, GroupBelow, LiveAction, LivePlan, MirrorBelow,
     QuotaChange, Retained,

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
 
-use super::text::write_finding;
+use super::finding_text::write_finding;
 use crate::cli::output::Fold;
 use crate::cli::output::{self, Align, Style, Table, group_by, hanging, heading, paragraph};
 use crate::log::{Finding, FindingCode, Severity};

@@ -2,6 +2,7 @@
 
 mod command_modules;
 mod commands;
+mod cycles;
 mod dashboard;
 mod names;
 pub(crate) mod source;

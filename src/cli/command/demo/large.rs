@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use super::failed;
+use super::error::failed;
 use crate::demo::{DemoError, DemoTree, LargeSpec, register_partitions, write_large};
 use crate::ops::{ErrorCode, OpError};
 use crate::present::text;

@@ -1,6 +1,7 @@
 //! `demo`: the dashboard on embedded data, in a temporary folder.
 
 pub(in crate::cli) mod args;
+mod error;
 mod folder;
 mod large;
 mod operator;
@@ -10,12 +11,12 @@ use std::io::Write as _;
 use std::path::Path;
 
 use self::args::{DemoArgs, Scenario};
+use self::error::failed;
 use super::dashboard::{has_terminal, open, open_recording};
 use crate::cli::args::GlobalArgs;
 use crate::dashboard::Show;
-use crate::demo::story;
 use crate::demo::{
-    DemoError, DemoTree, FullVolume, Marker, fill_disk, hurry_retention, write_dying_disk, write_lost_metadata,
+    DemoTree, FullVolume, Marker, fill_disk, hurry_retention, story, write_dying_disk, write_lost_metadata,
     write_mirror, write_no_leader, write_only_copy, write_size_limited, write_undamaged,
 };
 use crate::disk::{enter_user_namespace, tree_usage};
@@ -159,17 +160,6 @@ fn context(global: &GlobalArgs, tree: DemoTree, folder: &Path, capacities: [u64;
     context.settings.quarantine = None;
     context.enter_demo()?;
     Ok(context)
-}
-
-fn failed(error: DemoError) -> OpError {
-    match error {
-        DemoError::Cancelled => OpError::new(Exit::Stopped, "writing the demo was interrupted"),
-        error @ DemoError::NoSpace { .. } => OpError::refused("not enough space for the demo")
-            .code(ErrorCode::NotEnoughSpace)
-            .because(&error)
-            .hint("Set TMPDIR to a larger volume, or choose a smaller --size."),
-        error => OpError::failed("cannot write the demo").code(ErrorCode::FileUnwritable).because(&error),
-    }
 }
 
 fn report(text: &str) {

@@ -1,8 +1,8 @@
 //! Dumps segments and KRaft metadata snapshots, batch by batch.
 
-use super::records::{self, RecordKind};
+use super::record_row::RecordKind;
+use super::records;
 use super::report::{Report, Severity};
-use super::run::DumpDepth;
 use super::source::{Source, WINDOW, Window};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
@@ -13,6 +13,15 @@ use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
 use crate::ops::OpError;
 use crate::present::dump::Row;
 use crate::terms::{Offset, limits};
+
+/// How deeply a segment is decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum DumpDepth {
+    /// Shows the header of each batch.
+    Batches,
+    /// Shows the records of each batch too.
+    Records,
+}
 
 /// Reports a segment that begins at `base_offset`, or a snapshot, whose records are of `kind`.
 pub(super) fn dump_batches(

@@ -28,4 +28,5 @@ mod run;
 mod small_file;
 mod source;
 
-pub use run::{DumpDepth, dump};
+pub use batches::DumpDepth;
+pub use run::dump;

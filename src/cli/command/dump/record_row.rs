@@ -4,8 +4,19 @@ use std::fmt::{self, Display, Write as _};
 
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 
-use super::records::RecordKind;
 use crate::present::dump::{Row, write_text};
+use crate::present::records::coordinator::Coordinator;
+
+/// How record values are decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RecordKind {
+    /// The values are application data, and are shown as they are.
+    Data,
+    /// The records are those of a coordinator.
+    Coordinator(Coordinator),
+    /// The values are KRaft metadata records.
+    Metadata,
+}
 
 /// A header's name, and its value unless that is null.
 type Header<'a> = (&'a [u8], Option<&'a [u8]>);

@@ -1,6 +1,6 @@
 //! Dumps the records of a batch.
 
-use super::record_row::{Headers, RecordRow};
+use super::record_row::{Headers, RecordKind, RecordRow};
 use super::report::{Report, Severity};
 use crate::format::compression::DecompressError;
 use crate::format::legacy_message::MessageRef;
@@ -8,20 +8,8 @@ use crate::format::record::{RecordError, Records, plain_records};
 use crate::format::record_batch::BatchHeader;
 use crate::ops::OpError;
 use crate::present::dump::Row;
-use crate::present::records::coordinator::Coordinator;
 use crate::present::records::decode::{base_row, control_row, metadata_row};
 use crate::terms::limits::{DECOMPRESSED_BATCH, DUMPED_METADATA_RECORD};
-
-/// How record values are decoded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum RecordKind {
-    /// The values are application data, and are shown as they are.
-    Data,
-    /// The records are those of a coordinator.
-    Coordinator(Coordinator),
-    /// The values are KRaft metadata records.
-    Metadata,
-}
 
 /// Reports the records of the batch at `position`.
 pub(super) fn dump_records(

@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::path::Path;
 
-use super::batches::dump_batches;
-use super::records::RecordKind;
+use super::batches::{DumpDepth, dump_batches};
+use super::record_row::RecordKind;
 use super::report::Report;
 use super::source::Source;
 use super::{index, small_file};
@@ -17,15 +17,6 @@ use crate::present::dump::Row;
 use crate::present::records::coordinator::Coordinator;
 use crate::terms::limits::{self, Limit};
 use crate::terms::{Offset, shell};
-
-/// How deeply a segment is decoded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum DumpDepth {
-    /// Shows the header of each batch.
-    Batches,
-    /// Shows the records of each batch too.
-    Records,
-}
 
 /// The kind of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::show::{ACCESS_LABELS, access_counts};
-use super::write_json;
+use crate::cli::output::write_json_line;
 use crate::cli::output::{self, Align, Table};
 use crate::cli::report::{JsonReport, Summary};
 use crate::cluster::features;
@@ -94,7 +94,7 @@ fn write_lines(out: &mut dyn Write, (backup, path): (&Backup, &Path), run: Value
     if let (Some(line), Value::Object(run)) = (line.as_object_mut(), run) {
         line.extend(run);
     }
-    write_json(out, &line)?;
+    write_json_line(out, &line)?;
     JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })
 }
 

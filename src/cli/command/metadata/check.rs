@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use super::write_json;
+use crate::cli::output::write_json_line;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::findings::{layout, worst_style, write_findings, write_next, write_provenance, write_verdict};
 use crate::cli::report::{JsonReport, Report as _};
@@ -36,7 +36,7 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     let run = host.run_line(context, "metadata check", Reading::Everything);
     if json {
         JsonReport::new(out).run(&run)?;
-        write_json(out, &log_line(&node, advice, backup, interrupted.is_some()))?;
+        write_json_line(out, &log_line(&node, advice, backup, interrupted.is_some()))?;
         let mut report = JsonReport::new(out);
         problems.iter().try_for_each(|problem| report.problem(problem))?;
         report.end_with_headline(exit, headline)?;

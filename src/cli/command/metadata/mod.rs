@@ -3,16 +3,12 @@
 pub(crate) mod args;
 mod backup;
 mod check;
-mod nodes;
 mod show;
 
-pub(in crate::cli) use nodes::write_nodes;
-
-use std::io::{self, Write};
-
-use serde::Serialize;
+use std::io::Write;
 
 use self::args::{MetadataArgs, MetadataCommand};
+use crate::cli::output::write_json_line;
 use crate::cli::plan_run::PlanRun;
 use crate::ops::metadata::{Sources, export};
 use crate::ops::offline::request::{MetadataAction, Request};
@@ -25,7 +21,7 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         MetadataCommand::Check => return check::check(context, json, out),
         MetadataCommand::Show => return show::show(context, json, out),
         MetadataCommand::Export => {
-            write_json(out, &export(context)?)?;
+            write_json_line(out, &export(context)?)?;
             return Ok(Exit::Ok);
         }
         MetadataCommand::Backup { to, keep, verify } => {
@@ -53,9 +49,4 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         trust_settings: plan.trust_settings,
     };
     PlanRun::new(context, Request::Metadata(action, sources), (&plan.answers, json), out).run()
-}
-
-fn write_json(out: &mut dyn Write, line: &impl Serialize) -> io::Result<()> {
-    serde_json::to_writer(&mut *out, line)?;
-    out.write_all(b"\n")
 }

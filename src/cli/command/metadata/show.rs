@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use serde_json::json;
 
-use super::write_json;
+use crate::cli::output::write_json_line;
 use crate::cli::output::{self, Align, Table};
 use crate::cli::report::{JsonReport, Report as _, Summary};
 use crate::cluster::inspection::{AccessKind, ReadableRecords};
@@ -95,7 +95,7 @@ fn write_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::
         "delegation_tokens": delegation_tokens,
         "quotas": quotas,
     });
-    write_json(out, &line)?;
+    write_json_line(out, &line)?;
     for (name, topic) in image.topics() {
         let line = json!({
             "kind": "metadata_topic",
@@ -104,7 +104,7 @@ fn write_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::
             "partitions": topic.partitions.numbered().len(),
             "configs": shown_configs(image.topic_configs(name)),
         });
-        write_json(out, &line)?;
+        write_json_line(out, &line)?;
         for (number, partition) in topic.partitions.numbered() {
             let line = json!({
                 "kind": "metadata_partition",
@@ -115,7 +115,7 @@ fn write_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::
                 "replicas": partition.replicas.as_slice(),
                 "isr": partition.isr.as_slice(),
             });
-            write_json(out, &line)?;
+            write_json_line(out, &line)?;
         }
     }
     Ok(())

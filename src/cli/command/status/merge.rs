@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::write_json_line;
+use crate::cli::output::write_json_line;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::findings::write_verdict;
 use crate::ops::status::merge::{ColdStart, Fleet};

@@ -9,6 +9,7 @@ use std::io::Write;
 use serde::Serialize;
 
 use self::args::StatusArgs;
+use crate::cli::output::write_json_line;
 use crate::cli::planning::{CheckProgress, only_candidate_with_notes};
 use crate::cli::report::findings::write_next_step;
 use crate::cli::report::{Advice, RunLine};
@@ -55,9 +56,4 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
         write_next_step(out, next)?;
     }
     Ok(report.exit)
-}
-
-fn write_json_line(out: &mut dyn Write, line: &impl Serialize) -> std::io::Result<()> {
-    serde_json::to_writer(&mut *out, line)?;
-    writeln!(out)
 }

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde_json::json;
 
-use super::write_json;
+use crate::cli::output::write_json_line;
 use crate::cli::output::{self, Align, Table};
 use crate::plan::metadata::NodeFacts;
 use crate::present::text;
@@ -23,7 +23,7 @@ pub(in crate::cli) fn write_nodes(out: &mut dyn Write, nodes: &[&NodeFacts], jso
                 "intact": node.log.is_intact,
                 "newest": rank == 0,
             });
-            write_json(out, &line)
+            write_json_line(out, &line)
         });
     }
     if let Some(newest) = nodes.first() {

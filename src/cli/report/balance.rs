@@ -1,0 +1,72 @@
+//! The report of a balance, for a running broker and for a stopped one.
+
+use std::io::{self, Write};
+
+use serde::Serialize;
+
+use super::{JsonReport, Report as _, Summary};
+use crate::cli::output::{self, Align, Fold, Style, Table};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::Exit;
+use crate::present::balance::BalanceReport;
+use crate::present::text::bytes;
+
+/// The bytes of the partitions in one log dir. The fields are documented in `docs/json.md`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct BalanceLine {
+    dir: String,
+    bytes: u64,
+    share: u64,
+    bytes_after: u64,
+}
+
+/// Writes the answer, the log dirs before and after the moves, and what was left out.
+pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<()> {
+    let dirs = &report.balance.dirs;
+    if json {
+        let mut json = JsonReport::new(out);
+        for it in dirs {
+            json.line_of(
+                "balance",
+                &BalanceLine {
+                    dir: it.dir.display().to_string(),
+                    bytes: it.bytes,
+                    share: it.share,
+                    bytes_after: it.bytes_after,
+                },
+            )?;
+        }
+        return report.left_out.iter().try_for_each(|text| {
+            let finding = Finding::new(FindingCode::Volume, Severity::Warning, text);
+            json.finding(None, None, &finding)
+        });
+    }
+    output::verdict::write(out, Style::Heading, report.headline())?;
+    let mut table = Table::new(&[
+        ("LOG DIR", Align::Left),
+        ("NOW", Align::Right),
+        ("AFTER", Align::Right),
+        ("SHARE", Align::Right),
+    ]);
+    for it in dirs {
+        let [now, after, share] = [it.bytes, it.bytes_after, it.share].map(bytes);
+        table.row(vec![it.dir.display().to_string(), now, after, share]);
+        table.fold(Fold::Item(1));
+    }
+    writeln!(out)?;
+    table.write(out)?;
+    for (index, text) in report.left_out.iter().enumerate() {
+        let label = format!("{} ", output::warning("Warning:"));
+        Fold::Item(index).write(out, |out| output::hanging(out, label, text))?;
+    }
+    Ok(())
+}
+
+/// Ends a run that has nothing to move, and returns its exit code.
+pub(crate) fn end_without_moves(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<Exit> {
+    let exit = if report.balance.ends_even() && !report.lacks_dir { Exit::Ok } else { Exit::Findings };
+    if json {
+        JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
+    }
+    Ok(exit)
+}

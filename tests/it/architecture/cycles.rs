@@ -1,0 +1,62 @@
+//! Finds import cycles among the modules of one layer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::source::{ItemPath, SourceFile, all_files, expand};
+
+/// Returns the paths that a file names: directly, or through a module that it imports or declares.
+fn named_paths(file: &SourceFile) -> Vec<ItemPath> {
+    let imports = file.paths();
+    let mut paths = imports.clone();
+    for found in regex::Regex::new(r"[^\w:]([a-z_]+)::").unwrap().captures_iter(&file.code) {
+        let name = found[1].to_owned();
+        let prefix = match imports.iter().find(|path| path.last() == Some(&name)) {
+            _ if name == "self" => file.module(),
+            Some(imported) => imported.clone(),
+            None => [file.module(), vec![name]].concat(),
+        };
+        let mut rest = &file.code[found.get(0).unwrap().end()..];
+        paths.extend(expand(&prefix, &mut rest).into_iter().map(|import| import.target));
+    }
+    paths
+}
+
+/// Returns the modules that use an item of another one that leads back to them.
+pub(super) fn in_cycles(files: &[SourceFile]) -> Vec<String> {
+    let modules: BTreeSet<ItemPath> = files.iter().map(SourceFile::module).collect();
+    let owner = |path: ItemPath| {
+        let end = (1..=path.len()).rev().find(|&end| modules.contains(&path[..end]))?;
+        (end < path.len()).then(|| path[..end].to_vec())
+    };
+    let used = |file: &SourceFile| named_paths(file).into_iter().filter_map(owner).collect::<BTreeSet<_>>();
+    let graph: BTreeMap<_, _> = files.iter().map(|file| (file.module(), used(file))).collect();
+    let is_in_cycle = |start: &&ItemPath| {
+        let mut open: Vec<_> = graph[*start].iter().filter(|next| next != start).collect();
+        let mut reached = BTreeSet::new();
+        while let Some(module) = open.pop() {
+            if reached.insert(module) {
+                open.extend(&graph[module]);
+            }
+        }
+        reached.contains(*start)
+    };
+    modules.iter().filter(is_in_cycle).map(|module| module.join("::")).collect()
+}
+
+/// `plan_run` calls the text of a cleanup, which is in the module of that command.
+#[test]
+fn the_command_line_has_no_import_cycle_except_for_cleanup() {
+    let files: Vec<_> = all_files().into_iter().filter(|file| file.layer().as_deref() == Some("cli")).collect();
+    assert_eq!(in_cycles(&files), ["cli::command::cleanup", "cli::plan_run"]);
+}
+
+#[test]
+fn a_cycle_is_found_through_items_imported_modules_and_child_modules() {
+    let files = [
+        SourceFile::new("a/mod.rs", "mod b; fn f() { b::g() }"),
+        SourceFile::new("a/b.rs", "use crate::c; fn g() { c::h() }"),
+        SourceFile::new("c.rs", "use crate::a::f;"),
+        SourceFile::new("d.rs", "use crate::c::h;"),
+    ];
+    assert_eq!(in_cycles(&files), ["a", "a::b", "c"]);
+}
