@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use super::apply::{Applied, apply};
 use super::args::Answers;
-use super::command::cleanup::{self, report_afterwards, report_live_ways};
 use super::confirm::{self, check_allowed};
 use super::output;
 use super::planning::{ScanProgress, follow};
@@ -56,7 +55,16 @@ pub(super) struct PlanRun<'a> {
     pub(super) live_step: Option<NextStep>,
     /// Set if an evacuation goes on with the salvage of its copies: the options for that, and the broker.
     pub(super) sequel: Option<(Context, Candidate)>,
+    pub(super) cleanup: Option<CleanupReports>,
     pub(super) out: &'a mut dyn Write,
+}
+
+/// What `cleanup` prints in addition to its plan.
+#[derive(Clone, Copy)]
+pub(super) struct CleanupReports {
+    pub(super) before_planning: fn(&mut PlanRun<'_>, &Host) -> Result<(), OpError>,
+    pub(super) on_draft: fn(&mut PlanRun<'_>, &Host, &CleanupInspection, &CleanupDraft) -> Result<(), OpError>,
+    pub(super) after_apply: fn(&mut PlanRun<'_>, &Host, &RecoveryPlan) -> Result<(), OpError>,
 }
 
 /// A plan with everything that is printed about it.
@@ -84,6 +92,7 @@ impl<'a> PlanRun<'a> {
             better_step: None,
             live_step: None,
             sequel: None,
+            cleanup: None,
             out,
         }
     }
@@ -111,7 +120,9 @@ impl<'a> PlanRun<'a> {
         };
         let line = host.run_line(self.context, self.request.command(), reading);
         self.with_report(|report| Ok(report.run(&line)?))?;
-        report_live_ways(self, &host)?;
+        if let Some(cleanup) = self.cleanup {
+            (cleanup.before_planning)(self, &host)?;
+        }
         self.plan_and_show(&host)
     }
 
@@ -341,8 +352,10 @@ impl<'a> PlanRun<'a> {
         self.print_partitions(plan, |dir, log| applied.reached(dir, log))?;
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
-        if matches!(self.request, Request::Cleanup { .. }) && !plan.is_outside_only() {
-            report_afterwards(self, shown.host, plan)?;
+        if let Some(cleanup) = self.cleanup
+            && !plan.is_outside_only()
+        {
+            (cleanup.after_apply)(self, shown.host, plan)?;
         }
         self.out.flush()?;
         if let Some(error) = self.failure(stored, &applied) {
@@ -445,7 +458,7 @@ impl Observer for Printer<'_, '_> {
     }
 
     fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
-        cleanup::report(self.run, self.host, read, made)
+        self.run.cleanup.map_or(Ok(()), |cleanup| (cleanup.on_draft)(self.run, self.host, read, made))
     }
 
     fn on_balance(&mut self, report: &BalanceReport) -> Result<(), OpError> {

@@ -4,12 +4,12 @@ use std::io::{self, Write};
 
 use crate::check::step::NextStep;
 use crate::cli::apply::Applied;
-use crate::cli::command::cleanup::ends_deleted_topic;
 use crate::cli::output::{self, Style, heading, name_some, next, next_command, paragraph, verdict, warning};
 use crate::cli::report::findings::write_next_step;
 use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
 use crate::host::Host;
 use crate::log::FindingCode;
+use crate::ops::deleted::ends_deleted_topic;
 use crate::ops::offline::backup_room::backup_evidence;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use super::Context;
 use super::offline::location_options;
+use super::offline::request::Request;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::cluster::MetadataImage;
 use crate::disk::{DeletedSegment, LogDirListing, Storage};
@@ -19,6 +20,7 @@ use crate::host::Host;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::cleanup::request::CleanupAsk;
 use crate::present::deleted::{Copies, DeletedTopics, RemovedSegments};
 use crate::terms::{CommandLine, Uuid, shell};
 
@@ -139,4 +141,10 @@ fn topic_id(disk: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let mut bytes = [0; 256];
     let read = disk.open(&dir.join(PARTITION_METADATA)).ok()?.fill(&mut bytes, 0).ok()?;
     Some(PartitionMetadata::parse(bytes.get(..read)?).ok()?.topic_id)
+}
+
+/// Checks whether `request` is for the stale files, while the records of a deleted topic can still be saved.
+pub(crate) fn ends_deleted_topic(context: &Context, host: &Host, request: &Request) -> bool {
+    matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, CleanupAsk::Leftovers))
+        && deleted_topics(context, host, host.topics().image.as_deref()).is_some()
 }

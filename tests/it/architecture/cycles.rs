@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::assert_none;
 use super::source::{ItemPath, SourceFile, all_files, expand};
 
 /// Returns the paths that a file names: directly, or through a module that it imports or declares.
@@ -43,11 +44,10 @@ pub(super) fn in_cycles(files: &[SourceFile]) -> Vec<String> {
     modules.iter().filter(is_in_cycle).map(|module| module.join("::")).collect()
 }
 
-/// `plan_run` calls the text of a cleanup, which is in the module of that command.
 #[test]
-fn the_command_line_has_no_import_cycle_except_for_cleanup() {
+fn the_command_line_has_no_import_cycle() {
     let files: Vec<_> = all_files().into_iter().filter(|file| file.layer().as_deref() == Some("cli")).collect();
-    assert_eq!(in_cycles(&files), ["cli::command::cleanup", "cli::plan_run"]);
+    assert_none(in_cycles(&files));
 }
 
 #[test]

@@ -13,7 +13,7 @@ use self::args::{CleanupArgs, CleanupChoiceArgs};
 use self::json::write_json;
 use self::text::CleanupText;
 use crate::cli::output;
-use crate::cli::plan_run::PlanRun;
+use crate::cli::plan_run::{CleanupReports, PlanRun};
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::CleanupDraft;
 use crate::host::Host;
@@ -21,7 +21,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cleanup::{
     CleanupInspection, depends_on_given_time, dirs_of_volume, space_needs, still_missing, ways_for,
 };
-use crate::ops::deleted::deleted_topics;
+use crate::ops::deleted::ends_deleted_topic;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
@@ -52,16 +52,14 @@ pub(in crate::cli) fn cleanup(
         }
     }
     let request = Request::Cleanup { request: more.request(args), choices, beside_broker: args.beside_broker };
-    PlanRun::new(context, request, (&args.answers, args.json), out).run()
+    let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
+    run.cleanup =
+        Some(CleanupReports { before_planning: report_live_ways, on_draft: report, after_apply: report_afterwards });
+    run.run()
 }
 
 /// Prints what the cleanup deletes and keeps, its warnings, and what the next startup needs.
-pub(in crate::cli) fn report(
-    run: &mut PlanRun<'_>,
-    host: &Host,
-    cleanup: &CleanupInspection,
-    made: &CleanupDraft,
-) -> Result<(), OpError> {
+fn report(run: &mut PlanRun<'_>, host: &Host, cleanup: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
     let Request::Cleanup { request, choices, .. } = run.request.clone() else {
         return Ok(());
     };
@@ -86,7 +84,7 @@ pub(in crate::cli) fn report(
 }
 
 /// Prints the ways that need no stop, if the request is for an amount on a volume that the broker serves.
-pub(in crate::cli) fn report_live_ways(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
+fn report_live_ways(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
     let Some(ways) = ways_for(run.context, host, &run.request) else {
         return Ok(());
     };
@@ -94,12 +92,6 @@ pub(in crate::cli) fn report_live_ways(run: &mut PlanRun<'_>, host: &Host) -> Re
     write(run.out, run.context, &ways)?;
     run.live_step = Some(Advisor::new(run.context, host, None, &mut Unobserved).after_list(&ways).shown);
     Ok(())
-}
-
-/// Checks whether `request` is for the stale files, while the records of a deleted topic can still be saved.
-pub(in crate::cli) fn ends_deleted_topic(context: &Context, host: &Host, request: &Request) -> bool {
-    matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, CleanupAsk::Leftovers))
-        && deleted_topics(context, host, host.topics().image.as_deref()).is_some()
 }
 
 fn write_offer(
@@ -192,11 +184,7 @@ fn file_finding(way: &Way) -> Option<Finding> {
 
 /// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
 /// It also names the settings that keep them from filling in the same way.
-pub(in crate::cli) fn report_afterwards(
-    run: &mut PlanRun<'_>,
-    host: &Host,
-    plan: &RecoveryPlan,
-) -> Result<(), OpError> {
+fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
     let Request::Cleanup { request, choices, .. } = &run.request else {
         return Ok(());
     };
