@@ -87,14 +87,15 @@
 //! | `demo` | Unpacks the demo data into a given folder | terms, format, disk, log |
 //! | `engine` | Reads log dirs, and stores and applies plans | terms, format, disk, log, cluster, plan, mirror |
 //! | `client` | Speaks the Kafka protocol and validates every response | terms, format |
-//! | `observe` | Watches server logs, processes and the cluster. Decides nothing | terms, format, client, mirror |
+//! | `observe` | Watches server logs, processes and the cluster. Decides nothing | terms, format, log, client, mirror |
 //! | `settings` | Reads the environment and the configuration files | terms, format, plan |
 //! | `context` | The settings and the clock of one run, and the error that it can end with | terms, format, engine, client, settings |
 //! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, cluster, plan, observe |
+//! | `route` | Chooses the steps back to a broker that serves. No I/O, and no clock | terms, format, log, plan, observe, check |
 //! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check |
 //! | `host` | Finds and opens a broker, connects to its cluster, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, context, check, present |
-//! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, host |
-//! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, present |
+//! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, route, host |
+//! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, route, present |
 //! | `dashboard::run` | The event loop: threads and channels over `ops` | all that `ops` uses, ops |
 //! | `cli` | Arguments, prompts, and text and JSON output | all that `ops` uses, ops |
 //! | `compat` | The released paths and adapters, for other programs. The other layers only re-export them | all that `cli` uses, dashboard, cli |
@@ -135,6 +136,7 @@ pub mod ops;
 pub mod plan;
 #[doc(hidden)]
 pub mod present;
+mod route;
 #[doc(hidden)]
 pub mod settings;
 pub mod terms;

@@ -8,6 +8,7 @@ use crate::terms::Timestamp;
 
 /// The last stop or failed startup of a broker. The field names are a contract of the JSON output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(Default))]
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct LastStop {
     /// The time in RFC 3339.

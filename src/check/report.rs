@@ -101,7 +101,8 @@ impl HostReport {
 
     /// Returns the diagnoses that the verdict and the next step do not show.
     pub(crate) fn other_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
-        let shown = self.health.as_ref().and_then(|it| it.cause.diagnosis()).filter(|it| it.step == *self.next_step());
+        let shown =
+            self.health.as_ref().and_then(|it| it.cause.diagnosis()).filter(|it| it.step.kind == self.next_step().kind);
         self.diagnoses.iter().filter(move |it| Some(*it) != shown)
     }
 

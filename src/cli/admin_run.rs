@@ -6,8 +6,8 @@ use super::args::Answers;
 use super::confirm;
 use super::output::{self, Style, verdict};
 use super::report::{AdminPlanLine, Advice, JsonReport, Line, LiveSummaryLine, MovingLine, Summary, write_lines};
-use crate::check::step::NextStep;
-use crate::engine::Confirmed;
+use crate::check::step::{ClusterStep, NextStep};
+use crate::engine::{Confirmed, LiveStore};
 use crate::ops::admin::MoveEnd;
 use crate::ops::admin::apply::{AppliedPlan, restore_command};
 use crate::ops::admin::freed::AppliedChange;
@@ -23,13 +23,11 @@ use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, ClusterRequest, LivePl
 use crate::present::admin::report::kafka_instructions;
 use crate::present::admin::review::{headline, nothing_text};
 use crate::present::command_line::short_hash;
+use crate::present::next_step::{KEEP_LIMIT, RESTORE_LATER};
 use crate::present::review::PlanReview;
 use crate::present::text::sentence;
 use crate::present::{account, admin, replicas};
 use crate::terms::shell;
-
-pub(super) const KEEP_LIMIT: &str = "To keep this limit (--restore removes it):";
-const RESTORE_LATER: &str = "To restore the previous value later:";
 
 /// The result of [`run_request`].
 pub(crate) struct RequestOutcome {
@@ -47,25 +45,56 @@ pub(crate) fn run_request(
     json: bool,
     out: &mut dyn Write,
 ) -> Result<RequestOutcome, OpError> {
-    let request = request.into();
+    run(context, live, &request.into(), Permanence::Temporary, answers, json, out)
+}
+
+/// Works like [`run_request`], for topic settings that are meant to stay.
+pub(crate) fn run_lasting_request(
+    context: &Context,
+    live: &BlockingClient,
+    request: &ChangeRequest,
+    answers: &Answers,
+    json: bool,
+    out: &mut dyn Write,
+) -> Result<RequestOutcome, OpError> {
+    run(context, live, request, Permanence::Lasting, answers, json, out)
+}
+
+fn run(
+    context: &Context,
+    live: &BlockingClient,
+    request: &ChangeRequest,
+    permanence: Permanence,
+    answers: &Answers,
+    json: bool,
+    out: &mut dyn Write,
+) -> Result<RequestOutcome, OpError> {
     let mut run = AdminRun {
+        permanence,
         context,
         live,
         answers,
         json,
-        arguments: request.arguments(),
-        request: match &request {
+        arguments: request.command_line().lasting(permanence == Permanence::Lasting).arguments(),
+        request: match request {
             ChangeRequest::Live(request) => Some(request),
             ChangeRequest::Cluster(_) | ChangeRequest::Topics(_) => None,
         },
         out,
         applied: None,
     };
-    let exit = match run.apply_stored(request.format(), |plan| in_broker_paths(&request).is_met_by(plan))? {
+    let exit = match run.apply_stored(request.format(), |plan| in_broker_paths(request).is_met_by(plan))? {
         Some(exit) => exit,
-        None => run.show(&live.run(live.route(context).plan(&request))?)?,
+        None => run.show(&live.run(live.route(context).plan(request))?)?,
     };
     Ok(RequestOutcome { exit, applied: run.applied })
+}
+
+/// Whether the verdict reminds of a change until it is restored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Permanence {
+    Temporary,
+    Lasting,
 }
 
 /// One run of a command that changes the running cluster.
@@ -74,6 +103,7 @@ pub(crate) struct AdminRun<'a> {
     pub(crate) live: &'a BlockingClient,
     pub(crate) answers: &'a Answers,
     pub(crate) json: bool,
+    pub(crate) permanence: Permanence,
     /// The arguments that make the plan again, without `--apply`.
     pub(crate) arguments: Vec<String>,
     /// The request that is tried again if its plan is stale, to offer it as the next step.
@@ -213,12 +243,16 @@ impl<'a> AdminRun<'a> {
 
     /// Returns the step that follows an applied plan. Text output gets the same.
     fn step_after(&mut self, plan: &AdminPlan, applied: &AppliedPlan) -> io::Result<NextStep> {
-        let later = self.later_command(plan);
+        let later = if self.permanence == Permanence::Lasting && self.mark_lasting(plan) {
+            None
+        } else {
+            self.later_command(plan)
+        };
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
-        if let Some((label, command)) = later {
-            output::next_command(out, label, &command)?;
+        if let Some((keeps, command)) = later {
+            output::next_command(out, if keeps { KEEP_LIMIT } else { RESTORE_LATER }, &command)?;
             // A restore is no command to run now: it would undo the change before that has had its effect.
-            return Ok(NextStep::outside(None, format!("{label} {command}")));
+            return Ok(ClusterStep::SettleLater { keeps, command }.into());
         }
         let next = after_apply(self.context, &applied.reports);
         if let Some(text) = next.text() {
@@ -227,8 +261,20 @@ impl<'a> AdminRun<'a> {
         Ok(next)
     }
 
-    /// Returns the command that keeps or restores a change whose old values are saved, with its label.
-    fn later_command(&self, plan: &AdminPlan) -> Option<(&'static str, String)> {
+    /// Records that an applied change is meant to stay. Returns whether that has worked.
+    fn mark_lasting(&self, plan: &AdminPlan) -> bool {
+        let marked = self.context.state_dir().and_then(|dir| {
+            let store = LiveStore::new(&dir.value);
+            Ok(plan.parts().iter().try_for_each(|part| store.mark_lasting(&part.hash()))?)
+        });
+        if let Err(error) = &marked {
+            output::warn(format!("the change counts as temporary: {}", error.in_one_line()));
+        }
+        marked.is_ok()
+    }
+
+    /// Returns whether a change whose old values are saved should be kept, and the command that keeps or restores it.
+    fn later_command(&self, plan: &AdminPlan) -> Option<(bool, String)> {
         let parts = plan.parts();
         let restore = match parts {
             [only] => restore_command(self.context, only)?,
@@ -239,9 +285,9 @@ impl<'a> AdminRun<'a> {
                 .to_string(),
         };
         let Some(keep) = ClusterRequest::keeping(parts).filter(|_| parts.iter().all(LivePlan::limits_size)) else {
-            return Some((RESTORE_LATER, restore));
+            return Some((false, restore));
         };
-        Some((KEEP_LIMIT, keep.command_line().apply().with(&planning_options(self.context)).to_string()))
+        Some((true, keep.command_line().apply().with(&planning_options(self.context)).to_string()))
     }
 
     /// Reports an apply that was refused or has failed.

@@ -309,3 +309,10 @@ impl Finding {
         self
     }
 }
+
+impl FindingCode {
+    /// Returns the code as JSON spells it.
+    pub(crate) fn name(self) -> String {
+        serde_json::to_string(&self).unwrap_or_default().trim_matches('"').to_owned()
+    }
+}

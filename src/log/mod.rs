@@ -2,6 +2,7 @@
 //!
 //! This layer does no I/O. Damage is reported as data, such as a [`Finding`], and not as an I/O error.
 
+pub(crate) mod catch_up;
 mod cut_search;
 mod damage;
 mod finding;

@@ -7,6 +7,7 @@ mod admin;
 mod backup;
 pub(crate) mod balance;
 mod broker_epoch;
+pub(crate) mod budget;
 #[doc(hidden)]
 pub mod cleanup;
 mod cold_start;

@@ -118,14 +118,6 @@ pub(crate) fn summary(with_problems: u64, partitions: u64, total_bytes: u64) -> 
     }
 }
 
-/// Returns a code as JSON and `krescue explain` spell it.
-pub(crate) fn code_name(code: FindingCode) -> String {
-    match serde_json::to_value(code) {
-        Ok(serde_json::Value::String(name)) => name,
-        _ => format!("{code:?}"),
-    }
-}
-
 /// Checks whether Kafka would delete the problem's segment. The code also marks a segment that is already missing, which
 /// is a loss of no bytes.
 fn is_dropped(problem: &Problem) -> bool {
@@ -212,7 +204,7 @@ impl Entry<'_> {
         Row {
             subject: self.subject(),
             text: printable(&finding_sentence(&finding.text)),
-            code: code_name(finding.code),
+            code: finding.code.name(),
             details: lines.iter().map(|line| printable(line)).collect(),
         }
     }

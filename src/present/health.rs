@@ -1,4 +1,4 @@
-//! Words the verdict on a broker whose log dirs are in use, and its step.
+//! Words the verdict on a broker whose log dirs are in use.
 
 use jiff::tz::TimeZone;
 
@@ -8,12 +8,9 @@ use super::start_verdict::disk_damage_text;
 use super::text::{age, bytes, clock, count, duration, finding_sentence, plural, progress, sentence};
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::{Health, HealthCause, PartitionState, StartupProgress};
-use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::subject;
 use crate::observe::server_log::BootPhase;
 use crate::plan::preflight::out_of_reach_text;
-use crate::plan::volumes::DirState;
-use crate::terms::CommandLine;
 
 /// Returns the verdict and its reason, with the times of this host's zone.
 pub(crate) fn health_headline(health: &Health) -> String {
@@ -149,85 +146,6 @@ fn details(cause: &HealthCause) -> Vec<String> {
         HealthCause::Awaited => vec!["Asking the cluster about its replicas.".to_owned()],
         _ => Vec::new(),
     }
-}
-
-/// Returns the step that the cause of a verdict calls for.
-pub(crate) fn health_step(health: &Health) -> NextStep {
-    let step = cause_step(&health.cause);
-    health.prerequisite(&step).map_or(step, cause_step)
-}
-
-pub(crate) fn cause_step(cause: &HealthCause) -> NextStep {
-    let see_replicas =
-        |purpose: &str, then: &str| StepKind::SeeReplicas { purpose: purpose.to_owned(), then: then.to_owned() };
-    let fix_replicas = |then: &str| see_replicas("to see the replicas.", then);
-    let kind = match cause {
-        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.step.clone(),
-        HealthCause::StalledStartup { progress, .. } => StepKind::Plain(match progress.phase {
-            BootPhase::Loading => "check the disks (dmesg, iostat -x 1) and the broker's GC log.".to_owned(),
-            _ => "read Kafka's server.log, and check the connection to the controllers.".to_owned(),
-        }),
-        HealthCause::ForbiddenStartup { stop, pid, .. } => {
-            return NextStep::stop(StepKind::StopNow { command: stop.clone(), pid: *pid });
-        }
-        HealthCause::KillAhead { stop, .. } | HealthCause::DoomedLoop { stop, .. } => {
-            return NextStep::stop(StepKind::RecoverOffline(stop.clone()));
-        }
-        HealthCause::CannotRegister { remedy } => StepKind::Plain(format!("{remedy}.")),
-        HealthCause::CrashLoop { .. }
-        | HealthCause::FailuresOvercome { .. }
-        | HealthCause::Starting(_)
-        | HealthCause::Launching => StepKind::FollowStartup,
-        HealthCause::Stopping => StepKind::Plain(
-            "wait until the process has exited. After a kill, the next startup needs a recovery.".to_owned(),
-        ),
-        HealthCause::OtherKrescue(_) => StepKind::Plain("wait for its job.".to_owned()),
-        HealthCause::StartupLosses(_) => StepKind::SeeLosses,
-        HealthCause::Full { is_offline, .. } => StepKind::FreeSpace { is_served: !is_offline },
-        HealthCause::Filling { .. } => StepKind::FreeSpace { is_served: true },
-        HealthCause::FailedDir { state, .. } => StepKind::RepairDisk { is_offline: *state == DirState::Offline },
-        HealthCause::Absent(_) => fix_replicas("read Kafka's server.log, and check the broker's network."),
-        HealthCause::Unavailable(_) => fix_replicas("bring back the replicas that are down or behind."),
-        HealthCause::Stuck(Some((_, cause))) => fix_replicas(replicas::remedy(cause)),
-        HealthCause::Stuck(None) => fix_replicas("select a replica to see its cause."),
-        HealthCause::CatchingUp { peer, seconds_left, .. } => lag_step(*peer, seconds_left.is_some()),
-        HealthCause::CatchingUpOnDisk(_) => lag_step(None, false),
-        HealthCause::PeerFault { peer, dir, .. } => {
-            let then = match dir {
-                None => format!("run {} on broker {peer}, then start it.", CommandLine::preflight()),
-                Some(_) => format!("run {} on the host of broker {peer}.", CommandLine::status()),
-            };
-            let warning = "Do not stop this broker yet.";
-            see_replicas(&format!("to see broker {peer}. {warning}"), &format!("{then} {warning}"))
-        }
-        HealthCause::EmergencySetting { .. } => StepKind::RestoreSetting,
-        HealthCause::NotChecked(problem) | HealthCause::CannotWrite(problem) => {
-            StepKind::Outside(problem.finding.next.clone())
-        }
-        HealthCause::Damaged(_) => StepKind::SeeDamage,
-        HealthCause::Unreachable
-        | HealthCause::UnconfirmedIsr(_)
-        | HealthCause::HiddenTopics
-        | HealthCause::NotListed => StepKind::SeeWhyUnknown,
-        HealthCause::InSync { only_here: Some(0), .. } => {
-            StepKind::Plain(format!("nothing to do. Before a stop, run {}.", CommandLine::preflight().stop()))
-        }
-        HealthCause::InSync { only_here: Some(only), .. } => StepKind::Plain(format!(
-            "nothing to do. Stopping this broker takes {} offline.",
-            plural(*only, "partition", "partitions")
-        )),
-        HealthCause::Awaited | HealthCause::Projecting | HealthCause::InSync { only_here: None, .. } => {
-            StepKind::Nothing
-        }
-    };
-    kind.into()
-}
-
-/// Waiting is a step only once the lag is measured to shrink.
-fn lag_step(peer: Option<i32>, is_shrinking: bool) -> StepKind {
-    let warning = if peer.is_some() { "Do not stop this broker yet." } else { "Do not stop another broker yet." };
-    let then = if is_shrinking { "wait until the replicas are in sync." } else { "check that the lag shrinks." };
-    StepKind::SeeReplicas { purpose: format!("to watch the lag. {warning}"), then: format!("{then} {warning}") }
 }
 
 fn state_text(state: PartitionState) -> String {

@@ -32,15 +32,9 @@ pub fn code(code: FindingCode) -> String {
         FindingCode::MetadataLog => "missing or misplaced",
         FindingCode::MetaProperties => "meta.properties",
         FindingCode::PartitionMetadata => "partition.metadata",
-        _ => return code_name(code).replace('_', " "),
+        _ => return code.name().replace('_', " "),
     };
     text.to_owned()
-}
-
-/// Returns the stable name of a finding's code, as in JSON.
-pub(crate) fn code_name(code: FindingCode) -> String {
-    let name = serde_json::to_string(&code).unwrap_or_default();
-    name.trim_matches('"').to_owned()
 }
 
 /// Returns a severity in one word.

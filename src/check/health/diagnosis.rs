@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::check::step::NextStep;
+use crate::check::step::{HostStep, NextStep};
 use crate::plan::preflight::CheckSources;
 
 /// What a cause does, worst first.
@@ -53,7 +53,7 @@ impl Diagnosis {
             code,
             harm,
             reason: reason.into(),
-            step: NextStep::outside(Some(code), step),
+            step: NextStep::from(HostStep::CureDiagnosis { advice: step.into() }).with_code(code),
             on_screen: None,
             plan: None,
         }

@@ -4,12 +4,13 @@ use std::path::PathBuf;
 
 use super::cluster::{ClusterHealth, Membership};
 use super::diagnosis::Diagnosis;
-use super::startup::{StartupCheck, freed_threshold};
+use super::startup::StartupCheck;
 use crate::check::problems::DiskDamage;
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::{BrokerVolume, InSyncIn, ReplicaRow};
 use crate::observe::server_log::BootProblem;
 use crate::observe::{BootReport, CatchUp, History};
+use crate::plan::preflight::freed_threshold;
 use crate::plan::preflight::{CheckSources, Problem, ProblemKind, is_exhausted};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::terms::Timestamp;

@@ -14,12 +14,10 @@ mod tests;
 
 pub(crate) use self::all_clear::HEALTH_SOURCES;
 pub(crate) use self::cause::{HealthCause, PartitionState, StartupProgress};
-use self::diagnosis::Diagnosis;
 pub(crate) use self::facts::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
 use super::label::Label;
-use super::step::{NextStep, StepKind};
 use crate::check::urgency::Urgency;
 
 /// A verdict and its causes.
@@ -33,18 +31,9 @@ pub(crate) struct Health {
     /// The worst problem that does not follow from the cause.
     pub(crate) also: Option<HealthCause>,
     /// What must be cured before this broker is restarted.
-    before_restart: Option<HealthCause>,
+    pub(crate) before_restart: Option<HealthCause>,
     /// How many data losses Kafka reported in this startup, unless they are the cause.
     pub(crate) startup_losses: u64,
     /// Why the cluster gave no answer.
     pub(crate) unreachable: Option<String>,
-}
-
-impl Health {
-    /// Returns what must be cured before `step`. A restart beside a dead peer can cost the quorum, or the last replica.
-    pub(crate) fn prerequisite(&self, step: &NextStep) -> Option<&HealthCause> {
-        let restarts = matches!(step.kind, StepKind::RepairDisk { .. })
-            || [NextStep::DIR_OFFLINE, Diagnosis::FOLLOWER_FAILED].into_iter().any(|it| step.has_code(it));
-        self.before_restart.as_ref().filter(|_| restarts)
-    }
 }

@@ -83,12 +83,6 @@ pub(super) fn is_overcome(earlier: &Attempt, report: &BootReport, check: Option<
     }
 }
 
-/// Returns the free bytes that show that a volume of `total` bytes has been freed since it ran out of space. A failed
-/// startup frees a little by itself, because it trims torn tails and deletes stale files.
-pub(crate) fn freed_threshold(total: u64) -> u64 {
-    (total / 32).min(64 << 20)
-}
-
 /// Returns the remedy for a known exception of the broker's registration, while the startup has got no further.
 pub(super) fn registration_remedy(startup: Startup<'_>) -> Option<&'static str> {
     if startup.report.phase != BootPhase::Starting {

@@ -17,7 +17,7 @@ use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, Lin
 use crate::observe::{Attempt, BootReport, History};
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::volumes::{DirState, Pressure, SpaceFacts, VolumeLoad};
-use crate::present::health::health_step;
+use crate::route::health_step;
 use crate::terms::Timestamp;
 
 fn answered(answer: &ClusterHealth) -> HealthFacts<'_> {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::AdminRun;
+use crate::cli::admin_run::{AdminRun, Permanence};
 use crate::cli::args::Answers;
 use crate::cli::output;
 use crate::cli::plan_run::PlanRun;
@@ -112,6 +112,7 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     arguments.extend(pace.throttle.iter().flat_map(|it| shell::option("--throttle", it)));
     throttle::reminders(context).into_iter().for_each(output::warn);
     let mut run = AdminRun {
+        permanence: Permanence::Temporary,
         context,
         live: &live,
         answers: &args.answers,

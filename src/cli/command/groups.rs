@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::check::step::NextStep;
+use crate::check::step::{ClusterStep, NextStep};
 use crate::cli::admin_run::run_request;
 use crate::cli::args::Answers;
 use crate::cli::output::{self, Align, Style, Table};
@@ -140,9 +140,7 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
     let reset = narrow(&mut report, args)?;
     let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
         let command = reset.command_line().with(&planning_options(context));
-        let text =
-            format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {command}");
-        NextStep::outside(Some("commit_beyond_cut"), text)
+        NextStep::from(ClusterStep::ResetGroupsLater(command)).with_code("commit_beyond_cut")
     });
     Ok((report, next.unwrap_or(NextStep::NOTHING)))
 }

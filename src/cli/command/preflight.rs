@@ -30,10 +30,11 @@ use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError, service};
 use crate::plan::preflight::{Problem, ProblemKind, StopVerdict};
 use crate::present::findings::{Layout, Occasion, printable};
-use crate::present::health::{health_headline, health_step};
+use crate::present::health::health_headline;
 use crate::present::service::ServiceAction;
 use crate::present::start_verdict::start_headline;
 use crate::present::text::plural;
+use crate::route::health_step;
 use crate::settings::Quarantine;
 use crate::terms::CommandLine;
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::cli::admin_run::{KEEP_LIMIT, run_request};
+use crate::cli::admin_run::{run_lasting_request, run_request};
 use crate::cli::args::Answers;
 use crate::cli::freed_report::FreedReport;
 use crate::cli::output::{self, Align, Table};
@@ -22,6 +22,7 @@ use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::{AdminRequest, ChangeRequest, ClusterRequest};
 use crate::present::admin::report::{changed_values, retention_summary, value_text};
+use crate::present::next_step::KEEP_LIMIT;
 use crate::present::text::age;
 use crate::terms::{CommandLine, Timestamp, shell};
 
@@ -78,8 +79,8 @@ pub(in crate::cli) struct MoreRetentionArgs {
     /// Further topics, which change in the same plan
     #[arg(value_name = "MORE", value_parser = crate::cli::value::parse_further_topic)]
     pub(in crate::cli) more_topics: Vec<String>,
-    /// Keep krescue's changes of the topic for good, and forget the old values
-    #[arg(long, conflicts_with_all = ["set", "reset", "restore", "wait_freed"])]
+    /// Keep krescue's changes of the topic for good, and forget the old values. With --set, the new values stay for good
+    #[arg(long, conflicts_with_all = ["reset", "restore", "wait_freed"])]
     pub(in crate::cli) keep: bool,
 }
 
@@ -97,7 +98,7 @@ pub(in crate::cli) fn retention(
         }
     }
     let live = BlockingClient::new(context)?;
-    if keep {
+    if keep && args.set.is_empty() {
         return Ok(
             run_request(context, &live, ClusterRequest::keep_topics(topics), &args.answers, args.json, out)?.exit
         );
@@ -105,7 +106,11 @@ pub(in crate::cli) fn retention(
     let request = change_request(args, &topics)?;
     let only_shows = request.is_none();
     if let Some(request) = request {
-        let exit = run_request(context, &live, request, &args.answers, args.json, out)?.exit;
+        let exit = if keep {
+            run_lasting_request(context, &live, &request, &args.answers, args.json, out)?.exit
+        } else {
+            run_request(context, &live, request, &args.answers, args.json, out)?.exit
+        };
         if args.wait_freed.is_none() || exit != Exit::Ok {
             return Ok(exit);
         }

@@ -7,7 +7,7 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 
 use crate::check::report::HostReport;
-use crate::check::step::{NextStep, StepKind};
+use crate::check::step::{HostStep, NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
 use crate::cli::args::Answers;
 use crate::cli::output::{self, Style};
@@ -31,7 +31,7 @@ use crate::ops::offline::request::{Request, resume_verification};
 use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
-use crate::present::findings::{Occasion, code_name};
+use crate::present::findings::Occasion;
 use crate::settings::{Quarantine, parse_rate};
 use crate::terms::TopicPartition;
 
@@ -199,8 +199,7 @@ fn next_step(
     let wrong = result.wrong_indexes();
     let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong.clone());
     if result.is_stopped {
-        let text = format!("Continue the verification: {}", resume_verification(context, &args.partition));
-        return NextStep::outside(None, text);
+        return HostStep::ContinueVerification(resume_verification(context, &args.partition)).into();
     }
     let is_blocked = report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart);
     if result.exit() == Exit::Ok && !is_blocked {
@@ -223,7 +222,7 @@ fn next_step(
     } else if wrong.is_empty() {
         return of_broker;
     }
-    let code = Some(code_name(FindingCode::IndexCorrupt));
+    let code = Some(FindingCode::IndexCorrupt.name());
     let proposal = advisor.propose(rebuild, "rebuild the invalid indexes", code);
     proposal.map_or(of_broker, |it| it.shown)
 }

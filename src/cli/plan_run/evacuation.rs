@@ -1,13 +1,12 @@
 //! The end of a plan run that evacuates a log dir.
 
 use super::{PlanRun, Shown};
-use crate::check::step::NextStep;
+use crate::check::step::{HostStep, NextStep};
 use crate::cli::report::findings::write_next_step;
 use crate::cli::report::{Advice, Summary};
 use crate::log::FindingCode;
 use crate::ops::offline::request::Request;
 use crate::ops::{Exit, OpError};
-use crate::present::findings::code_name;
 use crate::present::offline::has_work;
 
 impl PlanRun<'_> {
@@ -30,13 +29,9 @@ impl PlanRun<'_> {
             self.with_text(shown, |text| writeln!(text.out))?;
             return Ok(true);
         }
-        let text = match (is_partial, shown.plan.evacuation()) {
-            (true, Some(_)) => {
-                format!("Keep the old disk, because some partitions have no copy. To go on without them: {change}")
-            }
-            _ => change.to_owned(),
-        };
-        let next = NextStep::outside(Some(&code_name(FindingCode::DuplicatePartition)), text);
+        let keeps_old_disk = is_partial && shown.plan.evacuation().is_some();
+        let step = HostStep::ReplaceLogDir { change: change.to_owned(), keeps_old_disk };
+        let next = NextStep::from(step).about(FindingCode::DuplicatePartition);
         summary.advice = Advice::of(&next, Some(shown.loss));
         self.with_text(shown, |text| {
             writeln!(text.out)?;

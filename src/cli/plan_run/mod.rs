@@ -17,7 +17,7 @@ use super::report::findings::write_next_step;
 use super::report::nodes::write_nodes;
 use super::report::repair_options::write_options;
 use super::report::{Advice, JsonReport, PartitionState, Summary};
-use crate::check::step::{NextStep, StepKind};
+use crate::check::step::NextStep;
 use crate::check::verdict::StartVerdict;
 use crate::engine::{CleanupDraft, Confirmed, DraftPlan, PlanHandle, PlanStore, Reading, StoredPlan};
 use crate::host::{Candidate, Host};
@@ -231,12 +231,8 @@ impl<'a> PlanRun<'a> {
             Ok(()) if is_stored => {
                 let better = self.better_step.take();
                 self.with_text(shown, |text| text.how_to_apply(better.as_ref()))?;
-                let kind = StepKind::Plan {
-                    action: "apply this plan".to_owned(),
-                    arguments: self.request.arguments(self.context),
-                    change: None,
-                };
-                Ok(better.unwrap_or(NextStep { kind, code: None }))
+                let arguments = self.request.arguments(self.context);
+                Ok(better.unwrap_or_else(|| NextStep::plan("apply this plan".to_owned(), arguments)))
             }
             Ok(()) => {
                 self.note_better_step()?;

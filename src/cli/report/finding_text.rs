@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use crate::cli::output::{self, Style, dim, hanging};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::present::recovery::{code_name, severity_label};
+use crate::present::recovery::severity_label;
 use crate::present::text::{count, finding_sentence};
 
 /// Prints a finding with its severity, file, code and next step.
@@ -24,7 +24,7 @@ pub(super) fn write_at(out: &mut dyn Write, indent: usize, finding: &Finding, pl
         Severity::Warning => (Style::Warning, severity_label(Severity::Warning)),
         severe => (Style::Danger, severity_label(severe)),
     };
-    let code = dim(format!("[{}]", code_name(finding.code)));
+    let code = dim(format!("[{}]", finding.code.name()));
     let mut lines = vec![format!("{} {code}", finding_sentence(&finding.text))];
     lines.extend(place.map(|place| format!("In {place}")));
     if !finding.next.is_empty() {

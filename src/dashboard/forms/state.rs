@@ -12,7 +12,7 @@ use crate::dashboard::action::Action;
 use crate::dashboard::panes::records::state::Viewer;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::world::ShownPlan;
-use crate::plan::{BrokerResult, LivePlan};
+use crate::plan::{BrokerResult, ChangeRequest, LivePlan};
 
 /// The state that the action dialogs share.
 #[derive(Debug, Clone, Default)]
@@ -38,6 +38,8 @@ pub struct DialogsView {
     pub(crate) checked_plans: HashMap<String, Arc<CheckedPlan>>,
     /// Whether the open plan for the running cluster will be applied as a lasting change.
     pub(crate) is_lasting: bool,
+    /// The requested limit with which a volume fits for good. Its plan opens as a lasting change.
+    pub(crate) lasting_request: Option<ChangeRequest>,
     /// The changes in effect that are meant to stay.
     pub(crate) lasting: Vec<TemporaryChange>,
     /// The changes in effect of each plan for several topics.

@@ -26,6 +26,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::DirState;
 use crate::present::facts::LogDirFacts;
+use crate::route::is_at_risk;
 use crate::terms::Timestamp;
 
 /// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
@@ -208,7 +209,8 @@ impl Dashboard {
             if stage != Stage::Complete && self.state.world.logs.advice().is_some() {
                 return;
             }
-            let is_tight = reported.report.pressure.iter().any(crate::plan::volumes::Pressure::is_tight);
+            let is_tight =
+                reported.report.pressure.iter().any(is_at_risk) || reported.report.next_step().on_volume().is_some();
             let started = self.check.started_at.filter(|_| is_tight && stage == Stage::Complete);
             self.check.renew_at = started.map(|at| Instant::now() + RENEWAL_PAUSE.max(at.elapsed() * PAUSE_PER_CHECK));
         }

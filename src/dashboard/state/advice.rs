@@ -4,13 +4,18 @@ use crate::check::step::NextStep;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
 use crate::plan::{BackupFit, RecoveryPlan};
 use crate::present::offline::options::PartitionRepairs;
+use crate::route::Planned;
 use crate::terms::Timestamp;
 
 /// The next step for the whole broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Advice {
-    /// It is a plan only if the dashboard can open that.
     pub(crate) step: NextStep,
+    /// What it is about, unless it is the step of a running broker's health.
+    pub(crate) planned: Planned,
+    /// Whether its key opens a plan or a question.
+    pub(crate) can_open: bool,
     /// The options of each damaged partition.
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// Whether the step is a recovery, which takes its decisions from `repairs`.
@@ -21,7 +26,7 @@ pub struct Advice {
 impl Advice {
     /// Returns the step if its key opens a plan or a question.
     pub(crate) fn opens(&self) -> Option<&NextStep> {
-        self.step.action().map(|_| &self.step)
+        self.can_open.then_some(&self.step)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Gives the rules of a starting or running broker the dashboard's newest samples, and words their verdict.
 
 use super::wording::dir_label;
-use super::{CauseKind, HostVerdict, step};
+use super::{CauseKind, HostVerdict};
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::{
@@ -10,6 +10,7 @@ use crate::check::health::{
 };
 use crate::check::judge_process;
 use crate::check::label::Label;
+use crate::check::step::NextStep;
 use crate::dashboard::panes::replicas::scope::local_broker;
 use crate::dashboard::panes::volumes::text::pressure;
 use crate::dashboard::state::boot::Boot;
@@ -21,9 +22,10 @@ use crate::observe::server_log::BootEnd;
 use crate::plan::preflight::CheckSources;
 use crate::present::admin::report::readable_description;
 use crate::present::facts::Presence;
-use crate::present::health::{cause_step, health_sentences, statement};
+use crate::present::health::{health_sentences, statement};
 use crate::present::text::{clock, recent_age};
 use crate::present::urgency::Urgency;
+use crate::route::{Planned, health_first};
 use crate::terms::Timestamp;
 
 /// The ms after a startup in which the cluster need not have answered yet.
@@ -92,15 +94,19 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     if matches!(health.cause, HealthCause::EmergencySetting { .. }) && health.startup_losses == 0 {
         verdict.brief = statement(&health.cause, &state.setup.zone);
     }
-    let step = step::specific(state, cause_step(&health.cause));
-    let (cause, step) = health.prerequisite(&step).map_or((&health.cause, step), |first| (first, cause_step(first)));
-    let verdict = match (state.view.dialogs.due_reports.first(), cause.diagnosis()) {
+    let advice = world.logs.advice();
+    let of_health = health_first(&health, advice.map_or(Planned::Nothing, |advice| advice.planned));
+    let step = of_health.as_ref().or(advice.map(|advice| &advice.step));
+    let causes = [Some(&health.cause), health.before_restart.as_ref()];
+    let mut known = causes.into_iter().flatten().filter_map(HealthCause::diagnosis);
+    let diagnosis = known.find(|found| Some(&found.step.kind) == of_health.as_ref().map(|step| &step.kind));
+    let verdict = match (state.view.dialogs.due_reports.first(), diagnosis) {
         (Some(command), _) if health.label == Label::Healthy && !facts.is_remote => {
             verdict.with_words(format!("type :{command} to check what the lost records have affected."), None)
         }
         (_, Some(Diagnosis { on_screen: Some((key, words)), .. })) => verdict.with_words(words, *key),
         (_, Some(found)) => verdict.with_words(found.step_text(), None),
-        (_, None) => verdict.with_step(state, &step),
+        (_, None) => verdict.with_step(state, step.unwrap_or(&NextStep::NOTHING)),
     };
     let verdict = verdict.with_urgency(health.urgency);
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);

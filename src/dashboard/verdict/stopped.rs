@@ -242,7 +242,7 @@ fn with_next_step(state: &State, verdict: HostVerdict) -> HostVerdict {
     }
     let kind = match logs.check_stage() {
         CheckStage::Stopped | CheckStage::Failed(_) => StepKind::CheckAgain { has_cause: false },
-        _ if logs.awaits_step() => StepKind::Plain("wait. krescue is trying the possible steps.".to_owned()),
+        _ if logs.awaits_step() => return verdict.with_words("wait. krescue is trying the possible steps.", None),
         _ if verdict.is(Label::DO_NOT_START) => StepKind::CheckAgain { has_cause: true },
         _ => StepKind::Start(None),
     };

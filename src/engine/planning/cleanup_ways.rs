@@ -11,7 +11,7 @@ use crate::engine::EngineError;
 use crate::engine::read::file_stamp::{stamp, stamps_of};
 use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
-use crate::plan::cleanup::{Deletion, DeletionCost, Selection, WayAction, outside_name};
+use crate::plan::cleanup::{Deletion, DeletionCost, RemedyAction, Selection, outside_name};
 use crate::plan::recovery::refetch::emptying_steps;
 use crate::plan::{
     DirEntry, EntryKind, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction, Verdict,
@@ -28,14 +28,14 @@ pub(super) fn add_ways(
     let is_first = spec.on.first() == Some(&plan.path);
     for way in selection.marked() {
         match &way.action {
-            WayAction::Replica { partition, log_dir, leader, .. } if *log_dir == plan.path => {
+            RemedyAction::Replica { partition, log_dir, leader, .. } if *log_dir == plan.path => {
                 let name = partition.to_string();
                 let planned = plan.partitions.iter_mut().find(|it| it.dir_name == name);
                 if let Some((planned, log)) = planned.zip(logs.iter().find(|it| it.name == name)) {
                     drop_replica(spec, planned, log, *leader);
                 }
             }
-            WayAction::Files { dir, names, .. } if is_first => {
+            RemedyAction::Files { dir, names, .. } if is_first => {
                 let planned = outside(plan, dir, UsageKind::Foreign, way.freed);
                 if way.is_unrecognized() {
                     planned.mark_unrecognized();
@@ -50,7 +50,7 @@ pub(super) fn add_ways(
                     });
                 }
             }
-            WayAction::Backup { plan: hash, dir, .. } if is_first => {
+            RemedyAction::Backup { plan: hash, dir, .. } if is_first => {
                 let purge = step(hash, StepAction::RemoveDir, "the backup of an applied plan");
                 outside(plan, dir, UsageKind::Own, way.freed).steps.push(purge);
             }

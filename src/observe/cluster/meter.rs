@@ -9,6 +9,7 @@ use super::lag_time::{EndHistory, lag_ms};
 use super::row::{Cause, InSyncIn, ReplicaRow};
 use super::sample::{ClusterSample, ReplicaSample};
 use crate::client::PartitionMetadata;
+use crate::log::catch_up::{FollowerEnd, LeaderLog, LogPart, bytes_to_fetch};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The window of the rates in milliseconds.
@@ -228,29 +229,18 @@ fn is_offline(known: &PartitionMetadata, broker: i32) -> bool {
     known.offline.contains(&broker)
 }
 
-/// Returns the lag in bytes, and whether it is exact. If both logs start at the same offset, it is the difference of
-/// their sizes. Otherwise it is estimated from the leader's average record size.
+/// Returns the bytes that a replica has to fetch, and whether that figure is exact.
 fn lag_bytes(replica: &ReplicaSample, leader: Option<&ReplicaSample>, lag_records: Option<u64>) -> (Option<u64>, bool) {
-    let Some((leader, lag)) = leader.zip(lag_records) else {
-        return (None, false);
-    };
-    if lag == 0 {
+    if leader.is_some() && lag_records == Some(0) {
         return (Some(0), true);
     }
-    let (own, its) = (replica.bytes, leader.bytes);
-    if let (Some(own), Some(its), Some(start)) = (own, its, replica.log_start)
-        && leader.log_start == Some(start)
-        && own < its
-    {
-        return (Some(its - own), true);
-    }
-    let records = leader.log_end.zip(leader.log_start).map(|((end, _), start)| end.0 - start.0);
-    let records = records.and_then(|records| u128::try_from(records).ok()).filter(|records| *records > 0);
-    let average = its.zip(records).map(|(bytes, records)| {
-        let scaled = u128::from(bytes) * u128::from(lag) / records;
-        u64::try_from(scaled).unwrap_or(u64::MAX)
-    });
-    (average, false)
+    let leader = leader.and_then(|it| Some(LeaderLog { start: it.log_start?, end: it.log_end?.0, bytes: it.bytes? }));
+    let (Some(leader), Some((end, _))) = (leader, replica.log_end) else {
+        return (None, false);
+    };
+    let log = replica.log_start.zip(replica.bytes).map(|(start, bytes)| LogPart { start, bytes });
+    let lag = bytes_to_fetch(log.as_slice(), FollowerEnd::Exact(end), leader);
+    (Some(lag.bytes), lag.is_exact)
 }
 
 fn in_sync_in(row: &ReplicaRow, track: &Track, appended_bytes: Option<f64>) -> InSyncIn {

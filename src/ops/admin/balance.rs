@@ -9,6 +9,7 @@ use crate::disk::{Volume, VolumeSpace};
 use crate::host::launch::entered;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
+use crate::plan::budget::VolumeBudget;
 use crate::plan::{LiveAction, LivePlan, Pace, ReplicaMove, ReplicaMoves};
 use crate::present::balance::BalanceReport;
 use crate::terms::{CommandLine, Order, TopicPartition};
@@ -50,6 +51,7 @@ pub(crate) async fn plan_live_balance(
             dir: dir.path.clone(),
             volume: local_volume(dir),
             free: dir.usable,
+            room: dir.total.zip(dir.usable).map(|(total, free)| VolumeBudget::of_size(total, free).move_room()),
             bytes: dir.replicas.iter().map(|it| it.bytes).sum(),
             movable,
         });

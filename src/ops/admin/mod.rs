@@ -5,7 +5,6 @@ pub(crate) mod account;
 pub(crate) mod apply;
 pub(crate) mod balance;
 pub(crate) mod facts;
-pub(crate) mod flood;
 pub(crate) mod freed;
 pub(crate) mod gate;
 pub(crate) mod groups;

@@ -13,20 +13,22 @@ use crate::terms::shell;
 /// Returns the step that runs the subcommand `arguments`. The caller has asked the gate about its plan.
 pub(crate) fn step(context: &Context, action: &str, arguments: &[String], code: Option<&str>) -> NextStep {
     let arguments = [planning_options(context).arguments().as_slice(), arguments].concat();
-    NextStep {
-        kind: StepKind::Plan { action: action.to_owned(), arguments, change: None },
-        code: code.map(str::to_owned),
-    }
+    NextStep { code: code.map(str::to_owned), ..NextStep::plan(action.to_owned(), arguments) }
 }
 
 /// Works like [`step`], for a `request` that the dashboard can open too.
 pub(crate) fn change_step(context: &Context, action: &str, request: impl Into<ChangeRequest>, code: &str) -> NextStep {
-    let request = request.into();
-    let arguments = request.command_line().with(&planning_options(context)).arguments();
-    NextStep {
-        kind: StepKind::Plan { action: action.to_owned(), arguments, change: Some(Box::new(request)) },
-        code: Some(code.to_owned()),
-    }
+    request_step(context, action, request.into(), false).with_code(code)
+}
+
+/// Works like [`change_step`], for topic settings that are meant to stay.
+pub(crate) fn lasting_step(context: &Context, action: &str, request: ChangeRequest, code: &str) -> NextStep {
+    request_step(context, action, request, true).with_code(code)
+}
+
+fn request_step(context: &Context, action: &str, request: ChangeRequest, is_lasting: bool) -> NextStep {
+    let arguments = request.command_line().lasting(is_lasting).with(&planning_options(context)).arguments();
+    StepKind::Plan { action: action.to_owned(), arguments, change: Some(Box::new(request)), is_lasting }.into()
 }
 
 impl Route<'_> {

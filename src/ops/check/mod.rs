@@ -18,27 +18,21 @@ pub(crate) use self::exit::{FailPolicy, exit_of};
 use self::gather::Scan;
 pub(crate) use self::gather::rule_facts;
 use self::health::ProcessSample;
-pub(crate) use self::restarts::stop_first;
 pub(crate) use self::sources::version_check;
 pub(crate) use self::startup::StartupChecker;
-use crate::check::health::Health;
-use crate::check::health::diagnosis::Harm;
-use crate::check::label::Label;
 use crate::check::verdict::{Impact, StartVerdict};
 use crate::check::{CheckFacts, judge};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::ops::deleted::diagnose_deleted;
 use crate::ops::diagnosis::unattended_losses;
 use crate::ops::volumes::pressure::pressures;
-use crate::plan::volumes::Pressure;
-use crate::present::health::cause_step;
+use crate::route::{self, Planned};
 
 use crate::check::report::{BrokerState, HostReport, Stage};
-use crate::check::step::NextStep;
 use crate::host::Host;
 use crate::host::{HostAccess, Network};
 use crate::ops::OpError;
-use crate::ops::next_step::{Advisor, Proposal, Situation, Step};
+use crate::ops::next_step::{Advisor, Proposal, Step, broker_of};
 use crate::ops::offline::account::Books;
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::offline::prepare::{Observer, Unobserved};
@@ -104,6 +98,8 @@ pub(crate) struct Checked {
     pub(crate) plan: Option<Arc<RecoveryPlan>>,
     /// The request of the next step, if that is a plan.
     pub(crate) step: Option<Step>,
+    /// What that step is about, unless it is the step of a running broker's health.
+    pub(crate) planned: Planned,
     /// The repair options that were compared.
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// What stored plans found. They stand in for the batches if those are not read.
@@ -186,12 +182,15 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     }
     facts.stage = Stage::Complete;
     checked.judge(&facts, sample.as_ref());
-    let proposal = checked.choose_step(host, is_scan.then_some(plan), observer);
+    let proposal = checked.first_step(host, is_scan.then_some(plan), observer);
     // The trial plans of the step can have read more.
     if std::mem::replace(&mut facts.saved_scan, host.saved_scan_use(&startup)) != facts.saved_scan {
         checked.judge(&facts, sample.as_ref());
     }
-    Ok(checked.with_step(proposal))
+    Ok(match proposal {
+        Some(proposal) => checked.with_step(proposal),
+        None => checked,
+    })
 }
 
 /// Returns the facts of a listing again, with the answer of the other brokers. They are asked only if nothing but a
@@ -242,20 +241,17 @@ impl Checked {
             report,
             plan: None,
             step: None,
-
+            planned: Planned::Nothing,
             repairs: Vec::new(),
             decisions: None,
             probe: StartupProbe::Unknown,
             bans: None,
         };
         observer.on_partial(&checked)?;
-        if is_awaited {
-            let stop = stop_first(host, &checked.report).map(Proposal::from);
-            let mut advisor = Advisor::new(context, host, None, observer);
-            if let Some(proposal) = stop.or_else(|| advisor.before_scan(Situation::of(&startup, &checked.report))) {
-                checked = checked.with_step(Some(proposal));
-                observer.on_partial(&checked)?;
-            }
+        if is_awaited && route::is_certain_before_scan(&checked.report, &broker_of(host)) {
+            let proposal = Advisor::new(context, host, None, observer).first_step(&checked.report);
+            checked = checked.with_step(proposal);
+            observer.on_partial(&checked)?;
         }
         Ok(checked)
     }
@@ -266,49 +262,25 @@ impl Checked {
         self.report = judge(facts, process.as_ref()).with_next(self.report.next.take());
     }
 
-    /// A startup that must not run is stopped before anything is repaired.
-    fn choose_step(
+    /// Returns the first step of the route. A caller that wants no trial plans gets only a step that needs none.
+    fn first_step(
         &mut self,
         host: &Host,
         scan: Option<Arc<RecoveryPlan>>,
         observer: &mut dyn CheckObserver,
     ) -> Option<Proposal> {
-        let (context, report) = (host.context(), &self.report);
-        let of_health = report.health.as_ref().filter(|it| it.label != Label::Healthy);
-        let mut chosen = stop_first(host, report).map(Proposal::from);
-        let is_busy =
-            |it: &Health| matches!(it.label, Label::Starting | Label::CrashLoop | Label::Stopping | Label::Start(_));
-        let must_wait = report.health.as_ref().is_some_and(is_busy);
-        if chosen.is_none() && !must_wait && observer.wants_step() {
-            let is_scan = scan.is_some();
-            let mut advisor = Advisor::new(context, host, scan, observer);
-            let proposal = advisor.for_broker(Situation::of(&host.startup(), report));
-            let way_out = is_scan.then(|| restarts::way_out(&mut advisor, report, &proposal));
-            self.repairs = advisor.repairs;
-            chosen = Some(way_out.flatten().unwrap_or(proposal));
+        if !observer.wants_step() {
+            let step = route::without_plans(&self.report, &broker_of(host))?;
+            return Some(step.with_options(repeated_options(host.context())).into());
         }
-        let shown = chosen.as_ref().map_or(report.next_step(), |it| &it.shown);
-        let Some(health) = of_health else { return chosen };
-        // Freeing a tight volume goes before any diagnosis but that of a loss.
-        let frees_space = report.pressure.iter().any(Pressure::is_tight) && shown.arguments().is_some();
-        let diagnosis = health.cause.diagnosis().filter(|it| it.harm == Harm::Loss || !frees_space);
-        let own = (diagnosis.is_some() || *shown == NextStep::NOTHING).then(|| cause_step(&health.cause));
-        let worded = |code: Option<&str>, step: &NextStep| {
-            Some(NextStep::outside(code, step.text_with(&repeated_options(context))?))
-        };
-        let step = match health.prerequisite(own.as_ref().unwrap_or(shown)) {
-            Some(first) => worded(Some(NextStep::OTHER_REPLICAS), &cause_step(first)),
-            None if diagnosis.is_some() => own,
-            None => own.and_then(|it| worded(it.code.as_deref(), &it)),
-        };
-        step.map(Proposal::from).or(chosen)
+        let mut advisor = Advisor::new(host.context(), host, scan, observer);
+        let proposal = advisor.first_step(&self.report);
+        self.repairs = advisor.repairs;
+        Some(proposal)
     }
 
-    fn with_step(self, proposal: Option<Proposal>) -> Self {
-        let Some(Proposal { shown, step }) = proposal else {
-            return self;
-        };
-        Self { report: self.report.with_next(Some(shown)), step, ..self }
+    fn with_step(self, Proposal { shown, step, planned }: Proposal) -> Self {
+        Self { report: self.report.with_next(Some(shown)), step, planned, ..self }
     }
 }
 

@@ -3,22 +3,14 @@
 use std::process::{Command, Stdio};
 
 use crate::check::crash_loop::recovery_killer;
-use crate::check::report::HostReport;
-use crate::check::step::NextStep;
 use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
 use crate::observe::{Attempt, History};
-use crate::ops::check::StartVerdict;
 use crate::ops::clock;
-use crate::ops::next_step::{Advisor, Proposal};
-use crate::ops::offline::request::{Recovery, Request};
-use crate::ops::service::stop_line;
 use crate::plan::preflight::{Problem, ProblemKind};
-use crate::present::next_step::stop_now;
 use crate::present::startup::last_stop::LastStop;
-use crate::present::text::capitalized;
 use crate::terms::CommandLine;
 
 /// The ms from the last line of a startup to the first line of the next that suggest a supervisor.
@@ -80,26 +72,4 @@ fn is_next_due(failed: &[Attempt], quiet_ms: i64) -> Option<bool> {
     let was_stopped = has_signal(last) && (!has_signal(second) || last.lasted_ms? * 4 < second.lasted_ms? * 3);
     // Supervisors that back off double the pause.
     Some(!was_stopped && earlier.max(later) <= 3 * earlier.min(later) && quiet_ms < 2 * later)
-}
-
-/// Returns the step that comes before any repair, if a supervisor is about to begin a startup that must not run.
-pub(crate) fn stop_first(host: &Host, report: &HostReport) -> Option<NextStep> {
-    let LastStop { series, next, .. } = report.last_stop.as_ref()?;
-    // Docker and Kubernetes never give up on a startup that fails.
-    let is_endless = next.is_some() && host.launch.is_in_container();
-    let is_futile = is_endless || series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
-    (series.is_restarting && is_futile).then(|| {
-        let stop = stop_now(stop_line(host).as_deref(), None);
-        NextStep::outside(Some(NextStep::STOP_BROKER), format!("A restart is coming. {}", capitalized(&stop)))
-    })
-}
-
-/// Returns the offline recovery, if nothing but a limit on Kafka's own recovery keeps the broker down.
-pub(super) fn way_out(advisor: &mut Advisor<'_>, report: &HostReport, chosen: &Proposal) -> Option<Proposal> {
-    let is_killed = report.last_stop.as_ref()?.series.is_recovery_killed;
-    if !is_killed || chosen.step.is_some() || report.verdict() == Some(StartVerdict::DoNotStart) {
-        return None;
-    }
-    let action = "recover the broker offline, so that its startup skips the recovery";
-    advisor.propose(Request::Recover(Recovery::handing_over_clean()), action, chosen.shown.code.clone())
 }

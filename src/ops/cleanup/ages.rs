@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
 use super::CleanupInspection;
 use crate::engine::read_segment_time;
 use crate::plan::cleanup::{
-    Alternative, FreeableLog, MAX_SUGGESTIONS, Selection, Way, can_shorten, retention_alternatives,
+    Alternative, FreeableLog, MAX_SUGGESTIONS, Remedy, Selection, can_shorten, retention_alternatives,
 };
 use crate::plan::retention::{RetainedLog, plan_retention};
 use crate::terms::{Order, Timestamp};
@@ -47,7 +47,7 @@ impl CleanupInspection {
         may_lose: impl Fn(&FreeableLog) -> bool,
     ) {
         let (sources, taken) = (self.sources(), lossless.plan.segments());
-        let whole = lossless.marked().filter_map(Way::partition);
+        let whole = lossless.marked().filter_map(Remedy::partition);
         let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
         let mut rank = |log: usize, index: usize, before: Timestamp| {
             self.files.logs.get(log).filter(|it| may_lose(it) && index < self.list().closed(it).len())?;

@@ -19,13 +19,16 @@ use crate::ops::offline::inventory::Inventory;
 use crate::ops::retention::Unsure;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::budget::DoubtfulCatchUp;
 use crate::plan::cleanup::{
-    Also, Candidates, Choices, CleanupGoal, FreeableLog, GroupCommits, Marks, OtherWays, RowName, Selection,
-    StaleProof, VolumeGoal, VolumePart, Way, can_shorten,
+    Also, Candidates, Choices, CleanupGoal, FreeableLog, GroupCommits, Marks, Remedy, RowName, Selection, StaleProof,
+    VolumeGoal, VolumePart, VolumeRemedies, can_shorten,
 };
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::RetainedLog;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
+#[cfg(feature = "tui")]
+use crate::route::amount;
 use crate::terms::TopicPartition;
 
 /// Returns the log dirs that are on the same volume as the log dir `on`, or all log dirs if `on` is `None`.
@@ -51,7 +54,7 @@ pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathB
 /// Returns the volumes of a request for an amount, without their ways. `first` has the log dirs of the first one.
 fn volume_parts(host: &Host, first: &[PathBuf], bytes: u64, choices: &Choices) -> Result<Vec<VolumePart>, OpError> {
     let goal = VolumeGoal { dir: first.first().cloned().unwrap_or_default(), bytes, topic: choices.topic.clone() };
-    let mut parts = vec![VolumePart { goal, log_dirs: first.to_vec(), others: OtherWays::default() }];
+    let mut parts = vec![VolumePart { goal, log_dirs: first.to_vec(), others: VolumeRemedies::default() }];
     for goal in &choices.volumes {
         let log_dirs = own_dirs(host, Some(&goal.dir))?;
         if parts.iter().any(|it| it.log_dirs == log_dirs) {
@@ -59,7 +62,7 @@ fn volume_parts(host: &Host, first: &[PathBuf], bytes: u64, choices: &Choices) -
                 .hint("Give one amount for each volume."));
         }
         let goal = VolumeGoal { topic: goal.topic.clone().or_else(|| choices.topic.clone()), ..goal.clone() };
-        parts.push(VolumePart { goal, log_dirs, others: OtherWays::default() });
+        parts.push(VolumePart { goal, log_dirs, others: VolumeRemedies::default() });
     }
     Ok(parts)
 }
@@ -87,7 +90,7 @@ pub(crate) struct CleanupInspection {
     /// The partitions whose deletable segments are in tiered storage.
     pub(super) uploaded: BTreeSet<TopicPartition>,
     /// The ways of the first volume.
-    pub(super) others: OtherWays,
+    pub(super) others: VolumeRemedies,
     /// The volumes of a request for an amount.
     pub(crate) parts: Vec<VolumePart>,
     pub(super) choices: Choices,
@@ -189,7 +192,7 @@ impl CleanupInspection {
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
         deletable.notes.extend(segment_size_findings(&logs, &spec.on).into_values().map(|it| it.text));
-        let mut others = OtherWays { active: files.active.clone(), ..OtherWays::default() };
+        let mut others = VolumeRemedies { active: files.active.clone(), ..VolumeRemedies::default() };
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
             others.ways = super::live::outside_ways(context, host, dir, &mut deletable.notes);
@@ -267,8 +270,8 @@ impl CleanupInspection {
     /// Reads what the dashboard needs to select any amount: all timestamps, and the commits if its proposal loses records.
     #[cfg(feature = "tui")]
     pub(crate) fn read_groups_for_proposal(&mut self, context: &Context, host: &Host) {
-        let missing = self.needs.iter().map(SpaceNeed::missing).sum();
-        let proposal = self.list().propose(missing, 0, &Choices::all(true));
+        let missing = self.others.budget.missing();
+        let proposal = amount::choose(&self.list(), missing, amount::Size::Exact, &Choices::all(true));
         if !self.selection.deletes_records() && !proposal.choices.is_lossless {
             self.read_groups(context, host, CommitReach::All);
         }
@@ -304,7 +307,7 @@ impl CleanupInspection {
             choices.also.remove(&Also::Moves);
         }
         let selection = list.select(target, &choices, &marks);
-        let selected: BTreeSet<RowName> = selection.marked().map(Way::name).collect();
+        let selected: BTreeSet<RowName> = selection.marked().filter_map(Remedy::name).collect();
         for row in &choices.rows {
             let refusal = match row {
                 RowName::Move(_) if self.spec.beside_broker => OpError::refused(format!(
@@ -334,12 +337,15 @@ impl CleanupInspection {
         logs.filter_map(|it| it.facts.segments.last()).map(|it| it.freed).sum()
     }
 
-    /// Returns the catch-ups in `log_dirs` that are too high until their leaders have removed deleted segments.
-    pub(crate) fn overstated_catch_ups(&self, log_dirs: &[PathBuf]) -> Vec<(u64, &TopicPartition)> {
+    /// Returns the catch-up in `log_dirs` that is too high until the leaders have removed their deleted segments.
+    pub(crate) fn doubtful_catch_up(&self, log_dirs: &[PathBuf]) -> Option<DoubtfulCatchUp> {
         // The first segment of a compacted log can stay empty for good.
-        let logs = self.logs.iter().filter(|it| can_shorten(it, log_dirs));
-        let followers = logs.filter_map(|it| self.followers.get_key_value(&it.facts.topic_partition));
-        followers.filter(|(_, it)| it.leader.counts_deleted).map(|(partition, it)| (it.catch_up, partition)).collect()
+        let logs = self.logs.iter().filter(|log| can_shorten(log, log_dirs));
+        let followers = logs.filter_map(|log| self.followers.get_key_value(&log.facts.topic_partition));
+        let doubtful = followers.filter(|(_, follower)| follower.leader.counts_deleted);
+        let (partition, _) = doubtful.clone().max_by_key(|(_, follower)| follower.catch_up)?;
+        let bytes = doubtful.map(|(_, follower)| follower.catch_up).sum();
+        Some(DoubtfulCatchUp { bytes, partition: partition.clone() })
     }
 
     /// Returns a sentence about space that a link, a snapshot or a process keeps in use, if there is any.

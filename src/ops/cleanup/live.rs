@@ -19,10 +19,12 @@ use crate::ops::startup::lifecycle::locking_krescue;
 use crate::ops::volumes::pressure::pressures;
 use crate::ops::volumes::usage::cordoned;
 use crate::ops::{Context, OpError};
-use crate::plan::cleanup::{Choices, LiveStep, LiveWay, LiveWays, RowName, ServedVolume, Way};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Choices, Remedy, RemedyList, RowName, ServedVolume};
 use crate::plan::retention::WhatIf;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::text::capitalized;
+use crate::route;
 use crate::terms::{CommandLine, Timestamp, TopicPartition};
 
 /// Checks whether a running broker serves a log dir on the volume of the log dir `dir`.
@@ -45,25 +47,25 @@ pub(crate) fn spares_broker(host: &Host, request: &CleanupRequest, rows: &[RowNa
 }
 
 /// Returns the cleanup that deletes `files` from the volume of `dir` while the broker runs.
-pub(crate) fn files_request(dir: &Path, files: &Way) -> Request {
+pub(crate) fn files_request(dir: &Path, files: &Remedy) -> Request {
     Request::Cleanup {
         request: CleanupRequest { ask: CleanupAsk::Marked(Vec::new()), on: Some(dir.to_owned()), copies: Copies::Kept },
-        choices: Choices { rows: vec![files.name()], ..Choices::default() },
+        choices: Choices { rows: files.name().into_iter().collect(), ..Choices::default() },
         beside_broker: true,
     }
 }
 
 /// Returns the arguments after `krescue` that plan a row of the volume of `dir`.
-pub(crate) fn way_command(context: &Context, dir: &Path, way: &LiveWay) -> CommandLine {
-    if let LiveStep::Files(files) = &way.action {
-        return files_request(dir, files).command_line(context);
+pub(crate) fn way_command(context: &Context, dir: &Path, way: &Remedy) -> CommandLine {
+    if way.is_outside_kafka() {
+        return files_request(dir, way).command_line(context);
     }
     let line = way.request().map_or_else(|| CommandLine::dashboard().build(), |it| it.command_line());
-    line.with(&planning_options(context))
+    line.lasting(way.is_lasting()).with(&planning_options(context))
 }
 
 /// Returns the ways for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.
-pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Option<LiveWays> {
+pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Option<RemedyList> {
     let Request::Cleanup {
         request: asked @ CleanupRequest { ask: CleanupAsk::Free(target @ 1..), on, .. },
         choices,
@@ -90,8 +92,25 @@ pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Opt
 }
 
 /// Returns the ways to free `target` bytes on the volume of the log dir `dir`. Without a target, it proposes one.
-pub(crate) fn live_ways(context: &Context, host: &Host, dir: &Path, target: Option<u64>) -> Result<LiveWays, OpError> {
-    read_ways(context, host, dir, target, &Choices::default())
+pub(crate) fn live_ways(
+    context: &Context,
+    host: &Host,
+    dir: &Path,
+    target: Option<u64>,
+) -> Result<RemedyList, OpError> {
+    let mut list = read_ways(context, host, dir, target, &Choices::default())?;
+    if target.is_none() {
+        let budgets: Vec<_> = pressures(context, host).iter().map(VolumeBudget::of).collect();
+        if let Some(remedy) = route::best_for_volume(&list, &budgets) {
+            list.set_best(remedy);
+        }
+    }
+    Ok(list)
+}
+
+/// Returns the remedies for the volume of `dir`, without a choice among them.
+pub(crate) fn remedies(context: &Context, host: &Host, dir: &Path) -> Result<RemedyList, OpError> {
+    read_ways(context, host, dir, None, &Choices::default())
 }
 
 fn read_ways(
@@ -100,7 +119,7 @@ fn read_ways(
     dir: &Path,
     target: Option<u64>,
     choices: &Choices,
-) -> Result<LiveWays, OpError> {
+) -> Result<RemedyList, OpError> {
     let on = dirs_of_volume(host, Some(dir))?;
     let volumes = pressures(context, host);
     let pressure = volumes.iter().find(|it| on.iter().any(|dir| it.holds(dir)));
@@ -123,6 +142,7 @@ fn read_ways(
         |dir: &&PathBuf| !host.presence.is_offline(dir) && closed.iter().all(|it| it != "*" && Path::new(it) != *dir);
     let held = HeldSpace::of_served(host.disk(), &on, &mut read.host.logs);
     let mut warnings: Vec<String> = held.warnings().collect();
+    let other_files = files(context, host, dir, &mut warnings);
     let volume = ServedVolume {
         held: &|log, count| held.of_oldest(&log.facts, count),
         pressure,
@@ -131,11 +151,15 @@ fn read_ways(
         host: &read.host,
         broker: host.node_id(),
         holders: &holders,
-        files: outside_ways(context, host, dir, &mut warnings),
+        files: [other_files.remedies, backups(context, dir)].concat(),
         deleted_dirs: on.iter().flat_map(|it| deleted_dirs(host, it)).collect(),
     };
     let mut ways = volume.ways(dir, target, choices);
     ways.warnings = warnings;
+    ways.file_in_use = other_files.in_use;
+    if target.is_some() {
+        ways.best = route::best_for_amount(&ways, choices);
+    }
     Ok(ways)
 }
 
@@ -152,6 +176,6 @@ fn deleted_dirs(host: &Host, log_dir: &Path) -> Vec<(u64, Timestamp)> {
 }
 
 /// Returns the rows that touch no file of Kafka.
-pub(super) fn outside_ways(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Way> {
-    [files(context, host, dir, warnings), backups(context, dir)].concat()
+pub(super) fn outside_ways(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Remedy> {
+    [files(context, host, dir, warnings).remedies, backups(context, dir)].concat()
 }

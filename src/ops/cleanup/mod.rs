@@ -21,9 +21,9 @@ mod stale_files;
 mod ways;
 
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
-pub(crate) use live::{files_request, is_served, live_ways, spares_broker, way_command, ways_for};
+pub(crate) use live::{files_request, is_served, live_ways, remedies, spares_broker, way_command, ways_for};
 #[cfg(feature = "tui")]
 pub(crate) use planning::{backup_place, reclaimable};
 pub(crate) use planning::{check_real_clock, depends_on_given_time};
-pub(crate) use refill::{cleaned_up_topics, inflow_on, refill_problems};
-pub(crate) use space::{headroom, offline_problems, space_needs, still_missing};
+pub(crate) use refill::{budgets, cleaned_up_topics, refill_problems};
+pub(crate) use space::{offline_problems, space_needs, still_missing};

@@ -39,10 +39,10 @@ impl CleanupInspection {
             notes.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|it| it.text()));
         }
         notes.extend(made.groups.gaps());
-        let volumes = self.parts.iter().map(|it| &it.others.inflow).zip(self.gains(&self.selection, &self.choices));
+        let volumes = self.parts.iter().map(|it| &it.others.budget).zip(self.gains(&self.selection, &self.choices));
         let first_full =
             volumes.filter(|(it, _)| it.wanted() > 0).min_by_key(|(it, gain)| it.lasts(*gain).unwrap_or(u64::MAX));
-        notes.extend(first_full.and_then(|(inflow, gain)| lasts_sentence(inflow, gain)));
+        notes.extend(first_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
         if host.presence != Presence::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
         }
@@ -120,7 +120,6 @@ impl CleanupInspection {
             others: self.others.clone(),
             missing: self.needs.iter().map(SpaceNeed::missing).sum(),
             blocking: self.needs.iter().map(SpaceNeed::blocking).sum(),
-            headroom: super::headroom(dir),
         }
     }
 

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use super::inspection::device_of;
 use crate::disk::{HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, deletable_files, users_in};
 use crate::engine::{JobOutcome, list_backups};
-use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES};
+use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PartitionFile};
 use crate::format::other_file::{OtherFileKind, is_broker_log};
 use crate::host::Host;
 use crate::ops::Context;
-use crate::plan::cleanup::{Way, WayAction};
+use crate::plan::cleanup::{FileInUse, Remedy, RemedyAction};
 use crate::present::text::bytes;
 use crate::terms::Order;
 
@@ -25,7 +25,7 @@ const SHARED_MOUNTS: [&str; 9] = ["/", "/dev/shm", "/home", "/opt", "/srv", "/tm
 const KAFKA_ENDINGS: [&str; 5] = [".log", "index", ".snapshot", "checkpoint", ".jar"];
 
 /// Returns the finished backups on the volume of `dir`, largest first. An unfinished job still needs its backup.
-pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
+pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Remedy> {
     let state_dir = context.settings.state_dir.as_ref();
     let all = state_dir.and_then(|it| list_backups(&it.value, context.now).ok());
     let here = all.into_iter().flatten().filter(|it| {
@@ -35,20 +35,27 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
     let ways = here.map(|it| {
         let freed = it.freed_bytes();
         let (plan, dir, at) = (it.plan, it.dir, it.at);
-        Way::new(WayAction::Backup { plan, dir, at }, freed)
+        Remedy::new(RemedyAction::Backup { plan, dir, at }, freed)
     });
-    let mut ways: Vec<Way> = ways.filter(|it| it.freed > 0).collect();
+    let mut ways: Vec<Remedy> = ways.filter(|it| it.freed > 0).collect();
     ways.order_by_key(|it| Reverse(it.freed));
     ways
 }
 
-/// Returns the files on the volume of `dir` that are not Kafka's and that no process has open: first those that
-/// krescue recognizes and then the others, each largest first.
+/// The files on a volume that are not Kafka's.
+#[derive(Default)]
+pub(super) struct OtherFiles {
+    /// Those that no process has open: first those that krescue recognizes and then the others, each largest first.
+    pub(super) remedies: Vec<Remedy>,
+    pub(super) in_use: Option<FileInUse>,
+}
+
+/// Lists the other files on the volume of `dir`.
 ///
 /// `warnings` gets a sentence for the largest files whose deletion would free nothing.
-pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Way> {
+pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> OtherFiles {
     let Ok(Volume { mount_point, .. }) = Volume::of(dir) else {
-        return Vec::new();
+        return OtherFiles::default();
     };
     let real = |path: &PathBuf| path.canonicalize().ok();
     let log_dirs: Vec<_> = host.guarded.iter().filter_map(real).collect();
@@ -60,6 +67,7 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
     let mut found = deletable_files(&mount_point, &log_dirs, &own, host.launch.container_data(&mount_point, &log_dirs));
     broker.separate_other_logs(&mut found);
     let (logs, mut single): (Vec<_>, Vec<_>) = found.into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
+    let in_use = if is_shared { None } else { largest_in_use(&single) };
     single.retain(|it| {
         let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| it.name.ends_with(end));
         it.kind != OtherFileKind::Unknown || !may_be_needed
@@ -80,10 +88,23 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
     }
     let groups = single.into_iter().map(|it| vec![it]);
     let ways = groups.chain(by_dir.into_values()).filter_map(|files| way_of(files, &broker));
-    let mut ways: Vec<Way> = ways.filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES).collect();
+    let mut ways: Vec<Remedy> = ways.filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES).collect();
     ways.order_by_key(|it| (it.is_unrecognized(), Reverse(it.freed)));
     ways.truncate(MAX_ROWS);
-    ways
+    OtherFiles { remedies: ways, in_use }
+}
+
+/// Returns the largest of the `files` if it is a current log, or if a process has it open.
+fn largest_in_use(files: &[OtherFile]) -> Option<FileInUse> {
+    let may_be_segment = |file: &OtherFile| matches!(PartitionFile::parse(&file.name), PartitionFile::Segment { .. });
+    let largest =
+        files.iter().filter(|file| file.links == 1 && !may_be_segment(file)).max_by_key(|file| file.allocated)?;
+    let path = largest.dir.join(&largest.name);
+    let is_log = largest.kind == OtherFileKind::Unknown && path.extension().is_some_and(|ending| ending == "log");
+    if !is_log && users_in(std::slice::from_ref(&path)).is_empty() {
+        return None;
+    }
+    Some(FileInUse { path, bytes: largest.allocated })
 }
 
 /// Decides which files are the broker's own dumps and rotated logs. Only those may be part of a next step.
@@ -169,7 +190,7 @@ fn drop_open_files(files: &mut Vec<OtherFile>) {
 }
 
 /// Returns the row for files of one kind in one directory.
-fn way_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Way> {
+fn way_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Remedy> {
     let first = files.first().filter(|it| it.dir.to_str().is_some())?;
     let (dir, kind) = (first.dir.clone(), first.kind);
     let user = nix::unistd::User::from_uid(first.uid.into()).ok().flatten();
@@ -179,6 +200,6 @@ fn way_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Way> {
     let modified = files.iter().map(|it| it.modified).max()?;
     let mut names: Vec<String> = files.into_iter().map(|it| it.name).collect();
     names.sort();
-    let action = WayAction::Files { dir, names, kind, modified, owner, is_recognized };
-    Some(Way::new(action, freed))
+    let action = RemedyAction::Files { dir, names, kind, modified, owner, is_recognized };
+    Some(Remedy::new(action, freed))
 }

@@ -11,7 +11,7 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::volumes::pressure::{pressure_on, pressures};
 use crate::plan::PlanKind;
-use crate::plan::cleanup::Inflow;
+use crate::plan::budget::VolumeBudget;
 use crate::plan::loss::{Cause, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts};
 use crate::plan::volumes::Pressure;
@@ -24,20 +24,24 @@ const ALMOST_FULL: u64 = 99;
 /// A cleanup belongs to the current flood for a day, as the topic's growth does.
 const RECENT_MS: i64 = 86_400_000;
 
-/// Returns what will be written to the volume of `dir` after a start.
-pub(crate) fn inflow_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir: &Path) -> Inflow {
-    pressure_on(context, host, dir).map_or_else(Inflow::default, |it| {
-        Inflow { ordinary: it.ordinary_growth(), ..after_start(&it, needs) }.among(&pressures(context, host))
-    })
+/// Returns the budget of each volume, worst first.
+pub(crate) fn budgets(host: &Host, facts: &StartupFacts) -> Vec<VolumeBudget> {
+    let volumes = pressures(host.context(), host);
+    let needs = std::cell::LazyCell::new(|| space_needs(host, facts));
+    let budget = |pressure: &Pressure| {
+        if pressure.is_served && !host.offline_dirs().any(|dir| pressure.holds(dir)) {
+            VolumeBudget::of(pressure)
+        } else {
+            VolumeBudget::before_start(pressure, &needs)
+        }
+    };
+    volumes.iter().filter(|volume| !volume.dirs.iter().all(|dir| host.is_foreign_dir(dir))).map(budget).collect()
 }
 
-fn after_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Inflow {
-    let need = needs.iter().find(|it| it.dirs.iter().any(|dir| pressure.holds(dir)));
-    Inflow {
-        startup: need.map_or(0, SpaceNeed::needed),
-        free: need.map_or(pressure.space.free, |it| it.free),
-        ..Inflow::of(pressure)
-    }
+/// Returns the budget of the volume of `dir`, which Kafka must load first.
+pub(super) fn budget_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir: &Path) -> VolumeBudget {
+    let pressure = pressure_on(context, host, dir);
+    pressure.map(|pressure| VolumeBudget::before_start(&pressure, needs)).unwrap_or_default()
 }
 
 /// Returns a warning for each such volume of a stopped broker.
@@ -52,13 +56,13 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
         if full.any(|dir| pressure.holds(&dir)) {
             return None;
         }
-        let inflow = after_start(pressure, &needs);
+        let budget = VolumeBudget::before_start(pressure, &needs);
         let limit =
             format!("Once the broker runs and they write again, {} proposes a lasting fix.", CommandLine::status());
-        let (who, lasts) = (producers(&inflow), lasts_sentence(&inflow, 0));
+        let (who, lasts) = (producers(budget.growing_topic()), lasts_sentence(&budget, 0));
         let (text, next) = match lasts {
-            Some(text) if inflow.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
-            Some(text) if inflow.growing_topic().is_some() && inflow.fills_within_goal() => {
+            Some(text) if budget.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
+            Some(text) if budget.growing_topic().is_some() && budget.fills_within_goal() => {
                 (text, format!("Nothing keeps {who} from filling it. {limit}"))
             }
             _ if is_almost_full(pressure) => (

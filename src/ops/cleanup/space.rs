@@ -1,20 +1,16 @@
 //! Finds the free space that each volume needs, and the log dirs that a running broker has taken offline.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use crate::disk::VolumeSpace;
 use crate::format::file_name::DirName;
 use crate::host::Host;
+use crate::log::catch_up::{FollowerEnd, LogPart, bytes_to_fetch};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::startup::still_full::need_after_failures;
 use crate::plan::cleanup::LeaderCopy;
 use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};
 use crate::terms::{CommandLine, TopicPartition};
-
-/// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
-const HEADROOM_DIVISOR: u64 = 20;
 
 /// A replica of this broker whose leader has answered.
 #[derive(Debug, Clone, Copy)]
@@ -41,10 +37,11 @@ pub(super) fn followers(host: &Host, facts: &StartupFacts) -> Followers {
         let leader = *cluster.leaders.get(partition)?;
         let ours = log.topic_id();
         let theirs = cluster.metadata.topic_ids.get(&partition.topic);
-        let segments = log.segments();
+        let segments = log.segments().into_iter();
+        let segments: Vec<_> = segments.map(|it| LogPart { start: it.base_offset, bytes: it.bytes }).collect();
         let follower = Follower {
             leader,
-            catch_up: leader.catch_up(&segments, log.recovery_point),
+            catch_up: bytes_to_fetch(&segments, FollowerEnd::AtLeast(log.recovery_point), leader.log()).bytes,
             bytes: segments.iter().map(|it| it.bytes).sum(),
         };
         theirs.is_none_or(|id| Some(*id) == ours).then(|| (partition.clone(), follower))
@@ -90,11 +87,6 @@ pub(super) fn unknown_catch_up(host: &Host, facts: &StartupFacts, needs: &[Space
         "No leader has answered for {}, so the space needed leaves out what the broker may fetch for them.",
         plural(count, "partition", "partitions")
     ))
-}
-
-/// Returns the bytes for new records that a cleanup should free on the volume of `dir`, if that loses nothing.
-pub(crate) fn headroom(dir: &Path) -> u64 {
-    VolumeSpace::of(dir).map_or(0, |it| it.total / HEADROOM_DIVISOR)
 }
 
 /// Returns a warning if a volume is `missing` bytes short. `program` is `krescue` with its global options.

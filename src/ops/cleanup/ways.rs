@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::other_files::{backups, files};
+use super::refill::budget_on;
 use super::space::Followers;
-use crate::disk::VolumeSpace;
 use crate::engine::{
     CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations, read_follower_logs,
 };
@@ -16,16 +16,13 @@ use crate::format::file_name::META_PROPERTIES;
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::offline::relocation::relocation_spec;
-use crate::plan::cleanup::{MoveDestination, OtherWays, Way, WayAction};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{MoveDestination, Remedy, RemedyAction, VolumeRemedies};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::{LogRole, RetainedLog};
+use crate::plan::volumes::Pressure;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::terms::{Offset, Order, TopicPartition};
-
-/// A move leaves one part in this many of the destination free, beyond what the broker needs there.
-const RESERVE_DIVISOR: u64 = 100;
-/// It also leaves the space for this many seconds of growth.
-const GROWTH_SECONDS: u64 = 3600;
 
 /// Marks the segments of `spec` that the leaders have deleted as given up, and returns their partitions.
 pub(super) fn add_deleted_by_leader(
@@ -59,11 +56,11 @@ pub(super) fn add_deleted_by_leader(
 pub(super) fn plan_moves<'a>(
     context: &Context,
     host: &Host,
-    ways: impl Iterator<Item = &'a Way>,
+    ways: impl Iterator<Item = &'a Remedy>,
 ) -> Result<Option<RecoveryPlan>, EngineError> {
     let mut specs: Vec<RelocationSpec> = Vec::new();
     for way in ways {
-        let WayAction::Move { partition, to, .. } = &way.action else {
+        let RemedyAction::Move { partition, to, .. } = &way.action else {
             continue;
         };
         specs.push(match specs.first() {
@@ -91,14 +88,24 @@ pub(super) struct WayFinder<'a> {
 }
 
 impl WayFinder<'_> {
-    pub(super) fn find(&self, deleted_by_leader: BTreeSet<TopicPartition>, warnings: &mut Vec<String>) -> OtherWays {
-        let inflow = |dir: &PathBuf| super::inflow_on(self.context, self.host, self.needs, dir);
+    pub(super) fn find(
+        &self,
+        deleted_by_leader: BTreeSet<TopicPartition>,
+        warnings: &mut Vec<String>,
+    ) -> VolumeRemedies {
+        let budget = |dir: &PathBuf| {
+            let budget = budget_on(self.context, self.host, self.needs, dir);
+            VolumeBudget { ordinary: budget.pressure.as_ref().and_then(Pressure::ordinary_growth), ..budget }
+        };
         let (context, spec) = (self.context, self.spec);
         let rooms = self.rooms();
         let mut ways = Vec::new();
+        let mut file_in_use = None;
         if let Some(dir) = self.on.first() {
             ways.extend(backups(context, dir));
-            ways.extend(files(context, self.host, dir, warnings));
+            let files = files(context, self.host, dir, warnings);
+            ways.extend(files.remedies);
+            file_in_use = files.in_use;
         }
         let on_disk = LazyCell::new(|| read_follower_logs(self.host.disk(), self.on));
         let log_end = |it: &TopicPartition| Some(on_disk.get(it)?.log.log_end);
@@ -109,13 +116,14 @@ impl WayFinder<'_> {
         }
         let partitions = self.files.logs.iter().map(|it| &it.topic_partition);
         let is_sole = |it: &&TopicPartition| (spec.replicas)(it).is_none_or(|known| known.others().next().is_none());
-        OtherWays {
+        VolumeRemedies {
             ways,
+            file_in_use,
             rooms,
             sole: partitions.filter(is_sole).cloned().collect(),
             deleted_by_leader,
             active: self.files.active.clone(),
-            inflow: self.on.first().map(inflow).unwrap_or_default(),
+            budget: self.on.first().map(budget).unwrap_or_default(),
         }
     }
 
@@ -123,39 +131,38 @@ impl WayFinder<'_> {
         self.files.partitions(self.on)
     }
 
-    /// Returns what each other volume can take and still start, catch up and grow for an hour.
+    /// Returns what each other volume can take.
     fn rooms(&self) -> Vec<MoveDestination> {
         let room = |need: &SpaceNeed| {
             let mut dirs = need.dirs.iter();
             let dir = dirs.find(|it| it.join(META_PROPERTIES).exists())?;
-            let reserve = VolumeSpace::of(dir).ok()?.total / RESERVE_DIVISOR;
             let is_other = need.dirs.iter().all(|it| !self.spec.on.contains(it));
             let is_offline = self.host.offline_dirs().any(|it| it == dir);
-            (is_other && !is_offline).then(|| {
-                let spare = need.free.saturating_sub(need.needed() + reserve);
-                let growth = super::inflow_on(self.context, self.host, self.needs, dir).curve.need(GROWTH_SECONDS);
-                MoveDestination { dir: dir.clone(), bytes: spare.saturating_sub(growth) }
-            })
+            if !is_other || is_offline {
+                return None;
+            }
+            let bytes = budget_on(self.context, self.host, self.needs, dir).move_room();
+            Some(MoveDestination { dir: dir.clone(), bytes })
         };
         self.needs.iter().filter_map(room).collect()
     }
 
     /// Returns the moves that `krescue move` would not refuse, and that fit on the volume with the most room.
-    fn moves(&self, rooms: &[MoveDestination]) -> Vec<Way> {
+    fn moves(&self, rooms: &[MoveDestination]) -> Vec<Remedy> {
         let Some(room) = rooms.iter().max_by_key(|it| it.bytes) else {
             return Vec::new();
         };
         let way = |it: PartitionOnDisk<'_>| {
-            let action = WayAction::Move {
+            let action = RemedyAction::Move {
                 partition: it.partition.clone(),
                 from: it.log_dir.to_owned(),
                 to: room.dir.clone(),
                 catch_up: self.followers.get(it.partition).map_or(0, |it| it.catch_up),
             };
-            Way::new(action, it.allocated)
+            Remedy::new(action, it.allocated)
         };
-        let fits = |it: &Way| (1..=room.bytes).contains(&it.gain());
-        let mut ways: Vec<Way> = self.partitions().map(way).filter(fits).collect();
+        let fits = |it: &Remedy| (1..=room.bytes).contains(&it.gain());
+        let mut ways: Vec<Remedy> = self.partitions().map(way).filter(fits).collect();
         let plan = plan_moves(self.context, self.host, ways.iter());
         let plan = plan.ok().flatten();
         let logs = plan.iter().flat_map(RecoveryPlan::partitions);
@@ -168,20 +175,20 @@ impl WayFinder<'_> {
     /// Returns the drop of a replica if the leader is proved to have all its records, and the leader's copy is smaller.
     ///
     /// Kafka fetches the replica into the same log dir again, so a copy of the same size would gain nothing.
-    fn replica(&self, it: PartitionOnDisk<'_>, log_end: impl Fn(&TopicPartition) -> Option<Offset>) -> Option<Way> {
+    fn replica(&self, it: PartitionOnDisk<'_>, log_end: impl Fn(&TopicPartition) -> Option<Offset>) -> Option<Remedy> {
         let follower = self.followers.get(it.partition)?;
         let proof = self.host.cluster()?.proof(it.partition)?;
         let freed = it.removable()?;
         // The indexes and the partly used blocks come back in the same proportion.
         let more = follower.leader.bytes.saturating_sub(follower.catch_up);
         let refetch = (u128::from(more) * u128::from(freed)).checked_div(follower.bytes.into())?;
-        let action = WayAction::Replica {
+        let action = RemedyAction::Replica {
             partition: it.partition.clone(),
             log_dir: it.log_dir.to_owned(),
             leader: proof.leader,
             refetch: u64::try_from(refetch).ok()?,
         };
-        let way = Some(Way::new(action, freed)).filter(|it| it.gain() > 0)?;
+        let way = Some(Remedy::new(action, freed)).filter(|it| it.gain() > 0)?;
         // Damage can hide the end of the log.
         let end = log_end(it.partition)?.max(it.high_watermark.unwrap_or_default());
         proof.covers(end).then_some(way)

@@ -1,6 +1,6 @@
 //! Chooses the next step after a sample of replicas.
 
-use crate::check::step::NextStep;
+use crate::check::step::{ClusterStep, NextStep, RestoreCondition};
 use crate::client::{Client, OffsetSpec};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
@@ -10,13 +10,12 @@ use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::route::Route;
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::diagnosis::throttle;
+use crate::ops::leaders;
 use crate::ops::offline::planning_options;
-use crate::ops::{Context, leaders};
 use crate::plan::DeletionTimes;
 use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::replicas::report::ReplicaReport;
-use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact};
-use crate::terms::CommandLine;
+use crate::present::replicas::{leader_repair, missing_fact};
 
 use super::sampler::ReplicaScope;
 
@@ -36,14 +35,14 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope
     if let Some(lost) = report.lost_quorum() {
         return lost.step.clone();
     }
-    if let Some(text) = report.new_id_text().filter(|_| is_whole) {
-        return NextStep::outside(Some("broker_id_changed"), text);
+    if let Some(advice) = report.new_id_text().filter(|_| is_whole) {
+        return NextStep::from(ClusterStep::RestoreBrokerId { advice }).with_code("broker_id_changed");
     }
     if let Some(step) = leaders::next_step::after_sample(route, report, is_whole).await {
         return step;
     }
     if report.has_findings() {
-        let step = for_problems(context, report);
+        let step = for_problems(report).unwrap_or(NextStep::NOTHING).with_options(planning_options(context));
         let removal = throttle::removal(context, report, &bootstrap_list(route.client));
         return removal.filter(|it| it.code == step.code).unwrap_or(step);
     }
@@ -58,81 +57,52 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope
     restored.unwrap_or(NextStep::NOTHING)
 }
 
-fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
+fn for_problems(report: &ReplicaReport) -> Option<NextStep> {
     let rows = report.rows_needing_attention();
-    let outside = |code, text: String| NextStep::outside(Some(code), text);
-    let stuck = || {
-        let mut rows = rows.iter();
-        let (leader, [verify, salvage]) = rows.find_map(|it| it.leader.zip(leader_repair(it)))?;
-        let host = if report.node_id == Some(leader) {
-            "this host".to_owned()
-        } else {
-            format!("the host of broker {leader}")
-        };
-        let text = format!("On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`.");
-        Some(outside("leader_corrupt", text))
-    };
-    let explained = || rows.iter().find_map(|row| for_cause(context, report, row));
-    let unexplained = || {
-        let row = rows.iter().find(|it| missing_fact(it).is_some())?;
-        let command = CommandLine::replicas().broker(row.broker).wait_in_sync("30s").with(&planning_options(context));
-        let text = format!("Sample for longer to find the cause: {command}");
-        Some(outside("cause_unknown", text))
-    };
-    let silent = || {
-        let mut brokers = report.sample.brokers.iter();
-        let (id, _) = brokers.find(|(_, it)| it.failure.is_some())?;
-        let text = if report.node_id == Some(*id) {
-            format!("Check this host's broker: {}", CommandLine::status().with(&planning_options(context)))
-        } else {
-            format!("Run {} on the host of broker {id}.", CommandLine::status())
-        };
-        Some(outside("no_answer", text))
-    };
-    let hidden = || (!report.hidden.is_empty()).then(|| outside(HIDDEN_TOPICS, HIDDEN_TOPICS_REMEDY.into()));
-    let catching_up = || {
-        let row = rows.iter().find(|it| !it.is_in_sync())?;
-        let command = CommandLine::replicas().broker(row.broker).wait_in_sync("30m").with(&planning_options(context));
-        let text = format!("Wait until the replicas are in sync: {command}");
-        Some(outside("catching_up", text))
-    };
-    let too_few = || {
-        let row = rows.iter().find(|it| it.is_under_min_isr() == Some(true))?;
-        let text = format!(
-            "Lower min.insync.replicas of topic {}, or raise its replication factor. Every replica is in sync already.",
-            row.partition.topic
-        );
-        Some(outside("under_min_isr", text))
-    };
-    let found = stuck().or_else(explained).or_else(unexplained);
-    let found = found.or_else(silent).or_else(hidden);
-    (found.or_else(catching_up).or_else(too_few)).unwrap_or(NextStep::NOTHING)
+    let step = |code, step: ClusterStep| Some(NextStep::from(step).with_code(code));
+    let is_here = |id: i32| report.node_id == Some(id);
+    if let Some((leader, [verify, salvage])) = rows.iter().find_map(|row| row.leader.zip(leader_repair(row))) {
+        return step("leader_corrupt", ClusterStep::RepairLeader { leader, is_here: is_here(leader), verify, salvage });
+    }
+    if let Some(explained) = rows.iter().find_map(|row| for_cause(report, row)) {
+        return Some(explained);
+    }
+    if let Some(row) = rows.iter().find(|row| missing_fact(row).is_some()) {
+        return step("cause_unknown", ClusterStep::SampleLonger { broker: row.broker });
+    }
+    if let Some((&id, _)) = report.sample.brokers.iter().find(|(_, broker)| broker.failure.is_some()) {
+        return step("no_answer", ClusterStep::CheckSilentBroker { id, is_here: is_here(id) });
+    }
+    if !report.hidden.is_empty() {
+        return step(HIDDEN_TOPICS, ClusterStep::AllowHiddenTopics);
+    }
+    if let Some(row) = rows.iter().find(|row| !row.is_in_sync()) {
+        return step("catching_up", ClusterStep::AwaitSync { broker: row.broker });
+    }
+    let row = rows.iter().find(|row| row.is_under_min_isr() == Some(true))?;
+    step("under_min_isr", ClusterStep::LowerMinIsr { topic: row.partition.topic.clone() })
 }
 
 /// Returns the remedy for the first cause of a replica's state.
-fn for_cause(context: &Context, report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
+fn for_cause(report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
     let is_sole = row.replicas.len() == 1;
     // A sole replica has no leader because of its other cause.
     let causes = row.causes.iter();
     let mut causes = causes.filter(|it| !(is_sole && **it == Cause::NoLeader));
     let (cause, code) = (causes.find_map(|it| Some((it, code_of(it)?))))
         .or_else(|| (row.leader.is_none()).then_some((&Cause::NoLeader, "no_leader")))?;
-    let (partition, broker) = (&row.partition, row.broker);
-    let text = match cause {
-        Cause::BrokerGone if report.node_id == Some(broker) => {
-            format!(
-                "Check this host's broker before you start it: {}",
-                CommandLine::preflight().with(&planning_options(context))
-            )
+    let is_gone = *cause == Cause::BrokerGone;
+    let step = if is_gone && report.node_id == Some(row.broker) {
+        ClusterStep::CheckStoppedBroker
+    } else {
+        ClusterStep::CureReplica {
+            partition: row.partition.clone(),
+            broker: row.broker,
+            remedy: report.remedy(row, cause),
+            may_be_gone: is_gone && !is_sole,
         }
-        Cause::BrokerGone if !is_sole => format!(
-            "{partition} on broker {broker}: {} If that broker is gone for good, or has a new id, move its replicas \
-             with kafka-reassign-partitions.sh.",
-            report.remedy(row, cause)
-        ),
-        _ => format!("{partition} on broker {broker}: {}", report.remedy(row, cause)),
     };
-    Some(NextStep::outside(Some(code), text))
+    Some(NextStep::from(step).with_code(code))
 }
 
 /// Returns the code of a cause, or `None` if it is only a risk.
@@ -162,13 +132,9 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
     ours.retain(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
     let change = ours.iter().rfind(|it| it.plan.keep_request().is_some())?.clone();
     if let Some(parts) = store.by_plan(&ours).iter().find(|it| it.len() > 1 && it.contains(&change.plan)) {
-        let command = ChangeRequest::restoring(parts)?.command_line().with(&planning_options(context));
-        let text = format!(
-            "A temporary change of {} topics is in effect. With --keep it stays for good. Restore it once the \
-             volumes have room for the old limits: {command}",
-            parts.len()
-        );
-        return Some(NextStep::outside(Some(TEMPORARY_CHANGE), text));
+        let restore = ChangeRequest::restoring(parts)?.command_line().with(&planning_options(context));
+        let step = ClusterStep::RestoreTopics { count: parts.len(), restore };
+        return Some(NextStep::from(step).with_code(TEMPORARY_CHANGE));
     }
     let (request, keep) = (change.plan.restore_request()?, change.plan.keep_request()?);
     ours.retain(|it| it.plan.keep_request().as_ref() == Some(&keep));
@@ -181,12 +147,12 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         return Some(step);
     }
     let what = change.plan.description();
-    let reason = if !has_free_space(report) {
-        "Restore it once every volume is known to have free space"
+    let when = if !has_free_space(report) {
+        RestoreCondition::VolumesHaveSpace
     } else if change.plan.limits_size() || is_written_to(client, report, &request).await {
-        "Restore it once the producers cannot fill a volume again"
+        RestoreCondition::ProducersAreTamed
     } else if !has_finished(client, change).await {
-        "Restore it once Kafka has deleted the segments"
+        RestoreCondition::SegmentsAreDeleted
     } else if (trial(context, client, &request).await)
         .is_some_and(|it| it.loss.is_empty() && it.parts().iter().all(|part| !part.made_anew))
     {
@@ -194,11 +160,10 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         let code = Some(TEMPORARY_CHANGE);
         return Some(step(context, &action, &request.arguments(), code));
     } else {
-        "Its restore may delete records or be refused, so read that plan first"
+        RestoreCondition::PlanWasRead
     };
-    let command = request.command_line().with(&planning_options(context));
-    let text = format!("A temporary change is in effect: {what}. With --keep it stays for good. {reason}: {command}");
-    Some(NextStep::outside(Some(TEMPORARY_CHANGE), text))
+    let restore = request.command_line().with(&planning_options(context));
+    Some(NextStep::from(ClusterStep::RestoreSetting { setting: what, when, restore }).with_code(TEMPORARY_CHANGE))
 }
 
 /// Checks whether the size limit of a topic is at least one segment. A lower one is a purge.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::cuts::SavedCuts;
 use super::elect::{changed_orders, running};
 use super::groups::on_cluster;
-use crate::check::step::NextStep;
+use crate::check::step::{ClusterStep, NextStep};
 use crate::client::ClusterMetadata;
 use crate::format::file_name::DirName;
 use crate::ops::Context;
@@ -17,8 +17,8 @@ use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
 use crate::ops::offline::planning_options;
 use crate::plan::loss::{GroupEffect, LossAccount, LossEntry, Unchecked};
 use crate::plan::{AdminRequest, ClusterRequest};
-use crate::present::groups::{GroupReport, members_text};
-use crate::present::leaders::{ClientReport, brokers, unanswered_text};
+use crate::present::groups::GroupReport;
+use crate::present::leaders::ClientReport;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::transactions::TransactionState;
 use crate::terms::CommandLine;
@@ -54,13 +54,9 @@ pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextSt
         Some(ClientReport::Groups) => BEYOND_CUT,
         None => return NextStep::NOTHING,
     };
-    let reasons: Vec<_> = reports.iter().map(|it| it.reason()).collect();
-    let commands: Vec<_> = reports
-        .iter()
-        .map(|it| CommandLine::from(it.subcommand()).with(&planning_options(context)).to_string())
-        .collect();
-    let text = format!("{} Check on this host: {}", reasons.join(" "), commands.join("; "));
-    NextStep::outside(Some(code), text)
+    let reasons = reports.iter().map(|it| it.reason()).collect();
+    let commands = reports.iter().map(|it| CommandLine::from(it.subcommand()).with(&planning_options(context)));
+    NextStep::from(ClusterStep::CheckClients { reasons, commands: commands.collect() }).with_code(code)
 }
 
 /// Returns the most urgent step, if there is one. `is_whole` says whether the sample covers the whole cluster.
@@ -104,8 +100,9 @@ async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Op
     let mut rows = transactions_of(route.client, metadata, &cut).await.rows.into_iter();
     let row = rows.find(|it| it.state == TransactionState::Hanging)?;
     if let Some(advice) = export_first(route.context, &row) {
-        let text = format!("A transaction hangs in {}. {advice}", row.partition);
-        return Some(NextStep::outside(Some(HANGING), text));
+        return Some(
+            NextStep::from(ClusterStep::SaveTransaction { partition: row.partition, advice }).with_code(HANGING),
+        );
     }
     let action = format!("abort the hanging transaction in {}", row.partition);
     let request = AdminRequest::AbortTransaction { partition: row.partition, start_offset: row.start_offset };
@@ -137,8 +134,8 @@ async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool
     }
     if partitions.is_empty() {
         unanswered.first()?;
-        let why = unanswered_text(&Vec::from_iter(unanswered), None);
-        return Some(NextStep::outside(Some(NO_LEADER), format!("Do not elect a leader yet: {why}.")));
+        let step = ClusterStep::DelayElection { unanswered: unanswered.into_iter().collect() };
+        return Some(NextStep::from(step).with_code(NO_LEADER));
     }
     // Without names, an election leaves out the partitions in which this host's stopped broker is best.
     let needs_names = !is_whole || report.node_id.is_some_and(|id| away.contains(&id));
@@ -147,14 +144,7 @@ async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool
     if away.is_empty() {
         return Some(step);
     }
-    let text = format!(
-        "Bring {} back, and run {} there first. That may keep records that the running replicas lack. \
-         To elect the best running replica instead, run: {}",
-        brokers(away),
-        CommandLine::preflight(),
-        step.command()?
-    );
-    Some(NextStep::outside(Some(NO_LEADER), text))
+    Some(NextStep::from(ClusterStep::BringBack { brokers: away, elect: step.command()? }).with_code(NO_LEADER))
 }
 
 /// Returns the step for the commits of `report` that are beyond a cut, if there are any.
@@ -164,12 +154,7 @@ pub(crate) async fn after_groups(route: Route<'_>, report: &GroupReport, request
     if let Some(step) = route.propose(request, BEYOND_CUT).await {
         return Some(step);
     }
-    let busy = beyond.filter(|it| it.has_members == Some(true));
-    let first = members_text(&busy.map(|it| it.group.as_str()).collect());
-    let text = format!(
-        "{} Plan the reset: {}",
-        first.unwrap_or_else(|| "Some groups have committed beyond a cut.".to_owned()),
-        request.command_line().with(&planning_options(route.context))
-    );
-    Some(NextStep::outside(Some(BEYOND_CUT), text))
+    let busy = beyond.filter(|it| it.has_members == Some(true)).map(|it| it.group.clone()).collect();
+    let reset = request.command_line().with(&planning_options(route.context));
+    Some(NextStep::from(ClusterStep::ResetGroups { busy, reset }).with_code(BEYOND_CUT))
 }

@@ -1,12 +1,9 @@
 //! The recovery of an undamaged broker, which spares Kafka a second pass over what the check has scanned.
 
-use super::host::Situation;
 use super::{Advisor, Proposal};
 use crate::log::FindingCode;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::PartitionPlan;
-use crate::plan::preflight::ProblemKind;
-use crate::present::findings::code_name;
 use crate::present::next_step::faster_recovery;
 
 /// Kafka reads less than this in about the time that an operator needs to confirm a plan.
@@ -14,19 +11,12 @@ const MIN_SAVED_BYTES: u64 = 1_000_000_000;
 
 impl Advisor<'_> {
     /// Proposes the recovery if it saves time. It is optional, so no step is spent on removing an obstacle to it.
-    pub(super) fn faster_than_start(&mut self, found: Situation<'_>) -> Option<Proposal> {
+    pub(super) fn faster_than_start(&mut self) -> Option<Proposal> {
         // What is not stored, the recovery would have to read in Kafka's place.
         let stored = self.host.stored_scan();
         let recovered = self.scan.as_ref()?.partitions().filter(|it| it.verdict.is_applied());
         let saved = stored.bytes.min(recovered.map(unflushed_bytes).sum());
         if saved < MIN_SAVED_BYTES {
-            return None;
-        }
-        // These steps need the files as they are.
-        if found.of_kind(ProblemKind::UnfinishedJob).is_some()
-            || found.unsafe_first_start().is_some()
-            || super::refetch::before_start(found).is_some()
-        {
             return None;
         }
         let mut step = self.step(Request::Recover(Recovery::handing_over_clean()));
@@ -39,7 +29,7 @@ impl Advisor<'_> {
         };
         plan.ok()??;
         let action = faster_recovery(saved, stored.bytes_per_second);
-        Some(step.propose(&action, Some(code_name(FindingCode::UncleanStop))))
+        Some(step.propose(&action, Some(FindingCode::UncleanStop.name())))
     }
 }
 

@@ -1,37 +1,38 @@
-//! Chooses the next step from the facts. A step in krescue is a request whose trial plan has passed the gate.
+//! Turns the first step of a route into a plan. A step in krescue is a request whose trial plan has passed the gate.
 
 mod by_hand;
+mod cleanup;
+mod driver;
 mod failing_disk;
 mod faster;
-mod host;
 mod move_copies;
-mod producers;
+mod recovery;
 mod refetch;
 mod refusal;
-mod remedy;
-mod repair;
-mod running;
+mod repairs;
 mod salvage;
-mod space;
-mod unknown_topic;
+mod served;
 
 use std::sync::Arc;
 
-pub(crate) use self::host::{Situation, drop_covered_advice};
+pub(crate) use self::driver::broker_of;
+use self::driver::{Failure, Prepared};
+pub(crate) use self::repairs::drop_covered_advice;
 use super::offline::gate::{self, Refusal};
 use super::offline::lists;
 use super::offline::prepare::{Observer, Planner, Purpose};
 use super::offline::request::Request;
 use super::state_dir::with_spare_dir;
-use super::{Context, OpError};
-use crate::check::step::{NextStep, StepKind};
+use super::{Context, ErrorCode, OpError};
+use crate::check::step::{HostStep, NextStep};
 use crate::disk::release_free_memory;
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
 use crate::host::Host;
 use crate::plan::RecoveryPlan;
 use crate::present::offline::has_work;
 use crate::present::offline::options::PartitionRepairs;
-use crate::present::text::sentence;
+use crate::route::Planned;
+use crate::route::amount::Size;
 use crate::settings::{Quarantine, Source, Sourced};
 
 /// A next step, and what a front end needs to open it.
@@ -40,6 +41,7 @@ pub(crate) struct Proposal {
     pub(crate) shown: NextStep,
     /// Set if the step is a plan.
     pub(crate) step: Option<Step>,
+    pub(crate) planned: Planned,
 }
 
 /// A request, with the options that it needs.
@@ -51,19 +53,20 @@ pub(crate) struct Step {
 
 impl From<NextStep> for Proposal {
     fn from(shown: NextStep) -> Self {
-        Self { shown, step: None }
+        Self { shown, step: None, planned: Planned::Nothing }
     }
 }
 
 impl Proposal {
     /// Returns the step that an error names, which is outside krescue.
     pub(crate) fn outside(error: &OpError) -> Self {
-        let mut sentences = vec![sentence(&error.to_string())];
-        // The last hint may end with a command, which a period would change.
-        if let Some((last, others)) = error.hints.split_last() {
-            sentences.extend(others.iter().map(|it| sentence(it)).chain([last.clone()]));
-        }
-        NextStep::outside(Some(error.code.name()), sentences.join(" ")).into()
+        let (cause, hints) = (error.to_string(), error.hints.clone());
+        let step = if error.code == ErrorCode::VersionUnknown {
+            HostStep::NameVersion { cause, hints }
+        } else {
+            HostStep::RemoveRefusal { cause, hints }
+        };
+        NextStep::from(step).with_code(error.code.name()).into()
     }
 }
 
@@ -91,12 +94,9 @@ impl Step {
         let quarantine = self.context.settings.quarantine.as_ref();
         let has_no_backup =
             self.request.takes_quarantine() && quarantine.is_some_and(|it| it.value == Quarantine::None);
-        let kind = StepKind::Plan {
-            action: format!("{action}{}", if has_no_backup { ", without a backup" } else { "" }),
-            arguments: self.request.arguments(&self.context),
-            change: None,
-        };
-        Proposal { shown: NextStep { kind, code }, step: Some(self) }
+        let action = format!("{action}{}", if has_no_backup { ", without a backup" } else { "" });
+        let shown = NextStep { code, ..NextStep::plan(action, self.request.arguments(&self.context)) };
+        Proposal { step: Some(self), ..shown.into() }
     }
 }
 
@@ -175,9 +175,29 @@ impl<'a> Advisor<'a> {
     }
 
     fn propose_step(&mut self, step: Step, action: &str, code: Option<String>) -> Option<Proposal> {
+        match self.try_step(step, action, code) {
+            Ok(proposal) => Some(proposal),
+            Err(failure) => self.after_failure(failure),
+        }
+    }
+
+    /// Returns `step` if it passes the gate, or a variant of it that does.
+    fn try_step(&mut self, step: Step, action: &str, code: Option<String>) -> Prepared {
         match self.trial(&step) {
-            Ok(plan) => plan.map(|_| step.propose(action, code)),
-            Err(refusal) => Some(self.around(&step, action, &refusal)),
+            Ok(Some(_)) => Ok(step.propose(action, code)),
+            Ok(None) => Err(Failure::Unavailable),
+            Err(refusal) => self.around(&step, action, &refusal),
+        }
+    }
+
+    /// Returns the step that removes the obstacle of a plan which the operator has asked for.
+    fn after_failure(&mut self, failure: Failure) -> Option<Proposal> {
+        match failure {
+            Failure::LacksSpace(shortage, refusal) => {
+                self.make_room(&shortage.path, shortage.bytes, Size::WithHeadroom).or(Some((*refusal).into()))
+            }
+            Failure::Blocked(step) => Some((*step).into()),
+            Failure::Unavailable | Failure::FreesTooLittle(_) => None,
         }
     }
 }

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::host::{Candidate, Situation};
+use super::repairs::Situation;
 use super::{Advisor, Proposal};
-use crate::check::step::NextStep;
+use crate::check::step::{HostStep, NextStep};
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::FindingCode;
@@ -13,12 +13,11 @@ use crate::ops::offline::request::Request;
 use crate::plan::loss::RecordState;
 use crate::plan::preflight::{LogDirFacts, StartupFacts};
 use crate::plan::salvage::choices::SalvageChoices;
-use crate::present::findings::code_name;
-use crate::terms::{TopicPartition, shell};
+use crate::terms::TopicPartition;
 
 impl Advisor<'_> {
-    pub(super) fn restore_from_move(&mut self, found: Situation<'_>) -> Option<Candidate> {
-        let lost = found.loss.entries.iter().filter(|entry| {
+    pub(super) fn restore_from_move(&mut self, found: Situation<'_>) -> Option<Proposal> {
+        let lost = found.report.loss.entries.iter().filter(|entry| {
             entry.is_data_loss()
                 && !entry.accepted
                 && matches!(entry.state, RecordState::Missing | RecordState::Damaged)
@@ -33,8 +32,8 @@ impl Advisor<'_> {
             let has_current = found.facts.dirs.iter().flat_map(LogDirFacts::logs).any(|log| log.parsed == current);
             let proposal =
                 if has_current { self.salvage_from(partition, copy) } else { put_back(found.facts, partition, &copy) };
-            if let Some(proposal) = proposal {
-                return Some(Candidate::Decided(proposal.into()));
+            if proposal.is_some() {
+                return proposal;
             }
         }
         None
@@ -83,11 +82,7 @@ fn put_back(facts: &StartupFacts, partition: &TopicPartition, copy: &Path) -> Op
         let watermark = checkpoint.and_then(|it| OffsetCheckpoint::parse(it.file.bytes()?).ok()?.get(partition));
         (watermark, copy.starts_with(&dir.path))
     })?;
-    let text = format!(
-        "A move has left a copy of {partition}, which may lack the newest records. Kafka would discard that copy after \
-         the start. Put it in place, and check again: mv -T {} {}",
-        shell::quote_path(copy),
-        shell::quote_path(last_place.path.join(partition.to_string()))
-    );
-    Some(NextStep::outside(Some(&code_name(FindingCode::ManualStep)), text).into())
+    let place = last_place.path.join(partition.to_string());
+    let step = HostStep::PutCopyInPlace { partition: partition.clone(), copy: copy.to_owned(), place };
+    Some(NextStep::from(step).about(FindingCode::ManualStep).into())
 }

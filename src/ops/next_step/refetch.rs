@@ -2,21 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::host::{Candidate, Situation, outside};
-use super::{Advisor, Proposal};
+use super::Advisor;
+use super::repairs::{Candidate, Situation};
 use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::OnLoss;
 use crate::plan::preflight::{LogDirFacts, ProblemKind};
-use crate::present::findings::code_name;
 use crate::present::leaders::names;
 
 impl Advisor<'_> {
     /// Sets aside the replicas whose segments were removed.
     pub(super) fn refetch(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let cluster = self.host.cluster()?;
-        let blocking = (found.problems.iter()).filter(|it| it.finding.severity >= Severity::Loss);
+        let blocking = found.report.problems.iter().filter(|it| it.finding.severity >= Severity::Loss);
         let (removed, others): (Vec<_>, Vec<_>) =
             blocking.partition(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind()));
         let partitions = removed.iter().filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
@@ -35,20 +34,7 @@ impl Advisor<'_> {
             recovery.hand_over = None;
             recovery.partitions = partitions.into_iter().collect();
         }
-        let step = Box::new(self.step(Request::Recover(recovery)));
-        Some(Candidate::Try(step, format!("refetch {}", names(&listed)), FindingCode::SegmentMissing))
+        let step = self.step(Request::Recover(recovery));
+        Some(Candidate::untried(step, format!("refetch {}", names(&listed)), FindingCode::SegmentMissing))
     }
-}
-
-/// Returns what the operator should try before starting a broker that lacks records.
-pub(super) fn before_start(found: Situation<'_>) -> Option<Proposal> {
-    let mut problems = found.problems.iter().filter(|it| !it.finding.next.is_empty());
-    let problem = problems
-        .find(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle, ProblemKind::OldDisk].contains(&it.kind()))?;
-    let mut proposal = outside(problem);
-    proposal.shown.code = Some(match problem.kind() {
-        ProblemKind::OldDisk => ProblemKind::OldDisk.name().to_owned(),
-        _ => code_name(FindingCode::OtherReplicas),
-    });
-    Some(proposal)
 }

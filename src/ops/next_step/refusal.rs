@@ -1,7 +1,8 @@
 //! The next step after a refusal.
 
+use super::driver::{Failure, Prepared};
 use super::{Advisor, Proposal, Step};
-use crate::check::step::NextStep;
+use crate::check::step::{NextStep, SpaceStep};
 use crate::ops::ErrorCode;
 use crate::ops::cleanup::{CleanupInspection, ways_for};
 use crate::ops::metadata::{Sources, recommended_request};
@@ -11,7 +12,7 @@ use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::cleanup::{Also, Choices, DeletionCost, RowName};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 use crate::present::command_line::short_hash;
-use crate::present::text::bytes;
+use crate::route::amount::{self, Size};
 
 impl Advisor<'_> {
     /// Returns the step that leads on from the refusal of `request`.
@@ -45,11 +46,31 @@ impl Advisor<'_> {
                 let found = request.and_then(|it| self.propose(it, "repair the metadata log", None));
                 found.filter(|it| it.step.is_some())
             }
-            _ => self
-                .instead_of_cleanup(request)
-                .or_else(|| Some(self.around(&self.step(request.clone()), "apply the same plan", refusal))),
+            _ => self.instead_of_cleanup(request).or_else(|| self.same_plan(request, refusal)),
         };
         found.unwrap_or_else(|| Proposal::outside(&refusal.error))
+    }
+
+    /// Returns another way to apply the refused `request`, or the step that makes room for it.
+    fn same_plan(&mut self, request: &Request, refusal: &Refusal) -> Option<Proposal> {
+        let step = self.step(request.clone());
+        let failure = match self.around(&step, "apply the same plan", refusal) {
+            Ok(proposal) => return Some(proposal),
+            Err(failure) => failure,
+        };
+        let (Request::Undo(_), Failure::LacksSpace(shortage, _)) = (request, &failure) else {
+            return self.after_failure(failure);
+        };
+        // Deleting records to restore others gains nothing, and can make the undo impossible.
+        let deletes = |step: &Step| matches!(&step.request, Request::Cleanup { choices, .. } if !choices.is_lossless);
+        if let Some(room) = self.make_room(&shortage.path, shortage.bytes, Size::WithHeadroom)
+            && !room.step.as_ref().is_some_and(deletes)
+        {
+            return Some(room);
+        }
+        let undo = request.command_line(&step.context);
+        let step = SpaceStep::MakeRoomForUndo { path: shortage.path.clone(), missing: shortage.bytes, undo };
+        Some(NextStep::from(step).with_code(refusal.error.code.name()).into())
     }
 
     /// Returns the step that frees the amount of a refused cleanup while the broker runs, or with less loss.
@@ -84,42 +105,49 @@ impl Advisor<'_> {
         if !(chosen.deletes_records() || lacks_topic) || !choices.volumes.is_empty() || !choices.topics.is_empty() {
             return None;
         }
-        let best = list.propose(target, 0, &Choices::all(true));
+        let best = amount::choose(&list, target, Size::Exact, &Choices::all(true));
         if lacks_topic {
-            return best.choices.topic.map(|_| self.least_loss(dir, target)).filter(|it| it.step.is_some());
+            best.choices.topic?;
+            return self.make_room(dir, target, Size::Exact).filter(|it| it.step.is_some());
         }
         let has_chosen_files = chosen.marked().any(|it| it.also().is_none());
         let flood = best.choices.topic.as_ref().filter(|_| choices.topic.is_none());
-        let inflow = &list.others.inflow;
+        let budget = &list.others.budget;
         let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
             let topics = list.logs.get(at).map(|it| &it.topic_partition.topic).zip(flood);
             cost == DeletionCost::Records
                 && topics.is_some_and(|(topic, flood)| {
-                    topic != flood && (inflow.topic().is_some() || !inflow.growers.contains(topic))
+                    topic != flood && (budget.topic().is_some() || !budget.growers.contains(topic))
                 })
         });
         let is_better = !best.choices.also.is_subset(&chosen.also())
             || !best.files.is_empty() && !has_chosen_files
             || takes_from_bystander;
-        is_better.then(|| self.least_loss(dir, target))
+        if !is_better {
+            return None;
+        }
+        self.make_room(dir, target, Size::Exact)
     }
 
-    /// Returns another way to do what `step` was refused, or the step that makes room for it.
-    pub(super) fn around(&mut self, step: &Step, action: &str, refusal: &Refusal) -> Proposal {
+    /// Returns another way to do what `step` was refused, or why there is none.
+    pub(super) fn around(&mut self, step: &Step, action: &str, refusal: &Refusal) -> Prepared {
         let code = Some(refusal.error.code.name().to_owned());
         if refusal.error.code == ErrorCode::StateDirUnusable
             && let Some((step, kept)) = step.with_spare_state_dir()
-            && let Some(proposal) = self.propose_step(step, &format!("{action}{kept}"), code.clone())
         {
-            return proposal;
+            match self.try_step(step, &format!("{action}{kept}"), code.clone()) {
+                Err(Failure::Unavailable) => {}
+                tried => return tried,
+            }
         }
+        let outside = Proposal::outside(&refusal.error).shown;
         let mut ways = Vec::new();
         if let Request::Cleanup { request, choices, .. } = &step.request {
             let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.presence.is_running();
             // Beside a running broker the same request would delete records in place of the moves.
             let is_move = |row: &RowName| matches!(row, RowName::Move(_));
             if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {
-                return Proposal::outside(&refusal.error);
+                return Err(Failure::blocked(outside));
             }
             let beside = Step {
                 request: Request::Cleanup {
@@ -139,30 +167,15 @@ impl Advisor<'_> {
         for way in ways {
             match self.trial(&way) {
                 Ok(Some(plan)) if Self::follows_decisions(&way, &plan) => {
-                    return way.propose(action, code);
+                    return Ok(way.propose(action, code));
                 }
                 Err(Refusal { shortage: Some(less), .. }) => shortage = Some(less),
                 _ => {}
             }
         }
-        let Some(shortage) = shortage else {
-            return Proposal::outside(&refusal.error);
-        };
-        let freed = self.free_space(&shortage.path, shortage.bytes);
-        if !matches!(step.request, Request::Undo(_)) {
-            return freed.unwrap_or_else(|| Proposal::outside(&refusal.error));
-        }
-        // Deleting records to restore others gains nothing, and can make the undo impossible.
-        let deletes = |it: &Step| matches!(&it.request, Request::Cleanup { choices, .. } if !choices.is_lossless);
-        freed.filter(|it| !it.step.as_ref().is_some_and(deletes)).unwrap_or_else(|| {
-            let text = format!(
-                "The undo needs {} more on the volume of {}. Enlarge it, or move a file that is not Kafka's. Then \
-                 repeat the undo before you start the broker: {}",
-                bytes(shortage.bytes),
-                shortage.path.display(),
-                step.request.command_line(&step.context)
-            );
-            NextStep::outside(code.as_deref(), text).into()
+        Err(match shortage {
+            Some(shortage) => Failure::LacksSpace(shortage, Box::new(outside)),
+            None => Failure::blocked(outside),
         })
     }
 }

@@ -1,12 +1,11 @@
 //! Finds the volumes that have not been freed since Kafka ran out of space.
 
-use crate::check::health::startup::freed_threshold;
 use crate::disk::VolumeSpace;
 use crate::engine::PlanStore;
 use crate::host::Host;
 use crate::host::last_run::last_logged_run;
 use crate::plan::PlanKind;
-use crate::plan::preflight::SpaceNeed;
+use crate::plan::preflight::{SpaceNeed, freed_threshold};
 use crate::terms::Timestamp;
 
 /// Returns the free bytes that `volume` needs, if it is as full as when Kafka failed on it.

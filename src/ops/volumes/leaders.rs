@@ -8,12 +8,12 @@ use super::load::ListedVolume;
 use crate::client::{Client, ConfigResource, OffsetSpec, Recipient};
 use crate::cluster::MetadataImage;
 use crate::host::Host;
-
+use crate::log::catch_up::{FollowerEnd, LeaderLog, LogPart, bytes_to_fetch};
 use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::cluster::leader_copies::log_sizes;
 use crate::ops::{Context, clock};
 use crate::plan::volumes::{Cause, Replication, Trace};
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// The seconds over which the growth is asked. A catch-up has no history to compare with, so only a flood counts.
@@ -23,8 +23,14 @@ const OUTAGE_WINDOWS: [i64; 4] = [3_600, 300, 60, 15];
 const MAX_REPLICAS: usize = 200;
 const LIMITS: [&str; 4] = ["retention.ms", "retention.bytes", "segment.bytes", "segment.ms"];
 
-/// The size of a leader's log at each window's start and now, without what it has deleted.
-type LeaderSizes = BTreeMap<TopicPartition, Vec<(Timestamp, u64)>>;
+/// What a leader has answered about one log.
+struct LeaderAnswer {
+    /// The size at each window's start and now, without what the leader has deleted.
+    sizes: Vec<(Timestamp, u64)>,
+    log: LeaderLog,
+}
+
+type LeaderSizes = BTreeMap<TopicPartition, LeaderAnswer>;
 type ByLeader = BTreeMap<i32, Vec<TopicPartition>>;
 
 /// Marks the replicas that are in sync, and those that are catching up.
@@ -64,9 +70,13 @@ pub(super) fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: 
     // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
     let _ = std::thread::scope(|scope| scope.spawn(ask).join());
     for (partition, replica) in volume.replicas().filter(|it| it.1.replication == Replication::CatchingUp) {
-        if let Some(sizes) = sizes.get(partition) {
-            replica.incoming = sizes.last().map_or(0, |it| it.1).saturating_sub(replica.log_bytes());
-            replica.leader = Some(Trace::of_sizes(sizes));
+        if let Some(answer) = sizes.get(partition) {
+            let segments = replica.segments.iter();
+            let segments: Vec<_> =
+                segments.map(|it| LogPart { start: Offset(it.base_offset), bytes: it.bytes }).collect();
+            let end = FollowerEnd::AtLeast(segments.last().map_or(Offset(0), |active| active.start));
+            replica.incoming = bytes_to_fetch(&segments, end, answer.log).bytes;
+            replica.leader = Some(Trace::of_sizes(&answer.sizes));
         }
     }
 }
@@ -100,7 +110,8 @@ pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Ho
                 sizes.iter().position(|it| it.0 > stop).unwrap_or(usize::MAX).min(sizes.len().saturating_sub(2));
             sizes.get(since).map(|it| it.1) < sizes.last().map(|it| it.1)
         };
-        replica.leader = sizes.get(partition).filter(has_grown).map(|it| Trace::of_sizes(it));
+        replica.leader =
+            sizes.get(partition).map(|answer| &answer.sizes).filter(has_grown).map(|it| Trace::of_sizes(it));
         let values = settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|it| it.as_ref().ok());
         // A negative value is no limit.
         let [ms, bytes, segment_bytes, segment_ms] =
@@ -119,29 +130,30 @@ async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: 
     for (&leader, partitions) in wanted {
         let (now, logs) = (clock::now(), log_sizes(client, leader, partitions).await.unwrap_or_default());
         let mut logs: Vec<_> = logs.into_iter().filter(|it| partitions.contains(&it.0)).collect();
-        sizes.extend(logs.iter().map(|(partition, bytes)| (partition.clone(), vec![(now, *bytes)])));
         logs.sort_unstable_by_key(|it| std::cmp::Reverse(it.1));
-        logs.truncate(MAX_REPLICAS);
-        let largest: Vec<_> = logs.iter().map(|it| it.0.clone()).collect();
+        let all: Vec<_> = logs.iter().map(|it| it.0.clone()).collect();
+        let starts = client.offsets(leader, OffsetSpec::LocalLogStart, &all).await.unwrap_or_default();
+        let ends = client.offsets(leader, OffsetSpec::LogEnd, &all).await.unwrap_or_default();
         let times: Vec<Timestamp> = windows.iter().map(|seconds| Timestamp(now.0 - seconds * 1000)).collect();
+        let largest = all.get(..MAX_REPLICAS).unwrap_or(&all);
         let mut answers = Vec::new();
-        for spec in [OffsetSpec::LocalLogStart, OffsetSpec::LogEnd]
-            .into_iter()
-            .chain(times.iter().map(|at| OffsetSpec::Since(at.0)))
-        {
-            answers.push(client.offsets(leader, spec, &largest).await.unwrap_or_default());
+        for at in &times {
+            answers.push(client.offsets(leader, OffsetSpec::Since(at.0), largest).await.unwrap_or_default());
         }
         for (partition, bytes) in logs {
-            let offsets: Option<Vec<_>> = answers.iter().map(|it| it.get(&partition)?.as_ref().ok().copied()).collect();
-            let Some([Some(start), Some(end), since @ ..]) = offsets.as_deref() else { continue };
+            let (Some(&Ok(Some(start))), Some(&Ok(Some(end)))) = (starts.get(&partition), ends.get(&partition)) else {
+                continue;
+            };
+            let since: Option<Vec<_>> = answers.iter().map(|it| it.get(&partition)?.as_ref().ok().copied()).collect();
             let count = |to: i64| u128::from(to.min(end.0).max(start.0).abs_diff(start.0));
             let size = |to: i64| u64::try_from(u128::from(bytes) * count(to) / count(end.0).max(1)).unwrap_or(0);
-            let earlier = times.iter().zip(since).map(|(at, offset)| (*at, size(offset.unwrap_or(*end).0)));
+            let earlier = times.iter().zip(since.unwrap_or_default());
+            let earlier = earlier.map(|(at, offset)| (*at, size(offset.unwrap_or(end).0)));
             let mut all: Vec<_> = earlier.chain([(now, bytes)]).collect();
             // A window that is longer than the log says nothing about the time before it.
             let outside = all.iter().take_while(|it| it.1 == 0).count();
-            all.drain(..outside.min(windows.len() - 1));
-            sizes.insert(partition, all);
+            all.drain(..outside.min(all.len().saturating_sub(2)));
+            sizes.insert(partition, LeaderAnswer { sizes: all, log: LeaderLog { start, end, bytes } });
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Gathers the facts from which each volume is projected. A volume whose writes are tiny costs only the listings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::indexes::{add_earlier_samples, date_by_records};
@@ -9,7 +9,7 @@ use super::load::ListedVolume;
 pub(crate) use super::watch::Examine;
 use super::watch::{has_history, watch};
 use crate::cluster::ConfigSource;
-use crate::engine::LiveStore;
+use crate::engine::{ActiveChange, LiveStore};
 use crate::host::{Host, TopicSettings};
 use crate::ops::cleanup::cleaned_up_topics;
 use crate::ops::retention::EffectiveConfig;
@@ -20,6 +20,8 @@ use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::volumes::{Cause, NEARLY_FULL, Pressure, Projection, Quota, SizeLimits, VolumeLoad};
 use crate::terms::{Order, Timestamp};
+
+const NEW_LIMIT_MS: i64 = 86_400_000;
 
 /// Returns the state of each volume, worst first. It is read once for a host.
 pub(crate) fn pressures(context: &Context, host: &Host) -> Vec<Pressure> {
@@ -34,7 +36,11 @@ pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<
 /// Works like [`pressures`]. The first call for a host decides what is examined.
 pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -> Vec<Pressure> {
     host.remembered_pressures(|| {
-        let mut volumes = ListedVolume::all(host, context.now, quota(context, host));
+        let changes = active_changes(context, host);
+        let mut volumes = ListedVolume::all(host, context.now, quota(&changes).filter(|_| !host.presence.is_down()));
+        for volume in &mut volumes {
+            volume.load.limited = limited_topics(&changes, context.now);
+        }
         add_moves(&mut volumes);
         let is_short = |it: &VolumeLoad| it.quota.is_some() || it.space.used_percent() >= NEARLY_FULL;
         let is_wanted =
@@ -74,13 +80,32 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
     })
 }
 
-/// Returns the quota for all producers of a running broker, if it was set from this host and is still to be restored.
-fn quota(context: &Context, host: &Host) -> Option<Quota> {
-    let state_dir = context.settings.state_dir.as_ref().filter(|_| !host.presence.is_down())?;
-    let cluster_id = host.identity.cluster_id.as_deref();
-    let changes = LiveStore::new(&state_dir.value).active_changes();
-    let ours = changes.iter().filter(|it| !it.plan.is_for_another(cluster_id));
-    let quotas = ours.filter_map(|it| match it.plan.act {
+/// Returns the changes to the cluster that were made from this host, and are still in effect.
+fn active_changes(context: &Context, host: &Host) -> Vec<ActiveChange> {
+    let Some(state_dir) = &context.settings.state_dir else {
+        return Vec::new();
+    };
+    let mut changes = LiveStore::new(&state_dir.value).active_changes();
+    changes.retain(|change| !change.plan.is_for_another(host.identity.cluster_id.as_deref()));
+    changes
+}
+
+/// Returns the topics that one of the `changes` has given a retention in the last day.
+fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeSet<String> {
+    let mut topics = BTreeSet::new();
+    for change in changes.iter().filter(|change| now.0.saturating_sub(change.since) < NEW_LIMIT_MS) {
+        if let LiveAction::TopicConfigs { topic, changes: keys } = &change.plan.act
+            && keys.iter().any(|it| it.key.starts_with("retention."))
+        {
+            topics.insert(topic.clone());
+        }
+    }
+    topics
+}
+
+/// Returns the quota for all producers among the `changes`.
+fn quota(changes: &[ActiveChange]) -> Option<Quota> {
+    let quotas = changes.iter().filter_map(|it| match it.plan.act {
         LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } => Some((it.since, bytes_per_s)),
         _ => None,
     });

@@ -4,8 +4,9 @@
 //! there now, plus what is free. The dirs are even when each is within a tolerance of its share. Partitions move only
 //! from dirs above their share to dirs below it, so no move waits for the space that another one frees.
 //!
-//! Dirs on one volume, and those of a running broker before Kafka 3.3, get equal shares. Moves fill at most 90% of the
-//! free space. Offline, cordoned and failing dirs, the metadata log, and partitions that `move` refuses are left out.
+//! Dirs on one volume, and those of a running broker before Kafka 3.3, get equal shares. The budget of each volume
+//! limits what it takes. Offline, cordoned and failing dirs, the metadata log, and partitions that `move` refuses are
+//! left out.
 
 mod search;
 
@@ -13,14 +14,13 @@ use std::path::{Path, PathBuf};
 
 use search::{Item, Side, fewest_moves};
 
+use super::budget::VolumeBudget;
 use super::volumes::{DirState, VolumeReport, VolumeRow};
 use crate::log::UsageKind;
 use crate::terms::TopicPartition;
 
 /// The percentage by which a log dir may differ from its share, unless the operator gives another.
 pub(crate) const DEFAULT_TOLERANCE: u8 = 10;
-/// Moves may fill at most this percentage of the free space. The rest is for checkpoints and new records.
-const USABLE_FREE_PERCENT: u64 = 90;
 
 /// A log dir that takes part in a balance.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +30,8 @@ pub(crate) struct DirLoad {
     pub(crate) volume: Option<String>,
     /// The free bytes of the volume. If one dir lacks this, all shares are equal.
     pub(crate) free: Option<u64>,
+    /// The bytes that moves may add to the volume, if its size is known.
+    pub(crate) room: Option<u64>,
     /// The bytes of all its partitions.
     pub(crate) bytes: u64,
     /// The partitions that may be moved, with their bytes.
@@ -43,9 +45,14 @@ impl DirLoad {
             dir: row.facts.dir.clone(),
             volume: row.facts.volume.clone(),
             free: row.facts.space.map(|space| space.free),
+            room: row.facts.space.map(|space| VolumeBudget::of_space(space).move_room()),
             bytes: row.kinds.sum(is_partition_data).allocated,
             movable: Vec::new(),
         })
+    }
+
+    fn shares_volume_with(&self, other: &Self) -> bool {
+        self.dir == other.dir || self.volume.is_some() && self.volume == other.volume
     }
 }
 
@@ -94,7 +101,8 @@ impl Balance {
         for (index, (dir, load)) in dirs.iter().zip(loads).enumerate() {
             let (gap, slack) = (dir.bytes.abs_diff(dir.share), slack(dir.share, tolerance));
             if dir.bytes <= dir.share {
-                let room = dir.free.map(|free| part(free, USABLE_FREE_PERCENT, 100));
+                let on_volume = loads.iter().filter(|it| it.shares_volume_with(load)).count() as u64;
+                let room = load.room.map(|room| room / on_volume);
                 targets.push(Side::new(gap, slack, room.unwrap_or(u64::MAX)));
                 target_dirs.push(index);
                 continue;
@@ -155,8 +163,7 @@ fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
 fn shares(loads: &[DirLoad]) -> Vec<DirShare> {
     // The free bytes and the whole space of a dir, as its part of the volume.
     let space = |load: &DirLoad| {
-        let is_on_volume = |it: &&DirLoad| it.dir == load.dir || it.volume.is_some() && it.volume == load.volume;
-        let same = loads.iter().filter(is_on_volume);
+        let same = loads.iter().filter(|it| it.shares_volume_with(load));
         let (count, used) = (same.clone().count() as u64, same.map(|it| it.bytes).sum());
         let free = load.free?;
         Some((free / count, free.saturating_add(used) / count))
@@ -197,6 +204,7 @@ mod tests {
             dir: name.into(),
             volume: None,
             free,
+            room: free,
             bytes: sizes.iter().sum(),
             movable: (0..).zip(sizes).map(partition).collect(),
         }

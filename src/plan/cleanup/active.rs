@@ -46,7 +46,7 @@ impl<'a> Candidates<'a> {
     }
 
     /// Returns the topic whose unexpired active segments free the most, and how much.
-    pub(super) fn most_active(&self) -> Option<(&'a str, u64)> {
+    pub(crate) fn most_active(&self) -> Option<(&'a str, u64)> {
         let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
         for log in self.logs {
             if let Some(active) = self.active(log).filter(|it| !it.past_retention) {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    Candidates, Choices, CleanupGoal, DeletionCost, FreeableLog, GroupCommits, Marks, OtherWays, Selection, StaleFiles,
-    StaleProof,
+    Candidates, Choices, CleanupGoal, DeletionCost, FreeableLog, GroupCommits, Marks, Selection, StaleFiles,
+    StaleProof, VolumeRemedies,
 };
 use crate::log::UsageKind;
 
@@ -61,7 +61,7 @@ pub fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs: &[Free
         logs,
         uploaded: &BTreeSet::new(),
         groups: &GroupCommits::default(),
-        others: &OtherWays::default(),
+        others: &VolumeRemedies::default(),
     };
     candidates.select_for(request).plan
 }

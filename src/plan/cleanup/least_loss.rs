@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::Path;
 
+use super::remedy::{Also, Remedy, RemedyAction, VolumeRemedies};
 use super::row_name::RowName;
-use super::ways::{Also, OtherWays, Way, WayAction};
 use super::{
     CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, MoveDestination, StaleFiles, StaleProof,
     VolumeGoal,
@@ -22,7 +22,7 @@ pub(crate) struct Candidates<'a> {
     /// The partitions whose deletable segments are in tiered storage.
     pub(crate) uploaded: &'a BTreeSet<TopicPartition>,
     pub(crate) groups: &'a GroupCommits,
-    pub(crate) others: &'a OtherWays,
+    pub(crate) others: &'a VolumeRemedies,
 }
 
 /// What the operator adds to a request for an amount of space.
@@ -52,6 +52,11 @@ impl Choices {
     pub(crate) fn all(is_lossless: bool) -> Self {
         Self { also: Also::ALL.into(), is_lossless, ..Self::default() }
     }
+
+    pub(crate) fn without(mut self, kind: Also) -> Self {
+        self.also.remove(&kind);
+        self
+    }
 }
 
 /// The rows that are selected before the automatic selection begins, by their indexes in [`Candidates`].
@@ -69,24 +74,33 @@ pub(crate) struct Selection {
     /// Kafka's stale files and segments. Its totals include the ways.
     pub(crate) plan: CleanupPlan,
     /// All ways, with their marks and the destinations of the moves.
-    pub(crate) ways: Vec<Way>,
+    pub(crate) ways: Vec<Remedy>,
     /// By how much the volume has more space once the broker has caught up.
     pub(crate) gain: u64,
 }
 
 impl Selection {
-    pub(crate) fn marked(&self) -> impl Iterator<Item = &Way> + Clone {
+    pub(crate) fn marked(&self) -> impl Iterator<Item = &Remedy> + Clone {
         self.ways.iter().filter(|it| it.is_marked)
     }
 
     /// Returns the kinds of the marked ways.
     pub(crate) fn also(&self) -> BTreeSet<Also> {
-        self.marked().filter_map(Way::also).collect()
+        self.marked().filter_map(Remedy::also).collect()
     }
 
     pub(crate) fn deletes_records(&self) -> bool {
         let mut costs = self.plan.segments().into_values();
         costs.any(|(_, cost)| cost == DeletionCost::Records)
+    }
+
+    /// Returns the bytes of the valid records that it deletes.
+    pub(crate) fn lost_bytes(&self) -> u64 {
+        let lost = |choice: &CleanupChoice| match choice {
+            CleanupChoice::Segments { cost: DeletionCost::Records, freed, .. } => *freed,
+            _ => 0,
+        };
+        self.plan.choices.iter().map(lost).sum()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -119,7 +133,7 @@ impl Candidates<'_> {
     /// Returns the place of those records in the order of deletion, if the `newest` of them is from this time. After
     /// ordinary growth, the large topics first lose the same share. Otherwise the risk decides, and then the age.
     pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> (u64, RecordRisk) {
-        let cut = self.others.inflow.ordinary.as_ref().and_then(|it| it.cut(&partition.topic, newest));
+        let cut = self.others.budget.ordinary.as_ref().and_then(|it| it.cut(&partition.topic, newest));
         (cut.unwrap_or(u64::MAX), self.risk(partition, end))
     }
 
@@ -131,7 +145,7 @@ impl Candidates<'_> {
     pub(crate) fn marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
         let mut marks = Marks::default();
         let ways = self.others.ways.iter().enumerate();
-        let ways: BTreeMap<RowName, usize> = ways.map(|(at, it)| (it.name(), at)).collect();
+        let ways: BTreeMap<RowName, usize> = ways.filter_map(|(at, it)| Some((it.name()?, at))).collect();
         for name in names {
             let unknown = || name.clone();
             match name {
@@ -220,7 +234,7 @@ struct Selector<'a> {
     /// The selected stale files, in the order of selection.
     stale: Vec<usize>,
     segments: BTreeMap<usize, usize>,
-    ways: Vec<Way>,
+    ways: Vec<Remedy>,
     rooms: Vec<MoveDestination>,
 }
 
@@ -305,7 +319,7 @@ impl<'a> Selector<'a> {
             return;
         };
         way.is_marked = true;
-        if let WayAction::Move { to, .. } = &mut way.action
+        if let RemedyAction::Move { to, .. } = &mut way.action
             && let Some(room) = self.rooms.iter_mut().max_by_key(|it| it.bytes)
         {
             room.bytes = room.bytes.saturating_sub(gain);
@@ -452,8 +466,9 @@ impl<'a> Selector<'a> {
 mod tests {
     use super::*;
     use crate::format::other_file::OtherFileKind;
+    use crate::plan::budget::{Flood, VolumeBudget};
     use crate::plan::cleanup::FreeableSegment;
-    use crate::plan::cleanup::inflow::{Flood, Inflow};
+    use crate::route::amount::{Size, choose};
 
     fn partition(topic: &str) -> TopicPartition {
         TopicPartition::new(topic, 0)
@@ -482,9 +497,9 @@ mod tests {
         }
     }
 
-    fn moved(topic: &str, freed: u64, catch_up: u64) -> Way {
-        let action = WayAction::Move { partition: partition(topic), from: "/d1".into(), to: "/d2".into(), catch_up };
-        Way::new(action, freed)
+    fn moved(topic: &str, freed: u64, catch_up: u64) -> Remedy {
+        let action = RemedyAction::Move { partition: partition(topic), from: "/d1".into(), to: "/d2".into(), catch_up };
+        Remedy::new(action, freed)
     }
 
     fn room(dir: &str, bytes: u64) -> MoveDestination {
@@ -492,8 +507,8 @@ mod tests {
         MoveDestination { dir, bytes }
     }
 
-    fn file(name: &str, kind: OtherFileKind, freed: u64) -> Way {
-        let action = WayAction::Files {
+    fn file(name: &str, kind: OtherFileKind, freed: u64) -> Remedy {
+        let action = RemedyAction::Files {
             dir: "/".into(),
             names: vec![name.to_owned()],
             kind,
@@ -501,7 +516,7 @@ mod tests {
             owner: "kafka".to_owned(),
             is_recognized: kind != OtherFileKind::Unknown,
         };
-        Way::new(action, freed)
+        Remedy::new(action, freed)
     }
 
     #[derive(Default)]
@@ -509,7 +524,7 @@ mod tests {
         logs: Vec<FreeableLog>,
         uploaded: BTreeSet<TopicPartition>,
         groups: GroupCommits,
-        others: OtherWays,
+        others: VolumeRemedies,
     }
 
     impl Volume {
@@ -529,7 +544,7 @@ mod tests {
             let selected = self.candidates().select(target, choices, &marks);
             let segments = selected.plan.segments().into_iter();
             let segments = segments.map(|(at, (count, _))| format!("{}:{count}", self.logs[at].dir_name));
-            let ways = selected.marked().map(|it| it.name().to_string());
+            let ways = selected.marked().map(|it| it.name().unwrap().to_string());
             segments.chain(ways).collect::<Vec<_>>().join(" ")
         }
     }
@@ -550,15 +565,15 @@ mod tests {
 
     #[test]
     fn each_kind_is_used_up_before_the_next_and_files_are_never_selected() {
-        let backup = WayAction::Backup { plan: "0123abcd99".to_owned(), dir: "/q".into(), at: Timestamp(0) };
+        let backup = RemedyAction::Backup { plan: "0123abcd99".to_owned(), dir: "/q".into(), at: Timestamp(0) };
         let replica =
-            WayAction::Replica { partition: partition("follower"), log_dir: "/d1".into(), leader: 2, refetch: 25 };
+            RemedyAction::Replica { partition: partition("follower"), log_dir: "/d1".into(), leader: 2, refetch: 25 };
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
         volume.others.ways = vec![
-            Way::new(backup, 5),
+            Remedy::new(backup, 5),
             file("dump", OtherFileKind::HeapDump, 1000),
             moved("m", 20, 0),
-            Way::new(replica, 30),
+            Remedy::new(replica, 30),
         ];
         volume.others.rooms = vec![room("/d2", 20)];
         let select = |target| volume.select(target, &Choices::all(false));
@@ -589,7 +604,7 @@ mod tests {
         let all = (volume.candidates()).select(999, &Choices::all(true), &Marks::default());
         assert_eq!((all.gain, all.plan.freed), (138, 58));
         let to = all.marked().map(|it| match &it.action {
-            WayAction::Move { to, .. } => to.to_str().unwrap(),
+            RemedyAction::Move { to, .. } => to.to_str().unwrap(),
             _ => "",
         });
         assert_eq!(to.collect::<Vec<_>>(), ["/d3", "/d2", "/d3"]);
@@ -598,21 +613,23 @@ mod tests {
     #[test]
     fn a_flood_gives_up_its_own_records_even_if_that_is_not_enough() {
         let mut volume = Volume { logs: vec![log("orders", 0, 0), log("bulk", 50, 0)], ..Volume::default() };
-        volume.others.inflow = Inflow {
+        volume.others.budget = VolumeBudget {
             total: 100,
             bytes_per_second: 1,
             curve: crate::plan::volumes::Curve::steady(1),
-            flood: Some(Flood { topic: "bulk".to_owned(), bytes: 30, partitions: 1, bytes_per_second: 1 }),
-            ..Inflow::default()
+            flood: Some(Flood { topic: "bulk".to_owned(), bytes_per_second: 1 }),
+            ..VolumeBudget::default()
         };
-        for (needed, more, rows) in [(5, 5, "bulk-0:2"), (50, 5, "bulk-0:3"), (5, 0, "bulk-0:1")] {
-            let it = volume.candidates().propose(needed, more, &Choices::all(true));
+        for (needed, size, rows) in
+            [(5, Size::WithHeadroom, "bulk-0:2"), (50, Size::WithHeadroom, "bulk-0:3"), (5, Size::Exact, "bulk-0:1")]
+        {
+            let it = choose(&volume.candidates(), needed, size, &Choices::all(true));
             assert_eq!(volume.select(it.target, &it.choices), rows);
         }
-        volume.others.inflow.flood = None;
+        volume.others.budget.flood = None;
         for (topic, rows) in [("bulk", "bulk-0:2"), ("__consumer_offsets", "")] {
-            volume.others.inflow.growers = vec![topic.to_owned()];
-            let it = volume.candidates().propose(5, 5, &Choices::all(true));
+            volume.others.budget.growers = vec![topic.to_owned()];
+            let it = choose(&volume.candidates(), 5, Size::WithHeadroom, &Choices::all(true));
             assert_eq!(volume.select(it.target, &it.choices), rows);
         }
     }
@@ -621,9 +638,10 @@ mod tests {
     fn a_dump_goes_before_a_move_that_would_fill_its_destination() {
         let mut volume = Volume::default();
         volume.others.ways = vec![file("core.1", OtherFileKind::CoreDump, 186), moved("a", 20, 0)];
+        volume.others.budget = VolumeBudget::of_size(300, 300);
         for (free, files) in [(24, 1), (500, 0)] {
             volume.others.rooms = vec![room("/d2", free)];
-            let it = volume.candidates().propose(2, 15, &Choices::all(true));
+            let it = choose(&volume.candidates(), 2, Size::WithHeadroom, &Choices::all(true));
             assert_eq!((it.files.len(), it.choices.also.len()), (files, 1 - files));
         }
     }
@@ -633,8 +651,9 @@ mod tests {
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
         let unknown = file("data.tar", OtherFileKind::Unknown, 15);
         volume.others.ways = vec![unknown.clone()];
+        volume.others.budget = VolumeBudget::of_size(2000, 2000);
         let propose = |volume: &Volume, needed| {
-            let it = volume.candidates().propose(needed, 100, &Choices::all(false));
+            let it = choose(&volume.candidates(), needed, Size::WithHeadroom, &Choices::all(false));
             (it.target, it.choices.is_lossless, it.files)
         };
         assert_eq!(propose(&volume, 4), (10, true, vec![]));

@@ -19,19 +19,17 @@ mod choose;
 mod deletion;
 mod freeable;
 mod groups;
-mod inflow;
 mod inputs;
 mod leader;
 mod least_loss;
-mod live;
 mod obstacle;
 mod outside;
-mod proposal;
+mod remedy;
+mod remedy_list;
 mod row_name;
 mod served;
 mod uploaded;
 mod volume_list;
-mod ways;
 
 pub(crate) use active::with_active_segment;
 pub use alternatives::{
@@ -43,18 +41,17 @@ pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub use deletion::{Deletion, DeletionCost};
 pub use freeable::{freeable, past_retention};
 pub use groups::{GroupCommits, groups_text};
-pub(crate) use inflow::Inflow;
 pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, MirrorCopy, StaleFiles, StaleProof};
 pub(crate) use leader::LeaderCopy;
 pub(crate) use least_loss::{Candidates, Choices, Marks, RecordRisk, Selection};
-pub(crate) use live::{LiveStep, LiveWay, LiveWays};
 pub(crate) use obstacle::Obstacle;
 pub(crate) use outside::{is_outside_dir, outside_name};
+pub(crate) use remedy::{Also, FileInUse, Remedy, RemedyAction, VolumeRemedies};
+pub(crate) use remedy_list::RemedyList;
 pub(crate) use row_name::RowName;
 pub(crate) use served::ServedVolume;
 pub(crate) use uploaded::uploaded_segments;
-pub(crate) use volume_list::{VolumeGoal, VolumePart};
-pub(crate) use ways::{Also, OtherWays, Way, WayAction};
+pub(crate) use volume_list::{VolumeGoal, VolumeList, VolumePart};
 
 #[doc(hidden)]
 pub use crate::compat::plan::cleanup::*;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::ways::{Way, WayAction};
+use super::remedy::{Remedy, RemedyAction};
 use crate::format::other_file::OtherFileKind;
 
 /// The digits of a plan's hash in the name of its backup.
@@ -26,18 +26,19 @@ pub(crate) enum RowName {
     Replica(String),
 }
 
-impl Way {
-    /// Returns the name that selects it.
-    pub(crate) fn name(&self) -> RowName {
-        match &self.action {
-            WayAction::Backup { plan, .. } => RowName::Backup(plan.chars().take(HASH_DIGITS).collect()),
-            WayAction::Files { dir, names, kind, .. } => match (kind, names.first()) {
+impl Remedy {
+    /// Returns the name that selects it in a cleanup. A change to the running cluster has a command of its own.
+    pub(crate) fn name(&self) -> Option<RowName> {
+        Some(match &self.action {
+            RemedyAction::Backup { plan, .. } => RowName::Backup(plan.chars().take(HASH_DIGITS).collect()),
+            RemedyAction::Files { dir, names, kind, .. } => match (kind, names.first()) {
                 (OtherFileKind::OldLogs, _) | (_, None) => RowName::Logs(dir.display().to_string()),
                 (_, Some(name)) => RowName::File(dir.join(name).display().to_string()),
             },
-            WayAction::Move { partition, .. } => RowName::Move(partition.to_string()),
-            WayAction::Replica { partition, .. } => RowName::Replica(partition.to_string()),
-        }
+            RemedyAction::Move { partition, .. } => RowName::Move(partition.to_string()),
+            RemedyAction::Replica { partition, .. } => RowName::Replica(partition.to_string()),
+            _ => return None,
+        })
     }
 }
 

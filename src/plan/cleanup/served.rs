@@ -4,27 +4,19 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::live::{LiveStep, LiveWay, LiveWays, ROLL_MS, freed_by_roll};
-use super::{Choices, Inflow, Way, can_shorten, freeable};
-use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad};
+use super::remedy::ROLL_MS;
+use super::{Choices, Remedy, RemedyAction, RemedyList, can_shorten, freeable};
+use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad, PlannedMove};
+use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::segment_size::oversized_segments;
 use crate::plan::retention::{HostRetention, LogRole, RetainedLog, StaleSegmentKind, WhatIf, plan_retention};
-use crate::plan::volumes::{GOAL_PERCENT, NEARLY_FULL, Pressure, SpaceFacts};
+use crate::plan::volumes::{Pressure, SizeLimit};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
-/// Moves fill their destination up to this usage, in percent.
-const DESTINATION_PERCENT: u64 = 85;
-/// A row is worth a step if it frees one part in this many of the volume.
-const STEP_DIVISOR: u64 = 100;
-/// The proposed amount is at least one part in this many of the volume.
-const TARGET_DIVISOR: u64 = 20;
-/// A file that may be needed is worth a question if it frees enough, or one part in this many of the volume.
-const QUESTION_DIVISOR: u64 = 5;
 const MAX_MOVES: usize = 3;
 const MAX_TOPICS: usize = 10;
 /// Kafka has forgotten a renamed file that is still there this long after its delay.
 const OVERDUE_MS: u64 = 600_000;
-const HOUR_SECONDS: u64 = 3600;
 const MIB: u64 = 1 << 20;
 
 /// The facts about a volume and its broker.
@@ -39,7 +31,7 @@ pub(crate) struct ServedVolume<'a> {
     pub(crate) holders: &'a dyn Fn(&str, Option<&TopicPartition>) -> Vec<i32>,
     /// Returns the bytes that links or snapshots keep in use of this many of a log's oldest segments.
     pub(crate) held: &'a dyn Fn(&RetainedLog, usize) -> u64,
-    pub(crate) files: Vec<Way>,
+    pub(crate) files: Vec<Remedy>,
     /// The size of each `-delete` dir, and when it was renamed.
     pub(crate) deleted_dirs: Vec<(u64, Timestamp)>,
 }
@@ -50,74 +42,51 @@ struct TopicLogs<'a> {
 }
 
 impl ServedVolume<'_> {
-    /// Returns the rows for the `asked` bytes. Without an amount, it proposes one.
-    pub(crate) fn ways(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> LiveWays {
-        let (space, inflow) = (self.pressure.space, Inflow::of(self.pressure).among(self.volumes));
-        let for_growth = if self.pressure.is_soon_full() { inflow.wanted() } else { 0 };
-        let least = space.total / TARGET_DIVISOR;
-        let target = asked.unwrap_or_else(|| above(space, GOAL_PERCENT).max(for_growth).max(least));
-        let needed = asked.unwrap_or_else(|| above(space, NEARLY_FULL - 1).max(for_growth));
+    /// Returns the rows for the `asked` bytes. Without an amount, it proposes one. It marks no row as the best.
+    pub(crate) fn ways(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> RemedyList {
+        let budget = VolumeBudget::of(self.pressure);
         let (leaving, staying) = self.replicas();
         let (pending, pending_ms) = self.pending(&leaving, &staying);
-        let amount = if pending < target { target - pending } else { target };
-        let source = choices.topic.as_deref().or(inflow.topic());
+        let mut list = RemedyList::new(dir.to_owned(), self.pressure.clone());
+        list.note_pending(pending, asked);
+        let amount = if pending < list.target { list.target - pending } else { list.target };
+        let source = choices.topic.as_deref().or(budget.topic());
         let topics = by_topic(&staying, source);
+        let movable = staying.iter().map(|log| (log.facts.topic_partition.clone(), self.unheld(log)));
 
-        let file = |way: &Way| self.local(LiveStep::Files(way.clone()), way.freed, 0);
-        let mut ways: Vec<LiveWay> = self.files.iter().map(file).collect();
-        let lasting = self.moves(&topics, amount, HOUR_SECONDS);
-        // A move whose destination fills within the hour is listed, but taken only for an amount that was asked for.
-        let may_move = asked.is_some() || !lasting.is_empty();
-        ways.extend(if lasting.is_empty() { self.moves(&topics, amount, 0) } else { lasting });
-        let rows = |row: &dyn Fn(&TopicLogs<'_>) -> Option<LiveWay>| -> Vec<LiveWay> {
+        let mut ways: Vec<Remedy> =
+            self.files.iter().map(|files| self.local(files.action.clone(), files.freed, 0)).collect();
+        ways.extend(self.moves(&staying, amount));
+        let rows = |row: &dyn Fn(&TopicLogs<'_>) -> Option<Remedy>| -> Vec<Remedy> {
             topics.iter().filter_map(row).take(MAX_TOPICS).collect()
         };
         ways.extend(rows(&|it| self.local_retention(it, amount)));
-        ways.extend(rows(&|it| self.roll(it, amount, inflow.topic() == Some(it.name))));
+        ways.extend(rows(&|it| self.roll(it, budget.least_step().min(amount), budget.topic() == Some(it.name))));
         let has_culprit = source.is_some_and(|it| !choices.spares(it));
-        ways.extend((!has_culprit).then(|| self.fit(choices, asked)).flatten());
-        ways.extend(rows(&|it| self.retention(it, amount, asked.is_none().then_some(&inflow))));
+        if !has_culprit {
+            ways.extend(self.fit(choices, asked));
+        }
+        ways.extend(rows(&|it| self.retention(it, amount)));
         ways.extend(rows(&|it| self.deleted_records(it, amount)));
-        let is_spared = |it: &LiveWay| choices.is_lossless || it.topic().is_some_and(|topic| choices.spares(topic));
+        let is_spared = |it: &Remedy| choices.is_lossless || it.topic().is_some_and(|topic| choices.spares(topic));
         ways.retain(|it| !(it.loses_records() && is_spared(it)));
 
-        let missing = needed.saturating_sub(pending);
-        let waits = pending >= least || (1..=pending).contains(&needed);
-        let worth = (space.total / STEP_DIVISOR).min(missing);
-        let find = |test: &dyn Fn(&LiveWay) -> bool| ways.iter().position(test);
-        let is_move = |it: &LiveWay| matches!(it.action, LiveStep::Move { .. } | LiveStep::Balance { .. });
-        // A deletion does not end the growth, so it is taken only for an amount that the operator has asked for.
-        let is_allowed = |it: &LiveWay| it.loses_records() && source.is_some() && (asked.is_some() || it.is_limit());
-        let is_roll = |it: &LiveWay| matches!(it.action, LiveStep::Roll { .. });
-        let costly = || {
-            find(&|it| it.may_be_needed() && it.freed >= missing.min(space.total / QUESTION_DIVISOR))
-                .or_else(|| find(&|it| is_allowed(it) && it.topic() == source && it.freed >= worth))
-                .or_else(|| find(&|it| is_roll(it) && it.topic() == inflow.topic()))
-        };
-        let best = find(&|it| it.is_harmless() && it.freed >= worth && (may_move || !is_move(it)))
-            .or_else(|| costly().filter(|_| !waits));
-        // The projection has counted what Kafka is already deleting, but not the moves. Topics do not pay for other growth.
-        let is_ordinary = self.pressure.fastest().is_none_or(|it| it.cause.topic().is_some());
-        let may_fit = self.pressure.is_tight() && is_ordinary && leaving.is_empty();
-        let best = best
-            .filter(|_| missing > 0)
-            .or_else(|| find(&|it| may_fit && it.fit().is_some_and(|fit| fit.is_proportionate)));
+        let worth = budget.least_step().min(asked.unwrap_or_else(|| list.needed()).saturating_sub(pending));
         let rolling = topics.iter().find(|of| {
-            let floods = inflow.topic() == Some(of.name);
+            let floods = budget.topic() == Some(of.name);
             let logs =
                 of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS || floods && is_past_segment_size(it));
             logs.filter_map(|it| freed_by_roll(it, true)).sum::<u64>() >= worth.max(MIB)
         });
-        LiveWays {
+        RemedyList {
             rolling: rolling.map(|it| it.name.to_owned()),
-            warnings: Vec::new(),
-            dir: dir.to_owned(),
-            target,
-            best,
-            pressure: self.pressure.clone(),
             ways,
-            pending: if waits { pending } else { 0 },
             pending_ms,
+            is_moving_away: !leaving.is_empty(),
+            movable: movable.filter(|(_, freed)| *freed > 0).collect(),
+            open_dirs: self.open_dirs.clone(),
+            broker: self.broker,
+            ..list
         }
     }
 
@@ -179,53 +148,50 @@ impl ServedVolume<'_> {
         enough * MIB
     }
 
-    fn local(&self, action: LiveStep, freed: u64, delay: u64) -> LiveWay {
-        LiveWay { action, freed, within_ms: Some(delay), brokers: self.broker.into_iter().collect() }
+    fn local(&self, action: RemedyAction, freed: u64, delay: u64) -> Remedy {
+        Remedy { within_ms: Some(delay), brokers: self.broker.into_iter().collect(), ..Remedy::new(action, freed) }
     }
 
     /// Returns the row of a size limit, if that frees anything.
-    fn limited(&self, topic: &TopicLogs<'_>, limit: u64, action: LiveStep) -> Option<LiveWay> {
+    fn limited(&self, topic: &TopicLogs<'_>, limit: u64, action: RemedyAction) -> Option<Remedy> {
         let freed = self.deleted_by(&topic.logs, Some(limit)).saturating_sub(self.deleted_by(&topic.logs, None));
         let delay = delete_delay(topic.logs.first()?).saturating_add(self.check_interval());
-        (freed > 0).then(|| LiveWay {
-            action,
-            freed,
+        (freed > 0).then(|| Remedy {
             within_ms: Some(delay),
             brokers: (self.holders)(topic.name, None),
+            ..Remedy::new(action, freed)
         })
     }
 
-    fn local_retention(&self, of: &TopicLogs<'_>, amount: u64) -> Option<LiveWay> {
+    fn local_retention(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
         of.logs.first().filter(|it| it.limits.tiered)?;
         let (topic, bytes) = (of.name.to_owned(), self.limit_for(&of.logs, amount));
-        self.limited(of, bytes, LiveStep::LocalRetention { topic, bytes })
+        self.limited(of, bytes, RemedyAction::LocalRetention { topic, bytes })
     }
 
     /// Returns the row that makes the volume fit. It has no request while the chosen topics are not enough.
-    fn fit(&self, choices: &Choices, asked: Option<u64>) -> Option<LiveWay> {
+    fn fit(&self, choices: &Choices, asked: Option<u64>) -> Option<Remedy> {
         let projection = &self.pressure.projection;
         let fit = projection.fit(&choices.topics, asked)?;
         let brokers: BTreeSet<i32> = fit.topics.iter().flat_map(|it| (self.holders)(&it.name, None)).collect();
-        Some(LiveWay {
-            freed: projection.deleted_by(&fit.change()),
-            action: LiveStep::Fit(fit),
+        let freed = projection.deleted_by(&fit.change());
+        Some(Remedy {
             within_ms: Some(projection.delay_s().saturating_mul(1000)),
             brokers: brokers.into_iter().collect(),
+            ..Remedy::new(RemedyAction::Fit(fit), freed)
         })
     }
 
-    /// With `inflow`, the topic that floods the volume gets the limit with which it fits for good.
-    fn retention(&self, of: &TopicLogs<'_>, amount: u64, inflow: Option<&Inflow>) -> Option<LiveWay> {
-        let log = of.logs.first().filter(|it| can_shorten(it, &self.pressure.dirs))?;
-        let segment = u64::try_from(log.config.segment_bytes.value).unwrap_or(0);
-        let lasting = inflow.filter(|it| it.topic() == Some(of.name)).and_then(|it| it.retention_bytes(segment));
-        let bytes = lasting.unwrap_or_else(|| self.limit_for(&of.logs, amount));
-        let (topic, kept_s) = (of.name.to_owned(), self.pressure.projection.seconds_in(of.name, bytes));
-        self.limited(of, bytes, LiveStep::Retention { topic, bytes, kept_s })
+    fn retention(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
+        of.logs.first().filter(|it| can_shorten(it, &self.pressure.dirs))?;
+        let bytes = self.limit_for(&of.logs, amount);
+        let kept_s = self.pressure.projection.seconds_in(of.name, bytes);
+        let limit = SizeLimit { topic: of.name.to_owned(), bytes, kept_s, segment_bytes: None, is_lasting: false };
+        self.limited(of, bytes, RemedyAction::Retention(limit))
     }
 
     /// Returns the deletion of the oldest whole segments of the topic's largest replica.
-    fn deleted_records(&self, of: &TopicLogs<'_>, amount: u64) -> Option<LiveWay> {
+    fn deleted_records(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
         let logs = of.logs.iter().filter(|it| can_shorten(it, &self.pressure.dirs));
         let log = logs.max_by_key(|it| it.facts.bytes())?;
         let judged = plan_retention(&log.facts, &log.limits, self.host.now);
@@ -239,69 +205,62 @@ impl ServedVolume<'_> {
             before = Some(segment.next_offset);
         }
         let partition = closed.topic_partition;
-        Some(LiveWay {
+        Some(Remedy {
             brokers: (self.holders)(of.name, Some(&partition)),
-            action: LiveStep::DeleteRecords { partition, before: before.filter(|_| freed > 0)? },
-            freed,
             within_ms: Some(delete_delay(log).saturating_add(self.check_interval())),
+            ..Remedy::new(RemedyAction::DeleteRecords { partition, before: before.filter(|_| freed > 0)? }, freed)
         })
     }
 
     /// Returns the roll of the active segments that hold most of their log, if Kafka can shrink them once closed.
-    fn roll(&self, of: &TopicLogs<'_>, amount: u64, floods: bool) -> Option<LiveWay> {
+    fn roll(&self, of: &TopicLogs<'_>, least: u64, floods: bool) -> Option<Remedy> {
         let logs = of.logs.iter().filter(|it| it.limits.segment_ms > ROLL_MS && !(floods && is_past_segment_size(it)));
         let oversized = oversized_segments(of.logs.iter().copied(), self.pressure.space.total);
         let segment_bytes = oversized.first().map(|it| it.segment_bytes);
 
         let freed: u64 = logs.filter_map(|it| freed_by_roll(it, floods)).sum();
-        let least = (self.pressure.space.total / STEP_DIVISOR).min(amount);
-        (freed >= least.max(MIB)).then(|| LiveWay {
-            action: LiveStep::Roll { topic: of.name.to_owned(), segment_bytes },
-            freed,
+        (freed >= least.max(MIB)).then(|| Remedy {
             within_ms: None,
             brokers: (self.holders)(of.name, None),
+            ..Remedy::new(RemedyAction::Roll { topic: of.name.to_owned(), segment_bytes }, freed)
         })
     }
 
-    /// Returns by how much one replica of a topic grows in `seconds`, up to an hour.
-    fn growth(&self, topic: &TopicLogs<'_>, seconds: u64) -> u64 {
-        let mut growing = self.pressure.shares.iter().take_while(|it| it.bytes_per_s > 0);
-        let hour = growing.find(|it| it.cause.topic() == Some(topic.name)).map_or(0, |it| it.next_hour);
-        hour / HOUR_SECONDS * seconds / topic.logs.len().max(1) as u64
-    }
-
     /// Returns the smallest moves that free `amount`. If there is none, it returns a balance and the largest moves.
-    /// Each destination keeps room for `seconds` of writes.
-    fn moves(&self, topics: &[TopicLogs<'_>], amount: u64, seconds: u64) -> Vec<LiveWay> {
+    fn moves(&self, staying: &[&RetainedLog], amount: u64) -> Vec<Remedy> {
         let others = self.volumes.iter().filter(|it| it.dirs != self.pressure.dirs);
-        let rooms =
-            others.filter_map(|it| Some((room_on(it, seconds), self.open_dirs.iter().find(|dir| it.holds(dir))?)));
-        let (Some((room, to)), Some(broker)) = (rooms.max(), self.broker) else {
+        let rooms = others.filter_map(|volume| {
+            let dir = self.open_dirs.iter().find(|dir| volume.holds(dir))?;
+            Some((VolumeBudget::of(volume).move_room(), dir))
+        });
+        let (Some((room, to)), Some(_)) = (rooms.max(), self.broker) else {
             return Vec::new();
         };
-        let growth: BTreeMap<&str, u64> = topics.iter().map(|it| (it.name, self.growth(it, seconds))).collect();
-        let need =
-            |of: &TopicPartition, bytes: u64| bytes.saturating_add(growth.get(of.topic.as_str()).copied().unwrap_or(0));
-        let logs = topics.iter().flat_map(|it| &it.logs);
-        let mut logs: Vec<_> = logs
-            .map(|it| (self.unheld(it), *it))
-            .filter(|(bytes, it)| *bytes > 0 && need(&it.facts.topic_partition, it.facts.bytes()) <= room)
-            .collect();
-        logs.order_by_key(|(bytes, _)| (*bytes < amount, bytes.abs_diff(amount)));
-        let too_small = logs.first().filter(|(bytes, _)| *bytes < amount);
-        let balance = too_small.and_then(|(largest, log)| {
-            let (moves, freed) = self.balance(&need, seconds).filter(|(_, freed)| freed > largest)?;
-            Some(self.local(LiveStep::Balance { broker, moves }, freed, delete_delay(log)))
-        });
-        let single = logs.iter().take(MAX_MOVES).map(|(bytes, log)| {
-            let (partition, to) = (log.facts.topic_partition.clone(), to.clone());
-            self.local(LiveStep::Move { partition, broker, to }, *bytes, delete_delay(log))
-        });
-        balance.into_iter().chain(single).collect()
+        let fitting = staying.iter().filter(|log| log.facts.bytes() <= room);
+        let mut logs: Vec<_> = fitting.map(|log| (self.unheld(log), *log)).filter(|(freed, _)| *freed > 0).collect();
+        logs.order_by_key(|(freed, _)| (*freed < amount, freed.abs_diff(amount)));
+        let mut rows = Vec::new();
+        if let Some(&(most, log)) = logs.first()
+            && most < amount
+            && let Some((moves, freed)) = self.balance()
+            && freed > most
+        {
+            rows.push(self.local(RemedyAction::Balance(moves), freed, delete_delay(log)));
+        }
+        for (freed, log) in logs.into_iter().take(MAX_MOVES) {
+            let action = RemedyAction::Move {
+                partition: log.facts.topic_partition.clone(),
+                from: log.facts.log_dir.clone(),
+                to: to.clone(),
+                catch_up: 0,
+            };
+            rows.push(self.local(action, freed, delete_delay(log)));
+        }
+        rows
     }
 
-    /// Returns the number of moves of a balance and what they free here, if each destination has room for their `need`.
-    fn balance(&self, need: &dyn Fn(&TopicPartition, u64) -> u64, seconds: u64) -> Option<(u64, u64)> {
+    /// Returns the moves of `krescue balance` and what they free here, if each destination has room for them.
+    fn balance(&self) -> Option<(Vec<PlannedMove>, u64)> {
         if self.logs(LogRole::Future).next().is_some() {
             return None;
         }
@@ -314,36 +273,39 @@ impl ServedVolume<'_> {
                 dir: dir.clone(),
                 volume: Some(number.to_string()),
                 free: Some(volume.space.free),
+                room: Some(VolumeBudget::of_space(volume.space).move_room()),
                 bytes: movable.iter().map(|(_, bytes)| bytes).sum(),
                 movable,
             })
         };
         let loads: Vec<DirLoad> = self.open_dirs.iter().filter_map(load).collect();
         let moves = Balance::plan(&loads, DEFAULT_TOLERANCE).moves;
-        let fits = self.volumes.iter().all(|volume| {
-            let arriving = moves.iter().filter(|it| volume.holds(&it.to));
-            arriving.map(|it| need(&it.partition, it.bytes)).sum::<u64>() <= room_on(volume, seconds)
-        });
+        // That command does not know how the volumes grow.
+        for volume in self.volumes {
+            let arriving: u64 = moves.iter().filter(|it| volume.holds(&it.to)).map(|it| it.bytes).sum();
+            if arriving > VolumeBudget::of(volume).move_room() {
+                return None;
+            }
+        }
         let leaving = moves.iter().filter(|it| self.pressure.holds(&it.from) && !self.pressure.holds(&it.to));
         let leaving: BTreeSet<_> = leaving.map(|it| &it.partition).collect();
-        let logs = self.logs(LogRole::Current);
-        let logs = logs.filter(|it| leaving.contains(&it.facts.topic_partition));
-        fits.then(|| (moves.len() as u64, logs.map(|it| self.unheld(it)).sum()))
+        let logs = self.logs(LogRole::Current).filter(|it| leaving.contains(&it.facts.topic_partition));
+        let freed = logs.map(|it| self.unheld(it)).sum();
+        Some((moves, freed))
     }
 }
 
-/// Returns the bytes that another volume can take, beside the copies that have begun and its next `seconds`.
-fn room_on(volume: &Pressure, seconds: u64) -> u64 {
-    volume
-        .space
-        .free_below(DESTINATION_PERCENT)
-        .saturating_sub(volume.forecast.sustained.need(seconds).max(volume.incoming))
-}
-
-/// Returns the bytes by which a volume is fuller than `percent`.
-fn above(space: SpaceFacts, percent: u64) -> u64 {
-    let whole = space.used().saturating_add(space.free);
-    space.used().saturating_sub(whole / 100 * percent)
+/// Returns the size of an active segment that holds most of its log, if Kafka can shrink it once it is closed.
+/// A topic that `floods` the volume gets a limit afterwards.
+fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
+    let (active, limits) = (log.facts.segments.last()?, &log.limits);
+    let shrinks = if limits.policy.compacts() {
+        limits.cleaner_enabled && !limits.cleaner_gave_up
+    } else {
+        let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
+        limits.deletes() && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
+    };
+    (shrinks && active.bytes > log.facts.bytes() / 2).then_some(active.allocated.min(active.freed))
 }
 
 /// Checks whether the next record rolls the active segment, as after the limit of a flood has lowered `segment.bytes`.

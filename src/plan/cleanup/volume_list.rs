@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 
 use super::{
-    Candidates, Choices, CleanupChoice, FreeableLog, Marks, MoveDestination, OtherWays, Selection, StaleFiles,
-    WayAction,
+    Candidates, Choices, CleanupChoice, FreeableLog, Marks, MoveDestination, RemedyAction, Selection, StaleFiles,
+    VolumeRemedies,
 };
 
 /// The amount to free on one volume.
@@ -30,7 +30,7 @@ impl fmt::Display for VolumeGoal {
 pub(crate) struct VolumePart {
     pub(crate) goal: VolumeGoal,
     pub(crate) log_dirs: Vec<PathBuf>,
-    pub(crate) others: OtherWays,
+    pub(crate) others: VolumeRemedies,
 }
 
 /// The candidates of one volume, with their indexes in the list of all volumes.
@@ -40,7 +40,7 @@ pub(crate) struct VolumeList<'a> {
     stale_indexes: Vec<usize>,
     logs: Vec<FreeableLog>,
     log_indexes: Vec<usize>,
-    others: OtherWays,
+    others: VolumeRemedies,
 }
 
 impl VolumeList<'_> {
@@ -70,7 +70,7 @@ impl Selection {
     /// Takes the space of the selected moves from `rooms`, which all volumes of a plan share.
     pub(crate) fn occupy(&self, rooms: &mut [MoveDestination]) {
         for way in self.marked() {
-            if let WayAction::Move { to, .. } = &way.action
+            if let RemedyAction::Move { to, .. } = &way.action
                 && let Some(room) = rooms.iter_mut().find(|it| it.dir == *to)
             {
                 room.bytes = room.bytes.saturating_sub(way.gain());
@@ -86,7 +86,7 @@ impl<'a> Candidates<'a> {
         let (stale_indexes, stale) = stale.map(|(at, it)| (at, it.clone())).unzip();
         let logs = self.logs.iter().enumerate().filter(|(_, it)| part.log_dirs.contains(&it.log_dir));
         let (log_indexes, logs) = logs.map(|(at, it)| (at, it.clone())).unzip();
-        let others = OtherWays { rooms: rooms.to_vec(), ..part.others.clone() };
+        let others = VolumeRemedies { rooms: rooms.to_vec(), ..part.others.clone() };
         VolumeList { all: *self, stale, stale_indexes, logs, log_indexes, others }
     }
 

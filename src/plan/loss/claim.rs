@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::of_plan::is_unread;
 use super::{LossAccount, LossEntry, Unchecked};
 use crate::format::file_name::DirName;
-use crate::plan::cleanup::{Way, WayAction};
+use crate::plan::cleanup::{Remedy, RemedyAction};
 use crate::plan::{AdminPlan, Class, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 
 /// What may be said about the data that a plan loses.
@@ -95,11 +95,11 @@ impl LossEvidence {
     }
 
     /// Returns the evidence for the selected rows of a cleanup. `class` is that of the rows with Kafka's own files.
-    pub(crate) fn of_selection<'a>(class: Class, mut ways: impl Iterator<Item = &'a Way> + Clone) -> Self {
+    pub(crate) fn of_selection<'a>(class: Class, mut ways: impl Iterator<Item = &'a Remedy> + Clone) -> Self {
         Self {
             class,
-            deletes_unrecognized: ways.clone().any(Way::is_unrecognized),
-            deletes_backup: ways.any(|way| matches!(way.action, WayAction::Backup { .. })),
+            deletes_unrecognized: ways.clone().any(Remedy::is_unrecognized),
+            deletes_backup: ways.any(|way| matches!(way.action, RemedyAction::Backup { .. })),
             has_lost_records: false,
             missing: BTreeSet::new(),
         }

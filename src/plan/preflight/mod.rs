@@ -66,7 +66,7 @@ pub use problem::{Fix, Problem, Rule, StartupEffect};
 pub use rules::{RULES, check_startup};
 pub(crate) use rules::{check_startup_with, metadata_log_problems};
 pub(crate) use sources::{CheckSource, CheckSources, SourceState, not_checked, out_of_reach_text};
-pub(crate) use space::{SpaceNeed, is_exhausted, log_need, missing_inodes, most_needed};
+pub(crate) use space::{SpaceNeed, freed_threshold, is_exhausted, log_need, missing_inodes, most_needed};
 pub use startup_time::{ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time};
 pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds};
 pub(crate) use stop::{min_isr_of, stop_risks, unknown_isr, without_metadata};

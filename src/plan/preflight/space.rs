@@ -194,6 +194,12 @@ pub(crate) fn is_exhausted(free: u64) -> bool {
     free < MIN_BLOCKS * SMALLEST_BLOCK
 }
 
+/// Returns the free bytes that show that a volume of `total` bytes has been freed since it ran out of space. A failed
+/// startup frees a little by itself, because it trims torn tails and deletes stale files.
+pub(crate) fn freed_threshold(total: u64) -> u64 {
+    (total / 32).min(64 << 20)
+}
+
 /// Returns more bytes and inodes than the rules can demand for `logs` partitions with `segments`, of which startup
 /// scans `scanned_bytes`. A volume with more than that need not be examined.
 pub(crate) fn most_needed(block: u64, logs: u64, segments: u64, scanned_bytes: u64) -> (u64, u64) {

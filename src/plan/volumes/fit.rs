@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::rate::Reach;
+use super::layout::OVERSHOOT_PERCENT;
 use super::source::Source;
-use super::trace::{DAY, HOUR, age, float, whole};
-use super::{Cause, Change, Pressure, Projection};
+use super::trace::{age, float, whole};
+use super::{Cause, Change, Layout, Pressure, Projection};
 use crate::plan::retention::WhatIf;
 use crate::plan::retention::segment_size::fitting_segment_bytes;
 use crate::terms::{Order, Timestamp};
@@ -20,8 +20,6 @@ const LARGE_DIVISOR: u64 = 20;
 const MIN_KEPT: f64 = 0.25;
 /// They pay without being asked only if they hold one part in this many of the used space.
 const CAUSE_DIVISOR: u64 = 3;
-/// Until their current segments have expired, the usage may be this many percent above the goal.
-const OVERSHOOT_PERCENT: u64 = 12;
 /// Their segments are made smaller if one of each partition takes one part in this many of the volume.
 const SEGMENTS_DIVISOR: u64 = 4;
 const MIN_SHARE: f64 = 0.000_1;
@@ -123,6 +121,17 @@ impl Fit {
         Change { limits: limits.collect(), segment_bytes: self.segment_bytes, ..Change::default() }
     }
 
+    /// Adds the limits for another volume, which were found with these in effect.
+    pub(crate) fn merge(&mut self, later: Self) {
+        for topic in later.topics {
+            match self.topics.iter_mut().find(|own| own.name == topic.name) {
+                Some(own) => own.after = topic.after.or(own.after),
+                None => self.topics.push(topic),
+            }
+        }
+        self.segment_bytes = self.segment_bytes.into_iter().chain(later.segment_bytes).min();
+    }
+
     fn shorten_to(&mut self, share: f64) {
         for topic in self.topics.iter_mut().filter(|it| it.is_chosen) {
             let seconds = whole((float(topic.before) * share).floor());
@@ -132,52 +141,39 @@ impl Fit {
     }
 }
 
-impl Projection {
-    /// Returns the limits that make the volume fit and free the `asked` bytes, or `None` if that is needless or futile.
-    pub(crate) fn fit(&self, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
-        let topics = self.large_topics(choices);
+impl Layout {
+    /// Works like [`Projection::fit`] for one `volume`, and counts the moves that the shorter limits make possible.
+    pub(crate) fn fit(&self, volume: usize, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
+        let projection = self.volumes.get(volume)?;
+        let part = |percent: u64| self.part(volume, percent);
+        let peak = |fit: &Fit| self.relief(volume, &fit.change()).peak;
+        let mut topics = projection.large_topics(choices);
+        // A flood has a size limit of its own.
+        topics.retain(|topic| !self.floods.contains(&topic.name));
         topics.first()?;
-        let level_and_peak = |fit: &Fit| {
-            let limit =
-                |it: &FitTopic| it.after.or((it.protection != Some(Protection::KeptForEver)).then_some(it.before));
-            let longest = fit.topics.iter().filter_map(limit).max().unwrap_or(whole(DAY));
-            let (curve, from) = (self.curve(&fit.change(), Reach::Sustained), self.first_check());
-            let end = from + (2.0 * float(longest)).max(HOUR);
-            let settled = fit.segment_bytes.and(fit.shortened().map(|it| it.1).max()).map_or(0.0, float);
-            [from + settled, from].map(|start| whole(float(self.used) + curve.peak(start, end)))
-        };
-        let part = |percent: u64| self.capacity / 100 * percent;
-        let peak = |fit: &Fit| {
-            let [level, peak] = level_and_peak(fit);
-            level.max(peak.saturating_sub(part(OVERSHOOT_PERCENT)))
-        };
-        let mut fit = Fit {
-            segment_bytes: self.smaller_segments(&topics),
-            topics,
-            percent: 0,
-            needed_size: 0,
-            is_proportionate: false,
-        };
-        let unchanged = Some(peak(&fit)).filter(|it| *it > part(GOAL_PERCENT))?;
-        fit.needed_size = unchanged / GOAL_PERCENT * 100;
+        let segment_bytes = projection.smaller_segments(&topics);
+        let mut fit = Fit { segment_bytes, topics, percent: 0, needed_size: 0, is_proportionate: false };
+        let unchanged = peak(&fit);
+        if unchanged <= part(GOAL_PERCENT) {
+            return None;
+        }
+        fit.needed_size = size_for(unchanged);
+
         let mut tried = fit.clone();
         tried.shorten_to(MIN_SHARE);
-        let bytes: u64 = tried.shortened().map(|it| it.0.bytes).sum();
-        // On a nearly full volume, the first goal would leave the rolled segments no time to expire.
-        let floor = if fit.segment_bytes.is_some() {
-            self.used.saturating_sub(part(OVERSHOOT_PERCENT - 2)).min(part(FALLBACK_PERCENT))
-        } else {
-            0
-        };
-        let least = peak(&tried).max(floor).max(self.used.saturating_sub(whole(float(bytes) * (1.0 - MIN_KEPT))));
-        let for_amount = asked.map(|it| self.used.saturating_sub(it).min(part(GOAL_PERCENT)));
+        let bytes: u64 = tried.shortened().map(|(topic, _)| topic.bytes).sum();
+        let mut least = peak(&tried).max(projection.used.saturating_sub(whole(float(bytes) * (1.0 - MIN_KEPT))));
+        if fit.segment_bytes.is_some() {
+            // On a nearly full volume, the first goal would leave the rolled segments no time to expire.
+            least = least.max(projection.used.saturating_sub(part(OVERSHOOT_PERCENT - 2)).min(part(FALLBACK_PERCENT)));
+        }
+        let for_amount = asked.map(|bytes| projection.used.saturating_sub(bytes).min(part(GOAL_PERCENT)));
         let mut goals = for_amount.into_iter().chain([GOAL_PERCENT, FALLBACK_PERCENT].map(part));
-        let Some(goal) = goals.find(|it| (least..unchanged).contains(it)) else {
+        let Some(goal) = goals.find(|goal| (least..unchanged).contains(goal)) else {
             // The operator can still choose other topics, unless all of them together are too small.
-            let all: u64 = fit.topics.iter().map(|it| it.level).sum();
-            return (unchanged.saturating_sub(all) < part(FALLBACK_PERCENT)
-                && fit.topics.iter().any(|it| !it.is_chosen))
-            .then_some(fit);
+            let all: u64 = fit.topics.iter().map(|topic| topic.level).sum();
+            let has_others = fit.topics.iter().any(|topic| !topic.is_chosen);
+            return (has_others && unchanged.saturating_sub(all) < part(FALLBACK_PERCENT)).then_some(fit);
         };
         let (mut enough, mut too_long) = (MIN_SHARE, 1.0);
         while too_long > enough * 1.01 {
@@ -190,9 +186,21 @@ impl Projection {
             }
         }
         fit.shorten_to(enough);
-        fit.is_proportionate = !choices.is_empty() || bytes >= self.used / CAUSE_DIVISOR;
-        fit.percent = level_and_peak(&fit)[0].div_ceil(part(1).max(1));
+        fit.is_proportionate = !choices.is_empty() || bytes >= projection.used / CAUSE_DIVISOR;
+        fit.percent = self.relief(volume, &fit.change()).level.div_ceil(part(1).max(1));
         Some(fit)
+    }
+}
+
+/// Returns the size of a volume on which `bytes` are the goal.
+pub(crate) fn size_for(bytes: u64) -> u64 {
+    (bytes / GOAL_PERCENT).saturating_mul(100)
+}
+
+impl Projection {
+    /// Returns the limits that make the volume fit and free the `asked` bytes, or `None` if that is needless or futile.
+    pub(crate) fn fit(&self, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
+        Layout::of([self]).fit(0, choices, asked)
     }
 
     fn smaller_segments(&self, topics: &[FitTopic]) -> Option<u64> {
@@ -237,7 +245,7 @@ impl FitTopic {
             partitions: source.partitions(),
             bytes: whole(source.bytes()),
             age: whole(source.age()),
-            level: whole(source.bytes().max(source.rate.sustained() * float(before))),
+            level: whole(source.bytes().max(source.lasting.sustained() * float(before))),
         })
     }
 }

@@ -1,7 +1,7 @@
 //! How full a volume is, how long it lasts, and what fills it.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -23,8 +23,6 @@ const MIN_FLOOD_DIVISOR: u64 = 10;
 /// A flood has this share of the volume's growth, which is this much more than its share of the older data.
 const FLOOD_SHARE: f64 = 0.6;
 const DISPROPORTION: f64 = 0.3;
-/// A rate has jumped if it is this many times the usual one.
-const JUMP: f64 = 3.0;
 
 /// Something that takes space on a volume.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,7 +69,7 @@ pub(crate) struct Share {
     pub(crate) next_hour: u64,
     until_full: u64,
     last_day: u64,
-    has_jumped: bool,
+    pub(crate) has_jumped: bool,
 }
 
 impl Share {
@@ -95,6 +93,7 @@ impl Share {
 
 /// The state of one volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Pressure {
     /// The log dirs on the volume.
     pub(crate) dirs: Vec<PathBuf>,
@@ -108,6 +107,12 @@ pub(crate) struct Pressure {
     pub(crate) excess_limits: Option<u64>,
     /// The bytes that moves and catch-ups are known to write still.
     pub(crate) incoming: u64,
+    /// The topics whose growth a quota or a cleanup has only delayed.
+    pub(crate) restrained: BTreeSet<String>,
+    /// Whether a topic on it has got a new retention from this host in the last day.
+    pub(crate) has_new_limit: bool,
+    /// Whether a quota from this host limits all producers.
+    pub(crate) has_quota: bool,
     pub(crate) projection: Arc<Projection>,
     pub(crate) forecast: Arc<Forecast>,
 }
@@ -117,6 +122,7 @@ impl Pressure {
         let projection = Projection::of(load);
         let forecast = projection.forecast(&Change::default());
         let limits = load.replicas().filter_map(|it| it.limits?.bytes).fold(0, u64::saturating_add);
+        let slowed = projection.sources.iter().filter(|it| it.before_quota.is_some()).filter_map(|it| it.cause.topic());
         Self {
             dirs: load.dirs.clone(),
             space: load.space,
@@ -125,6 +131,9 @@ impl Pressure {
             shares: shares(load, &projection, forecast.outlook.full_in()).into(),
             excess_limits: (limits > load.space.total).then_some(limits),
             incoming: load.replicas().map(|it| it.incoming).sum(),
+            restrained: load.cleaned_up.iter().cloned().chain(slowed.map(str::to_owned)).collect(),
+            has_new_limit: load.replicas().filter_map(|it| it.cause.topic()).any(|topic| load.limited.contains(topic)),
+            has_quota: load.quota.is_some(),
             projection: Arc::new(projection),
             forecast: Arc::new(forecast),
         }
@@ -142,6 +151,11 @@ impl Pressure {
 
     pub(crate) fn holds(&self, dir: &Path) -> bool {
         self.dirs.iter().any(|it| it == dir)
+    }
+
+    /// Checks whether a quota or a cleanup has bought the time that `topic` leaves, without ending its growth.
+    pub(crate) fn is_restrained(&self, topic: &str) -> bool {
+        self.restrained.contains(topic)
     }
 
     /// Checks whether the volume is nearly full or will be full soon.
@@ -216,8 +230,9 @@ impl Pressure {
             float(of(share)) / float(self.shares.iter().map(of).fold(0, u64::saturating_add).max(least))
         };
         let older = |it: &Share| it.cause.topic().map_or(0, |_| it.bytes.saturating_sub(it.last_day));
+        let produced = |it: &Share| if it.cause == Cause::CatchUp { 0 } else { it.until_full };
         let jumped = self.shares.iter().filter(|it| it.has_jumped).max_by_key(|it| it.until_full);
-        let jumped = jumped.filter(|it| self.time_left().is_some() && part(it, |it| it.until_full, 1) > FLOOD_SHARE);
+        let jumped = jumped.filter(|it| self.time_left().is_some() && part(it, produced, 1) > FLOOD_SHARE);
         let grown = self.shares.iter().max_by_key(|it| it.growth()).filter(|it| {
             let is_new = it.has_jumped || it.last_day > it.bytes / 2;
             let expected = if is_new { 0.0 } else { part(it, older, least) + DISPROPORTION };
@@ -252,7 +267,7 @@ fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> V
         share.next_hour += growth(HOUR, Reach::Sustained);
         share.until_full += growth(end, Reach::Proved);
         share.last_day += whole(source.grown);
-        share.has_jumped |= source.rate.sustained() > JUMP * source.rate.usual();
+        share.has_jumped |= source.has_jumped;
     }
     let other = load.replicas.as_ref().map(|_| Share { bytes: load.other_bytes(), ..Share::new(Cause::OtherFiles) });
     let mut shares: Vec<Share> = by_cause.into_values().chain(other).collect();

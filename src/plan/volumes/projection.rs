@@ -1,13 +1,16 @@
 //! Projects the usage of a volume. The verdict, the time left, the amount to free and every preview read this curve.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::curve::Curve;
-use super::rate::{MIN_PAUSE, Rate, Reach};
+use super::rate::{LOOK_AHEAD, MIN_PAUSE, Rate, Reach};
 use super::source::Source;
 use super::trace::{DAY, HOUR, float, whole};
-use super::{Cause, Forecast, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
+use super::{Cause, Forecast, NEARLY_FULL, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
+use crate::format::file_name::DirName;
 use crate::plan::retention::WhatIf;
+use crate::terms::TopicPartition;
 
 /// Deleted and temporary files are gone after this many seconds at most.
 const RETURN_DELAY: f64 = 60.0;
@@ -19,6 +22,10 @@ const NEW_WRITES: f64 = 36.0;
 const MAX_VIEW: f64 = 120.0 * DAY;
 /// A source with less than this share of the writes and of the data does not decide how far that is.
 const MINOR_SHARE: f64 = 0.05;
+/// A jump may be a burst until it has written one part in this many of the volume.
+const BURST_DIVISOR: u64 = 100;
+/// A rate has jumped if it is this many times the average of the whole log. Bursty producers stay below that.
+const JUMP_BY_SIZE: f64 = 10.0;
 
 /// What the operator is about to do to a volume. The default is nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -37,14 +44,32 @@ pub(crate) struct Change {
     pub(crate) startup: u64,
 }
 
+impl Change {
+    /// Returns the limits that `source` has after the change.
+    pub(super) fn applied_to(&self, source: &Source) -> SizeLimits {
+        let Some(new) = source.cause.topic().and_then(|topic| self.limits.get(topic)) else {
+            return source.limits;
+        };
+        let segment_bytes = source.limits.segment_bytes.min(self.segment_bytes.unwrap_or(u64::MAX));
+        SizeLimits { segment_bytes, ..changed(source.limits, *new) }
+    }
+}
+
+/// Returns the partition that a current or a future replica's dir belongs to.
+pub(super) fn partition_at(path: &Path) -> Option<TopicPartition> {
+    DirName::parse(path.file_name()?.to_str()?).partition().cloned()
+}
+
 /// Everything that writes to a volume or is deleted from it.
-#[derive(Debug, PartialEq, Default)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Projection {
     pub(super) sources: Vec<Source>,
     pub(super) used: u64,
     /// The size without the blocks that are reserved for root.
     pub(super) capacity: u64,
-    returning: u64,
+    pub(super) returning: u64,
+    /// The partitions that are being moved here, with the bytes that each copy has so far.
+    pub(super) arriving: Vec<(TopicPartition, u64)>,
     /// The rate of the writes that have just begun, whether or not they count yet.
     new_rate: u64,
 }
@@ -84,24 +109,65 @@ impl Projection {
         }
         let used = load.space.used();
         let returning = load.replicas().map(|it| it.returning).sum();
-        Self { sources, used, capacity: used.saturating_add(load.space.free), returning, new_rate }
+        let copies = load.replicas().filter(|it| it.cause == Cause::Move);
+        let arriving = copies.filter_map(|copy| Some((partition_at(&copy.path)?, copy.bytes))).collect();
+        let capacity = used.saturating_add(load.space.free);
+        let mut projection = Self { sources, used, capacity, returning, arriving, new_rate };
+        let jumps: Vec<bool> = projection.sources.iter().map(|source| projection.is_jump(source)).collect();
+        for (source, has_jumped) in projection.sources.iter_mut().zip(jumps) {
+            source.has_jumped = has_jumped;
+        }
+        projection
+    }
+
+    /// Checks whether the rate of `source` has jumped, and is more than a burst.
+    fn is_jump(&self, source: &Source) -> bool {
+        // The rate of a leader or under a quota has no history, but the size of the log shows the earlier one.
+        let size = source.bytes().max(float(self.capacity / BURST_DIVISOR));
+        if !source.limits.is_compacted && source.rate.usual() * source.age() > JUMP_BY_SIZE * size {
+            return true;
+        }
+        let burst = whole(source.jump_bytes);
+        if burst == 0 {
+            return false;
+        }
+        if burst > self.capacity / BURST_DIVISOR {
+            return true;
+        }
+        // A smaller one is the cause only if it fills a volume that would have room without it.
+        let may_fill = float(burst) * LOOK_AHEAD >= float(self.capacity - self.used);
+        let was_nearly_full = self.used.saturating_sub(burst) >= self.capacity / 100 * NEARLY_FULL;
+        may_fill && !was_nearly_full && !self.fills_at_lasting_rates(DAY)
     }
 
     /// Returns the future of the volume after `change`.
     pub(crate) fn forecast(&self, change: &Change) -> Forecast {
         let used = self.used.saturating_add(change.startup).saturating_sub(change.records.saturating_add(change.files));
-        let rates = self.sources.iter().map(|it| it.rate.sustained());
-        let least = (rates.clone().sum::<f64>() * MINOR_SHARE).min(rates.fold(0.0, f64::max));
-        let is_major = |it: &&Source| it.rate.sustained() >= least || it.bytes() > MINOR_SHARE * float(self.used);
-        let major = self.sources.iter().filter(is_major);
-        let view = major.map(|it| it.rate.horizon(Reach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW);
         let (mut step, mut sustained) = (DAY, self.curve(change, Reach::Sustained));
         // Near the top, it matters whether the peak before one deletion fits.
         if sustained.need(whole(DAY)) > self.capacity.saturating_sub(used) / 2 {
             (step, sustained) = (FINE_STEP, self.sampled(change, Reach::Sustained, FINE_STEP));
         }
         let proved = self.sampled(change, Reach::Proved, step);
-        Forecast::new(used.min(self.capacity), self.capacity, proved, sustained, view)
+        Forecast::new(used.min(self.capacity), self.capacity, proved, sustained, self.view())
+    }
+
+    /// Returns the seconds for which the history of the major sources says anything.
+    pub(super) fn view(&self) -> f64 {
+        let rates = self.sources.iter().map(|it| it.rate.sustained());
+        let least = (rates.clone().sum::<f64>() * MINOR_SHARE).min(rates.fold(0.0, f64::max));
+        let is_major = |it: &&Source| it.rate.sustained() >= least || it.bytes() > MINOR_SHARE * float(self.used);
+        let major = self.sources.iter().filter(is_major);
+        major.map(|it| it.rate.horizon(Reach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW)
+    }
+
+    pub(crate) fn view_s(&self) -> u64 {
+        whole(self.view())
+    }
+
+    /// Checks whether a replica on the volume is known to be fetching a backlog.
+    pub(crate) fn is_catching_up(&self) -> bool {
+        self.sources.iter().any(Source::is_fetching)
     }
 
     pub(super) fn curve(&self, change: &Change, reach: Reach) -> Curve {
@@ -111,9 +177,7 @@ impl Projection {
     fn sampled(&self, change: &Change, reach: Reach, max_step: f64) -> Curve {
         let mut curve = Curve::flat(max_step);
         for source in &self.sources {
-            let new = source.cause.topic().and_then(|topic| change.limits.get(topic));
-            let segment_bytes = source.limits.segment_bytes.min(change.segment_bytes.unwrap_or(u64::MAX));
-            let limits = new.map_or(source.limits, |it| SizeLimits { segment_bytes, ..changed(source.limits, *it) });
+            let limits = change.applied_to(source);
             source.add_to(&mut curve.0, limits, reach, change.moved.as_deref());
         }
         let delay = float(self.delay_s()).min(RETURN_DELAY);

@@ -13,7 +13,11 @@ use super::trace::{DAY, HOUR, MIN_PERIOD, Point, Trace, float};
 use crate::terms::Order;
 
 /// A rate is extended over this many times as long as it has held.
-const LOOK_AHEAD: f64 = 20.0;
+pub(super) const LOOK_AHEAD: f64 = 20.0;
+/// The busiest hours of a day may have this many times its average rate.
+const MAX_DAILY_PEAK: f64 = 2.0;
+/// A rate has jumped if it is this many times the usual one.
+const JUMP: f64 = 3.0;
 /// Writes that were slower for fewer seconds than this have not ended.
 pub(super) const MIN_PAUSE: f64 = 30.0;
 /// A long pause is usual if there were this many like it.
@@ -106,6 +110,44 @@ impl Rate {
         rate
     }
 
+    /// Returns the rate by which a lasting limit is sized: that of most of the last day, or a far higher one that has
+    /// held for an hour and still does. A burst, an outage and a quota do not change it.
+    pub(super) fn lasting(trace: &Trace, current: &Self) -> Self {
+        let periods = trace.periods();
+        let in_last_day = |ages: &Range<f64>| ages.end.min(DAY) - ages.start.min(DAY);
+        let rate_of = |ages: &Range<f64>| trace.rate(ages.start..ages.end.min(ages.start + DAY));
+        let mut rate = Self::default();
+        let Some(mut usual) = periods.iter().max_by(|a, b| in_last_day(a).total_cmp(&in_last_day(b))) else {
+            return rate;
+        };
+        let has_stopped = current.sustained() == 0.0 && trace.idle() > in_last_day(usual);
+        if has_stopped || trace.span() < MIN_SUSTAINED {
+            return rate;
+        }
+        let mut flood_end = f64::MAX;
+        let since_usual = if usual.start > HOUR { trace.rate(0.0..usual.start) } else { f64::MAX };
+        let before = usual.end.min(trace.span() / 2.0)..trace.span();
+        if rate_of(usual) > JUMP * rate_of(&before) && rate_of(usual) > 2.0 * current.sustained().min(since_usual) {
+            // Most of the last day was a flood, which has ended.
+            flood_end = usual.start;
+            usual = &before;
+        }
+        let long_enough = HOUR.min(trace.span() / LOOK_AHEAD).max(MIN_SUSTAINED);
+        let newest =
+            periods.iter().find(|ages| ages.end <= flood_end && ages.end - ages.start >= long_enough).unwrap_or(usual);
+        let usual_rate = rate_of(usual);
+        let backlog = trace.backlog_at(newest.end, usual_rate) / (newest.end - newest.start);
+        let recent_rate = (rate_of(newest) - backlog).min(current.sustained());
+        if recent_rate > MAX_DAILY_PEAK * usual_rate {
+            rate.add(Layer { bytes_per_s: recent_rate, held: trace.span(), cycle: None });
+            return rate;
+        }
+        let has_cycle = usual.end - usual.start >= DAY && usual_rate > 0.0;
+        let cycle = has_cycle.then(|| daily_cycle(trace, usual.start, usual_rate));
+        rate.add(Layer { bytes_per_s: usual_rate, held: trace.span(), cycle });
+        rate
+    }
+
     /// Works like [`Self::of`], but counts only growth that persists.
     pub(super) fn persistent(trace: &Trace) -> Self {
         let mut rate = Self::default();
@@ -169,6 +211,20 @@ impl Rate {
     /// Returns the part of the rate that has held for less than `seconds`.
     pub(super) fn newer_than(&self, seconds: f64) -> f64 {
         self.layers.iter().filter(|it| it.held < seconds).map(|it| it.bytes_per_s).sum()
+    }
+
+    /// Returns the bytes that it has written since it jumped, beyond its earlier rate and a backlog in its `trace`.
+    pub(super) fn bytes_of_jump(&self, trace: &Trace) -> f64 {
+        let mut before = self.usual();
+        for (at, layer) in self.layers.iter().enumerate().skip(1) {
+            if layer.held >= MIN_SUSTAINED && before + layer.bytes_per_s > JUMP * before {
+                let risen: f64 = self.layers.iter().skip(at).map(|it| it.bytes_per_s * it.held).sum();
+                let backlog = trace.backlog_at(trace.idle() + layer.held, before);
+                return if risen > 2.0 * backlog { risen - backlog } else { 0.0 };
+            }
+            before += layer.bytes_per_s;
+        }
+        0.0
     }
 
     /// Returns the rate before its latest rises.

@@ -11,6 +11,8 @@ use crate::terms::{Order, Timestamp};
 pub(crate) const MIN_WRITING_MS: u64 = 5_000;
 /// A record is not current if its time is this many seconds from that of its file.
 const MAX_LAG: f64 = 600.0;
+/// A catch-up writes at least this many times as fast as the producers.
+const CATCH_UP_SPEED: f64 = 4.0;
 /// A copy is dated by about this many of its segments.
 const PROBES: usize = 6;
 /// The search for copies ends after this many replicas in a row without one, or after this many in all.
@@ -86,6 +88,8 @@ pub(crate) struct VolumeLoad {
     pub(crate) others: Vec<(Cause, Trace)>,
     /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
     pub(crate) cleaned_up: BTreeSet<String>,
+    /// The topics that have got a new retention from this host in the last day.
+    pub(crate) limited: BTreeSet<String>,
 }
 
 impl VolumeLoad {
@@ -99,6 +103,7 @@ impl VolumeLoad {
             replicas: None,
             others: Vec::new(),
             cleaned_up: BTreeSet::new(),
+            limited: BTreeSet::new(),
         }
     }
 
@@ -294,6 +299,7 @@ impl ReplicaLoad {
             self.begun = self.begun.max(begun.map(|it| Timestamp(it.0.saturating_add(shift))));
             let is_ahead = head.newest.is_some_and(|it| age(first.written_at, it) > MAX_LAG);
             self.is_blocked |= is_ahead && self.is_overdue(self.written_at()?);
+            self.date_catch_up(read);
             return Some(false);
         }
         if is_produced && (is_late || closed == 0) {
@@ -317,5 +323,37 @@ impl ReplicaLoad {
             self.samples.clear();
         }
         Some(true)
+    }
+
+    /// Gives the segments that a catch-up of the last day has written the times of their records. By the times of
+    /// their files, they are a flood after a pause.
+    fn date_catch_up(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) -> Option<()> {
+        let now = self.written_at()?;
+        let mut longest: Option<(f64, usize)> = None;
+        for (index, three) in self.segments.windows(3).enumerate().rev() {
+            let [before, first, next] = three else { continue };
+            if age(first.written_at, now) > DAY {
+                break;
+            }
+            let pause = age(before.written_at, first.written_at);
+            let is_sudden = pause > MAX_LAG && pause > CATCH_UP_SPEED * age(first.written_at, next.written_at);
+            if is_sudden && longest.is_none_or(|(other, _)| pause > other) {
+                longest = Some((pause, index + 1));
+            }
+        }
+        let (_, first) = longest?;
+        let lagging_time = |segment: &SegmentTimes| {
+            let newest = read(self, segment.base_offset)?.newest?;
+            (age(newest, segment.written_at) > MAX_LAG / 10.0).then_some(newest)
+        };
+        let later = self.segments.get(first..)?;
+        let start = lagging_time(later.first()?)?;
+        let count = later.partition_point(|segment| lagging_time(segment).is_some()).max(1);
+        let end = lagging_time(later.get(count - 1)?)?;
+        let step = end.0.saturating_sub(start.0) / i64::try_from(count - 1).ok()?.max(1);
+        for (number, segment) in (0..).zip(self.segments.iter_mut().skip(first).take(count)) {
+            segment.written_at = Timestamp(start.0.saturating_add(step * number));
+        }
+        Some(())
     }
 }

@@ -31,6 +31,8 @@ struct Segment {
 #[derive(Debug, Clone, PartialEq)]
 struct Log {
     path: PathBuf,
+    /// The space that its files take.
+    allocated: f64,
     /// The last one is the active segment.
     segments: Vec<Segment>,
     /// The seconds since the active segment began, and since the first one did.
@@ -54,6 +56,18 @@ struct Moment {
 pub(super) struct Source {
     pub(super) cause: Cause,
     pub(super) rate: Rate,
+    /// The rate of the coming days, unless the source floods its volume.
+    pub(super) lasting: Rate,
+    /// The rate just before the quota that holds it back now. It is infinite if the files no longer show it.
+    pub(super) before_quota: Option<f64>,
+    /// The lasting rate if a pause of its writes is their end. It is `None` while they do not pause.
+    pub(super) if_ended: Option<Rate>,
+    /// The average rate of the last day.
+    pub(super) daily_bytes_per_s: f64,
+    /// The bytes that it has written above its usual rate, since that jumped.
+    pub(super) jump_bytes: f64,
+    /// Whether its rate is far above the usual one, and more than a burst.
+    pub(super) has_jumped: bool,
     pub(super) limits: SizeLimits,
     /// The bytes after which a copy ends.
     end: f64,
@@ -64,7 +78,20 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn new(cause: Cause, rate: Rate) -> Self {
-        Self { cause, rate, limits: SizeLimits::NONE, end: f64::MAX, logs: Vec::new(), grown: 0.0 }
+        Self {
+            cause,
+            lasting: rate.clone(),
+            rate,
+            before_quota: None,
+            if_ended: None,
+            daily_bytes_per_s: 0.0,
+            jump_bytes: 0.0,
+            has_jumped: false,
+            limits: SizeLimits::NONE,
+            end: f64::MAX,
+            logs: Vec::new(),
+            grown: 0.0,
+        }
     }
 
     /// Returns the copy of `replicas`. One that has no rate yet is taken to need an hour.
@@ -82,18 +109,15 @@ impl Source {
         let limits = limits_of(replicas, until);
         let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
         let limits = replicas.iter().find_map(|it| it.new_limits).unwrap_or(limits);
+        // The leaders show the rate now, and the files show that of the last days.
+        let has_leader = replicas.iter().any(|it| it.leader.is_some());
+        let of_files = has_leader.then(|| sum_of(&mut traces.clone(), replicas)).filter(|sum| sum.span() > 0.0);
         for (trace, replica) in traces.iter_mut().zip(replicas) {
             if let Some(leader) = &replica.leader {
                 trace.clone_from(leader);
             }
         }
-        // The older writes of a replica whose history was deleted would otherwise be missing from the sum.
-        let weighted = traces.iter().map(|it| it.span() * it.within(it.span())).sum::<f64>();
-        let span = weighted / traces.iter().map(|it| it.within(it.span())).sum::<f64>().max(1.0);
-        for (trace, _) in traces.iter_mut().zip(replicas).filter(|it| it.1.is_trimmed() || it.1.leader.is_some()) {
-            trace.extend_to(span);
-        }
-        let sum = Trace::sum(&traces, span);
+        let sum = sum_of(&mut traces, replicas);
         let is_current = load.is_served || replicas.iter().all(|it| it.leader.is_some());
         // A burst before a stop, such as the fetches of a startup that failed, does not go on after the next start.
         let rate = if is_current { Rate::of(&sum, MIN_PAUSE) } else { Rate::of(&sum, OUTAGE_PAUSE).without_bursts() };
@@ -102,11 +126,51 @@ impl Source {
         let log = |(it, trace): (&&ReplicaLoad, &Trace)| Log::of(it, limits, trace.within(basis) / all, load);
         // A topic that had stopped before the quota was set was not stopped by it.
         let quota = load.quota.filter(|it| it.since > load.now || sum.idle() < age(it.since, load.now) + QUOTA_SLACK);
-        let mut rate = quota.and_then(|quota| held_back(&sum, &rate, float(quota.bytes_per_s))).unwrap_or(rate);
+        let slowed = quota.and_then(|quota| held_back(&sum, &rate, float(quota.bytes_per_s)));
+        let before_quota = quota.filter(|_| slowed.is_some()).map(|quota| {
+            let since = age(quota.since, load.now);
+            if sum.span() > since { sum.rate(since..sum.span().min(since + COPY_WINDOW)) } else { f64::INFINITY }
+        });
+        let mut rate = slowed.unwrap_or(rate);
         if cause.topic().is_some_and(|it| load.cleaned_up.contains(it)) {
             rate.prolong();
         }
-        Self { limits, logs: replicas.iter().zip(&traces).map(log).collect(), grown, ..Self::new(cause, rate) }
+        let history = of_files.as_ref().unwrap_or(&sum);
+        let in_pause = if is_current && before_quota.is_none() { rate_in_pause(&sum, &rate) } else { None };
+        Self {
+            lasting: Rate::lasting(history, &rate),
+            if_ended: in_pause.map(|recent| Rate::lasting(history, &Rate::known(recent))),
+            daily_bytes_per_s: history.within(DAY) / DAY,
+            jump_bytes: rate.bytes_of_jump(&sum),
+            before_quota,
+            limits,
+            logs: replicas.iter().zip(&traces).map(log).collect(),
+            grown,
+            ..Self::new(cause, rate)
+        }
+    }
+
+    /// Checks whether it is a catch-up that has bytes left to fetch.
+    pub(super) fn is_fetching(&self) -> bool {
+        self.cause == Cause::CatchUp && self.end > 0.0
+    }
+
+    pub(super) fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.logs.iter().map(|log| log.path.as_path())
+    }
+
+    /// Returns the size of its largest replica.
+    pub(super) fn largest(&self) -> f64 {
+        self.logs.iter().map(Log::bytes).fold(0.0, f64::max)
+    }
+
+    /// Checks whether a segment on disk is clearly larger than `limits` allow a new one to become.
+    pub(super) fn has_oversized_segment(&self, limits: SizeLimits) -> bool {
+        let most = 1.5 * float(limits.segment_bytes);
+        self.logs.iter().any(|log| {
+            let starts = std::iter::once(0.0).chain(log.segments.iter().map(|it| it.end));
+            log.segments.iter().zip(starts).any(|(segment, start)| segment.end - start > most)
+        })
     }
 
     pub(super) fn bytes(&self) -> f64 {
@@ -138,39 +202,14 @@ impl Source {
     pub(super) fn add_to(&self, curve: &mut [Totals], limits: SizeLimits, reach: Reach, moved: Option<&str>) {
         let is_moved = |log: &&Log| moved.is_some_and(|name| log.path.ends_with(Path::new(name)));
         let staying = 1.0 - self.logs.iter().filter(is_moved).map(|it| it.share).sum::<f64>();
-        let (horizon, delay) = (self.rate.horizon(reach), float(limits.delay_ms) / 1000.0);
+        let horizon = self.rate.horizon(reach);
         for totals in curve.iter_mut().take_while(|_| horizon > 0.0) {
             totals.written += (staying * self.rate.written(totals.time, reach)).min(self.end);
         }
-        let has_size_limit = limits.bytes.is_some() || limits.is_compacted;
-        if limits.ms.is_none() && !has_size_limit {
-            return;
-        }
-        let kept = limits.ms.map_or(f64::MAX, |ms| float(ms) / 1000.0 + delay);
-        let moment = |time: f64| {
-            // Nothing is known beyond the horizon, so what was written until then stays.
-            let expired = time.min(horizon) - kept;
-            Moment {
-                time,
-                checked: if has_size_limit { self.rate.written(time - delay, reach) } else { 0.0 },
-                expired: if expired > 0.0 { self.rate.written(expired, reach) } else { f64::MIN },
-            }
-        };
-        let moments: Vec<Moment> = curve.iter().map(|it| moment(it.time)).collect();
+        let moments = moments(curve.iter().map(|it| it.time), &self.rate, limits, reach);
         let mut steps = vec![0.0; moments.len()];
         for log in self.logs.iter().filter(|it| !is_moved(it)) {
-            let kept = if log.is_blocked { f64::MAX } else { kept };
-            let retention = Retention { log, limits, kept, rate: log.share * self.rate.newer_than(f64::MAX) };
-            // What is overdue now waits for the next retention check.
-            let is_overdue = log.segments.first().is_some_and(|it| retention.is_due(it, &moment(0.0)));
-            if is_overdue && log.is_blocked && limits.bytes == self.limits.bytes {
-                continue;
-            }
-            let first = moments.partition_point(|it| it.time <= if is_overdue { delay } else { 0.0 });
-            if let Some((moments, steps)) = moments.get(first..).zip(steps.get_mut(first..)) {
-                retention.delete_existing(moments, steps);
-                retention.delete_future(moments, steps);
-            }
+            self.delete_from(log, &self.rate, limits, &moments, &mut steps);
         }
         let mut deleted = 0.0;
         for (totals, step) in curve.iter_mut().zip(steps) {
@@ -178,6 +217,91 @@ impl Source {
             totals.deleted += deleted;
         }
     }
+
+    /// Returns the future of each replica at the `times`, if `rate` goes on. Another source has one, without a path.
+    pub(super) fn futures(&self, times: &[f64], rate: &Rate, limits: SizeLimits) -> Vec<Future<'_>> {
+        let written: Vec<f64> = times.iter().map(|time| rate.written(*time, Reach::Sustained).min(self.end)).collect();
+        if self.logs.is_empty() {
+            return vec![Future { path: None, now: 0.0, bytes: written }];
+        }
+        let moments = moments(times.iter().copied(), rate, limits, Reach::Sustained);
+        let mut futures = Vec::with_capacity(self.logs.len());
+        for log in &self.logs {
+            let mut bytes = vec![0.0; times.len()];
+            self.delete_from(log, rate, limits, &moments, &mut bytes);
+            let mut kept = log.allocated;
+            for (bytes, written) in bytes.iter_mut().zip(&written) {
+                kept -= *bytes;
+                *bytes = kept + log.share * written;
+            }
+            futures.push(Future { path: Some(&log.path), now: log.allocated, bytes });
+        }
+        futures
+    }
+
+    /// Adds to each of the `steps` what retention deletes from `log` since the moment before.
+    fn delete_from(&self, log: &Log, rate: &Rate, limits: SizeLimits, moments: &[Moment], steps: &mut [f64]) {
+        if moments.is_empty() {
+            return;
+        }
+        let delay = float(limits.delay_ms) / 1000.0;
+        let kept = if log.is_blocked { f64::MAX } else { kept_seconds(limits) };
+        let retention = Retention { log, limits, kept, rate: log.share * rate.newer_than(f64::MAX) };
+        // What is overdue now waits for the next retention check.
+        let present = Moment { time: 0.0, checked: rate.written(-delay, Reach::Sustained), expired: f64::MIN };
+        let is_overdue = log.segments.first().is_some_and(|it| retention.is_due(it, &present));
+        if is_overdue && log.is_blocked && limits.bytes == self.limits.bytes {
+            return;
+        }
+        let first = moments.partition_point(|it| it.time <= if is_overdue { delay } else { 0.0 });
+        if let Some((moments, steps)) = moments.get(first..).zip(steps.get_mut(first..)) {
+            retention.delete_existing(moments, steps);
+            retention.delete_future(moments, steps);
+        }
+    }
+}
+
+/// The size of one replica over time.
+pub(super) struct Future<'a> {
+    pub(super) path: Option<&'a Path>,
+    pub(super) now: f64,
+    pub(super) bytes: Vec<f64>,
+}
+
+/// Returns the seconds from a segment's last record to the removal of its file.
+fn kept_seconds(limits: SizeLimits) -> f64 {
+    limits.ms.map_or(f64::MAX, |ms| float(ms.saturating_add(limits.delay_ms)) / 1000.0)
+}
+
+/// Returns a moment for each of the `times`. There are none if nothing is ever deleted.
+fn moments(times: impl Iterator<Item = f64>, rate: &Rate, limits: SizeLimits, reach: Reach) -> Vec<Moment> {
+    let has_size_limit = limits.bytes.is_some() || limits.is_compacted;
+    if limits.ms.is_none() && !has_size_limit {
+        return Vec::new();
+    }
+    let horizon = rate.horizon(reach);
+    let kept = kept_seconds(limits);
+    let checked =
+        |time: f64| if has_size_limit { rate.written(time - float(limits.delay_ms) / 1000.0, reach) } else { 0.0 };
+    let moment = |time: f64| {
+        // Nothing is known beyond the horizon, so what was written until then stays.
+        let expired = time.min(horizon) - kept;
+        let expired = if expired > 0.0 { rate.written(expired, reach) } else { f64::MIN };
+        Moment { time, checked: checked(time), expired }
+    };
+    times.map(moment).collect()
+}
+
+/// Adds up the `traces` of `replicas`. The older writes of one whose history was deleted would otherwise be missing.
+fn sum_of(traces: &mut [Trace], replicas: &[&ReplicaLoad]) -> Trace {
+    let weighted = traces.iter().map(|it| it.span() * it.within(it.span())).sum::<f64>();
+    let span = weighted / traces.iter().map(|it| it.within(it.span())).sum::<f64>().max(1.0);
+    for (trace, replica) in traces.iter_mut().zip(replicas) {
+        if replica.is_trimmed() || replica.leader.is_some() {
+            trace.extend_to(span);
+        }
+    }
+    Trace::sum(traces, span)
 }
 
 /// The limits of one log. Its methods add to each of the `steps` what is deleted since the moment before.
@@ -261,6 +385,7 @@ impl Log {
         let oldest = replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|it| it.age)).unwrap_or(0.0);
         Self {
             path: replica.path.clone(),
+            allocated: float(replica.bytes),
             active_age: segments.iter().rev().nth(1).map_or(oldest, |it| it.age),
             age: oldest,
             segments,
@@ -273,6 +398,16 @@ impl Log {
     fn bytes(&self) -> f64 {
         self.segments.last().map_or(0.0, |it| it.end)
     }
+}
+
+/// Returns the recent rate of writes that have fallen far below `rate`, which counts on their return.
+fn rate_in_pause(trace: &Trace, rate: &Rate) -> Option<f64> {
+    let last_minute = trace.rate(0.0..COPY_WINDOW);
+    if last_minute < rate.sustained() / 4.0 {
+        return Some(last_minute);
+    }
+    let windows = [OUTAGE_PAUSE, HOUR].into_iter().filter(|window| *window < rate.basis() / 4.0);
+    windows.map(|window| trace.rate(0.0..window)).find(|recent| *recent < rate.sustained() / 2.0)
 }
 
 /// Returns the rate of producers that `quota` holds back. They write in rare bursts, and go on as long as it lasts.

@@ -18,6 +18,8 @@ const NOISY_PERIOD: f64 = 60.0;
 const SLICES: u32 = 24;
 /// The resolution of file times, in seconds.
 const TICK: f64 = 0.001;
+/// Writes have paused if they are below this share of their usual rate.
+const SLOW_SHARE: f64 = 0.75;
 
 /// The bytes that were added in the last `age` seconds.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -104,6 +106,16 @@ impl Trace {
     /// Returns the ages and the rate between each two points.
     pub(super) fn intervals(&self) -> impl Iterator<Item = (Range<f64>, f64)> {
         self.0.iter().zip(self.0.iter().skip(1)).map(|(a, b)| (a.age..b.age, (b.bytes - a.bytes) / (b.age - a.age)))
+    }
+
+    /// Returns the bytes that were missing just before `age`, while the writes paused or were far below `usual`.
+    ///
+    /// A rise after that is a catch-up or a batch, as far as it only makes up for them.
+    pub(super) fn backlog_at(&self, age: f64, usual: f64) -> f64 {
+        let earlier =
+            self.intervals().skip_while(|(ages, rate)| ages.end <= age || ages.start < 2.0 * age && *rate > usual);
+        let slow = earlier.take_while(|(_, rate)| *rate < SLOW_SHARE * usual);
+        slow.map(|(ages, rate)| (ages.end - ages.start) * (usual - rate)).sum()
     }
 
     /// Splits the time before the last write where the rate changed. The newest period comes first.

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::live::needed_size_text;
 use super::offer::FreeLine;
-use crate::plan::cleanup::{Candidates, DeletionCost, Inflow};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Candidates, DeletionCost};
 use crate::present::pressure::rough_duration;
 use crate::present::text::{bytes, duration, plural};
 
@@ -14,8 +15,8 @@ const MAX_SECONDS: u64 = 86_400;
 const MAX_TOPICS: usize = 3;
 
 /// Returns how long the volume lasts once it has gained `freed` bytes: `lasts about 40 min`.
-pub(crate) fn lasts_text(inflow: &Inflow, freed: u64) -> Option<String> {
-    Some(match inflow.lasts(freed)? {
+pub(crate) fn lasts_text(budget: &VolumeBudget, freed: u64) -> Option<String> {
+    Some(match budget.lasts(freed)? {
         0..60 => "lasts less than a minute".to_owned(),
         MAX_SECONDS.. => "lasts more than a day".to_owned(),
         seconds => format!("lasts about {}", rough_duration(seconds)),
@@ -23,9 +24,9 @@ pub(crate) fn lasts_text(inflow: &Inflow, freed: u64) -> Option<String> {
 }
 
 /// Returns the same as a sentence, with the rate.
-pub(crate) fn lasts_sentence(inflow: &Inflow, freed: u64) -> Option<String> {
-    let (rate, lasts) = (bytes(inflow.bytes_per_second), lasts_text(inflow, freed)?);
-    let topic = inflow.growing_topic().map(|it| format!(", and topic {it} grew most"));
+pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String> {
+    let (rate, lasts) = (bytes(budget.bytes_per_second), lasts_text(budget, freed)?);
+    let topic = budget.growing_topic().map(|it| format!(", and topic {it} grew most"));
     let then = if freed > 0 { " then" } else { "" };
     Some(format!(
         "Producers last wrote {rate}/s{}. At that rate the free space{then} {lasts}.",
@@ -33,15 +34,15 @@ pub(crate) fn lasts_sentence(inflow: &Inflow, freed: u64) -> Option<String> {
     ))
 }
 
-/// Names the producers that fill the volume.
-pub(crate) fn producers(inflow: &Inflow) -> String {
-    let topic = inflow.growing_topic().map(|it| format!(" of topic {it}"));
+/// Names the producers that fill the volume, of `topic` if one floods it.
+pub(crate) fn producers(topic: Option<&str>) -> String {
+    let topic = topic.map(|it| format!(" of topic {it}"));
     format!("the producers{}", topic.unwrap_or_default())
 }
 
 /// Says how much time the topics keep that share the cost of the marked `lines`.
 pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Option<String> {
-    let (growth, mut newest) = (list.others.inflow.ordinary.as_ref()?, BTreeMap::new());
+    let (growth, mut newest) = (list.others.budget.ordinary.as_ref()?, BTreeMap::new());
     let losses = lines.iter().filter(|it| it.cost == DeletionCost::Records);
     let starts: BTreeMap<_, _> =
         losses.filter_map(|it| Some((&it.dir_name, it.pieces.get(it.marked.checked_sub(1)?)?.next_offset?))).collect();

@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 
 use super::offer::FreeLine;
-use super::{contents, groups, loses, short_dir, startup_effect};
+use super::{contents, groups, live, loses, short_dir, startup_effect};
 use crate::format::file_name::DirName;
 use crate::format::other_file::OtherFileKind;
 use crate::plan::Class;
-use crate::plan::cleanup::{Candidates, DeletionCost, RecordRisk, RowName, Way, WayAction};
+use crate::plan::cleanup::{Candidates, DeletionCost, RecordRisk, Remedy, RemedyAction, RowName};
 use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, plural};
 use crate::terms::{Order, Timestamp, shell};
@@ -16,14 +16,14 @@ use crate::terms::{Order, Timestamp, shell};
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Row<'a> {
     Line(usize, &'a FreeLine),
-    Way(usize, &'a Way),
+    Way(usize, &'a Remedy),
 }
 
 /// The rows of a volume, and the facts that describe them.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct List<'a> {
     pub(crate) lines: &'a [FreeLine],
-    pub(crate) ways: &'a [Way],
+    pub(crate) ways: &'a [Remedy],
     pub(crate) candidates: Option<Candidates<'a>>,
     pub(crate) now: Timestamp,
 }
@@ -38,10 +38,11 @@ impl Row<'_> {
                 DeletionCost::Stray | DeletionCost::Records => 6,
             },
             Self::Way(_, way) => match way.action {
-                WayAction::Backup { .. } => 1,
-                WayAction::Files { .. } => 2,
-                WayAction::Move { .. } => 4,
-                WayAction::Replica { .. } => 5,
+                RemedyAction::Backup { .. } => 1,
+                RemedyAction::Files { .. } => 2,
+                RemedyAction::Move { .. } => 4,
+                RemedyAction::Replica { .. } => 5,
+                _ => 6,
             },
         }
     }
@@ -72,11 +73,12 @@ impl Row<'_> {
                 Class::C => ("DATA LOSS", Class::C),
             },
             Self::Way(_, way) => match way.action {
-                WayAction::Backup { .. } => ("ends an undo", Class::B),
-                WayAction::Files { is_recognized: false, .. } => ("MAY BE NEEDED", Class::C),
-                WayAction::Files { .. } => ("not Kafka's", Class::B),
-                WayAction::Move { .. } => LOSSLESS,
-                WayAction::Replica { .. } => ("fetched again", Class::B),
+                RemedyAction::Backup { .. } => ("ends an undo", Class::B),
+                RemedyAction::Files { is_recognized: false, .. } => ("MAY BE NEEDED", Class::C),
+                RemedyAction::Files { .. } => ("not Kafka's", Class::B),
+                RemedyAction::Move { .. } => LOSSLESS,
+                RemedyAction::Replica { .. } => ("fetched again", Class::B),
+                _ => live::risk(way),
             },
         }
     }
@@ -88,10 +90,11 @@ impl Row<'_> {
             Self::Way(_, way) => way,
         };
         match &way.action {
-            WayAction::Backup { .. } => "krescue's backup".to_owned(),
-            WayAction::Files { kind, names, .. } => kind_text(*kind, names.len()),
-            WayAction::Move { .. } => "move the partition".to_owned(),
-            WayAction::Replica { .. } => "follower replica".to_owned(),
+            RemedyAction::Backup { .. } => "krescue's backup".to_owned(),
+            RemedyAction::Files { kind, names, .. } => kind_text(*kind, names.len()),
+            RemedyAction::Move { .. } => "move the partition".to_owned(),
+            RemedyAction::Replica { .. } => "follower replica".to_owned(),
+            _ => live::what(way),
         }
     }
 
@@ -102,14 +105,15 @@ impl Row<'_> {
             Self::Way(_, way) => way,
         };
         match &way.action {
-            WayAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
-            WayAction::Files { dir, names, kind, .. } => {
+            RemedyAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
+            RemedyAction::Files { dir, names, kind, .. } => {
                 match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
                     Some(name) => name.clone(),
                     None => dir.display().to_string(),
                 }
             }
-            WayAction::Move { partition, .. } | WayAction::Replica { partition, .. } => partition.to_string(),
+            RemedyAction::Move { partition, .. } | RemedyAction::Replica { partition, .. } => partition.to_string(),
+            _ => way.topic().unwrap_or_default().to_owned(),
         }
     }
 }
@@ -164,19 +168,20 @@ impl<'a> List<'a> {
     }
 
     /// Returns the lookup of the name that selects the marked part of a row, or all of it if it is not marked.
-    pub(crate) fn names(&self) -> impl Fn(Row<'_>) -> RowName + 'a {
+    pub(crate) fn names(&self) -> impl Fn(Row<'_>) -> String + 'a {
         let mut by_name: HashMap<&str, Vec<&FreeLine>> = HashMap::new();
         for line in self.lines.iter().filter(|it| it.log_start.is_some()) {
             by_name.entry(&line.dir_name).or_default().push(line);
         }
         move |row| match row {
-            Row::Way(_, way) => way.name(),
-            Row::Line(_, line) if line.log_start.is_none() => RowName::Stale(line.dir_name.clone()),
+            Row::Way(_, way) => way.name().map(|name| name.to_string()).unwrap_or_default(),
+            Row::Line(_, line) if line.log_start.is_none() => RowName::Stale(line.dir_name.clone()).to_string(),
             Row::Line(_, line) => {
                 let named = by_name.get(line.dir_name.as_str()).into_iter().flatten();
                 let before = named.filter(|it| it.cost < line.cost && it.is_same_partition(line));
                 let own = if line.marked > 0 { line.marked } else { line.pieces.len() };
                 RowName::Segments(line.dir_name.clone(), before.map(|it| it.pieces.len()).sum::<usize>() + own)
+                    .to_string()
             }
         }
     }
@@ -193,14 +198,15 @@ impl<'a> List<'a> {
             Row::Way(_, way) => way,
         };
         Some(match &way.action {
-            WayAction::Files { is_recognized: false, owner, .. } => format!("owner {owner}"),
-            WayAction::Backup { at, .. } | WayAction::Files { modified: at, .. } => age(*at, self.now),
-            WayAction::Move { to, .. } => {
+            RemedyAction::Files { is_recognized: false, owner, .. } => format!("owner {owner}"),
+            RemedyAction::Backup { at, .. } | RemedyAction::Files { modified: at, .. } => age(*at, self.now),
+            RemedyAction::Move { to, .. } => {
                 let from = way.partition().and_then(|(from, _)| from.file_name());
                 let name = to.file_name().filter(|it| Some(*it) != from);
                 format!("to {}", name.unwrap_or(to.as_os_str()).display())
             }
-            WayAction::Replica { leader, .. } => format!("broker {leader} has it"),
+            RemedyAction::Replica { leader, .. } => format!("broker {leader} has it"),
+            _ => return None,
         })
     }
 
@@ -270,9 +276,9 @@ fn kind_text(kind: OtherFileKind, count: usize) -> String {
 }
 
 /// Names files that are not Kafka's, with their kind, size and age.
-pub(crate) fn files_text(way: &Way, now: Timestamp) -> String {
-    let WayAction::Files { dir, names, kind, modified, owner, is_recognized } = &way.action else {
-        return way.name().to_string();
+pub(crate) fn files_text(way: &Remedy, now: Timestamp) -> String {
+    let RemedyAction::Files { dir, names, kind, modified, owner, is_recognized } = &way.action else {
+        return live::what(way);
     };
     let path = match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
         Some(name) => dir.join(name),
@@ -289,7 +295,7 @@ pub(crate) fn files_text(way: &Way, now: Timestamp) -> String {
 }
 
 /// Returns the next step if only files that krescue does not recognize would make room. It selects none of them.
-pub(crate) fn unrecognized_text(largest: &Way, now: Timestamp, list_command: &str) -> String {
+pub(crate) fn unrecognized_text(largest: &Remedy, now: Timestamp, list_command: &str) -> String {
     format!(
         "Ask the owner of {} to move it, or enlarge the volume. krescue does not recognize it, and another program \
          may need it. This lists all ways to free space: {list_command}",
@@ -297,27 +303,28 @@ pub(crate) fn unrecognized_text(largest: &Way, now: Timestamp, list_command: &st
     )
 }
 
-fn way_details(way: &Way, now: Timestamp) -> Vec<(&'static str, String)> {
+fn way_details(way: &Remedy, now: Timestamp) -> Vec<(&'static str, String)> {
     let (loses, after) = match &way.action {
-        WayAction::Backup { plan, .. } => (
+        RemedyAction::Backup { plan, .. } => (
             format!("the undo of plan {}, and the bytes that it removed", short_hash(plan)),
             "Kafka starts as usual".to_owned(),
         ),
-        WayAction::Files { is_recognized, .. } => (
+        RemedyAction::Files { is_recognized, .. } => (
             format!("no record, only {}", files_text(way, now)),
             format!(
                 "{}a backup moves it to the quarantine, and without one it is deleted",
                 if *is_recognized { "" } else { "krescue does not know whether another program needs it; " }
             ),
         ),
-        WayAction::Move { partition, to, .. } => (
+        RemedyAction::Move { partition, to, .. } => (
             "nothing, because the copy is compared before the original is deleted".to_owned(),
             format!("Kafka serves {partition} from {}", to.display()),
         ),
-        WayAction::Replica { partition, leader, refetch, .. } => (
+        RemedyAction::Replica { partition, leader, refetch, .. } => (
             format!("this broker's copy of {partition}; its leader, broker {leader}, has every record"),
             format!("Kafka fetches it again, which takes back {} of the freed space", bytes(*refetch)),
         ),
+        _ => return Vec::new(),
     };
     vec![("Loses", loses), ("After", after)]
 }

@@ -2,8 +2,8 @@
 
 use super::list::Row;
 use crate::plan::Class;
-use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays, WayAction};
-use crate::plan::volumes::{Fit, FitTopic, Protection};
+use crate::plan::cleanup::{Remedy, RemedyAction};
+use crate::plan::volumes::{Fit, FitTopic, Protection, SizeLimit};
 use crate::present::pressure::rough_duration;
 use crate::present::text::{self, duration, plural};
 
@@ -11,33 +11,31 @@ use crate::present::text::{self, duration, plural};
 const MAX_BROKERS: usize = 3;
 
 /// Returns what a row does, as a command in lower case.
-pub(crate) fn what(way: &LiveWay) -> String {
+pub(crate) fn what(way: &Remedy) -> String {
+    let row = Row::Way(0, way);
     match &way.action {
-        LiveStep::Files(files) => {
-            let row = Row::Way(0, files);
-            match &files.action {
-                WayAction::Files { is_recognized: false, owner, .. } => {
-                    format!("delete {} ({}, owner {owner})", row.place(), row.what())
-                }
-                _ => format!("delete {} ({})", row.place(), row.what()),
-            }
+        RemedyAction::Files { is_recognized: false, owner, .. } => {
+            format!("delete {} ({}, owner {owner})", row.place(), row.what())
         }
-        LiveStep::Balance { moves, .. } => {
-            format!("move {} to other log dirs", plural(*moves, "partition", "partitions"))
+        RemedyAction::Files { .. } | RemedyAction::Backup { .. } | RemedyAction::Replica { .. } => {
+            format!("delete {} ({})", row.place(), row.what())
         }
-        LiveStep::Move { partition, to, .. } => format!("move {partition} to {}", to.display()),
-        LiveStep::LocalRetention { topic, bytes } => {
+        RemedyAction::Balance(moves) => {
+            format!("move {} to other log dirs", plural(moves.len() as u64, "partition", "partitions"))
+        }
+        RemedyAction::Move { partition, to, .. } => format!("move {partition} to {}", to.display()),
+        RemedyAction::LocalRetention { topic, bytes } => {
             format!("limit {topic} to {} on disk per partition", text::bytes(*bytes))
         }
-        LiveStep::Roll { topic, segment_bytes } => {
+        RemedyAction::Roll { topic, segment_bytes } => {
             let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
             format!("roll the active segments of {topic}{}", size.unwrap_or_default())
         }
-        LiveStep::Fit(fit) => fit_text(fit),
-        LiveStep::Retention { topic, bytes, kept_s } => {
+        RemedyAction::Fit(fit) => fit_text(fit),
+        RemedyAction::Retention(SizeLimit { topic, bytes, kept_s, .. }) => {
             format!("limit {topic} to {} per partition{}", text::bytes(*bytes), kept_remark(*kept_s))
         }
-        LiveStep::DeleteRecords { partition, before } => {
+        RemedyAction::DeleteRecords { partition, before } => {
             format!("delete {partition} before offset {}", text::offset(*before))
         }
     }
@@ -95,17 +93,17 @@ pub(crate) fn needed_size_text(fit: &Fit) -> String {
 }
 
 /// Returns the space that a row frees on this volume.
-pub(crate) fn frees(way: &LiveWay) -> String {
+pub(crate) fn frees(way: &Remedy) -> String {
     match way.action {
-        LiveStep::Roll { .. } => format!("up to {}", text::bytes(way.freed)),
+        RemedyAction::Roll { .. } => format!("up to {}", text::bytes(way.freed)),
         _ => text::bytes(way.freed),
     }
 }
 
 /// Returns when the space is free.
-pub(crate) fn when(way: &LiveWay) -> String {
+pub(crate) fn when(way: &Remedy) -> String {
     match (&way.action, way.within_ms) {
-        (LiveStep::Move { .. } | LiveStep::Balance { .. }, _) => "after the copy".to_owned(),
+        (RemedyAction::Move { .. } | RemedyAction::Balance(_), _) => "after the copy".to_owned(),
         (_, None) => "after new writes".to_owned(),
         (_, Some(0)) => "now".to_owned(),
         (_, Some(ms)) => format!("within {}", duration(ms.div_ceil(1000))),
@@ -113,7 +111,7 @@ pub(crate) fn when(way: &LiveWay) -> String {
 }
 
 /// Returns the brokers that gain space.
-pub(crate) fn brokers(way: &LiveWay) -> String {
+pub(crate) fn brokers(way: &Remedy) -> String {
     match way.brokers.as_slice() {
         [] if way.topic().is_some() || way.fit().is_some() => "all replicas".to_owned(),
         [] => "this broker".to_owned(),
@@ -127,10 +125,10 @@ pub(crate) fn brokers(way: &LiveWay) -> String {
 }
 
 /// Returns what a row costs in few enough words for a column, and how serious that is.
-pub(crate) fn risk(way: &LiveWay) -> (&'static str, Class) {
+pub(crate) fn risk(way: &Remedy) -> (&'static str, Class) {
     match &way.action {
-        LiveStep::Files(files) => Row::Way(0, files).risk(),
-        LiveStep::Roll { .. } => ("same as Kafka", Class::B),
+        RemedyAction::Files { .. } | RemedyAction::Backup { .. } => Row::Way(0, way).risk(),
+        RemedyAction::Roll { .. } => ("same as Kafka", Class::B),
         _ if way.deletes_only_later() => ("LOSS LATER", Class::C),
         _ if way.loses_records() => ("DATA LOSS", Class::C),
         _ => ("no data loss", Class::A),
@@ -138,20 +136,13 @@ pub(crate) fn risk(way: &LiveWay) -> (&'static str, Class) {
 }
 
 /// Returns a row as the action of a next step.
-pub(crate) fn action(way: &LiveWay) -> String {
+pub(crate) fn action(way: &Remedy) -> String {
     if let Some(fit) = way.fit() {
         return fit_action(fit);
     }
+    if way.is_lasting() && way.freed == 0 {
+        return format!("{}, beyond which Kafka deletes its oldest records", what(way));
+    }
     let loss = if way.loses_records() { "deletes its oldest records and " } else { "" };
     format!("{}, which {loss}frees {} {}", what(way), frees(way), when(way))
-}
-
-/// Returns a sentence about the space that Kafka is already freeing.
-pub(crate) fn pending_text(ways: &LiveWays) -> String {
-    format!(
-        "Kafka is freeing {} in {}, which takes up to {} plus the time of any move.",
-        text::bytes(ways.pending),
-        ways.dir.display(),
-        duration(ways.pending_ms.div_ceil(1000))
-    )
 }

@@ -7,8 +7,8 @@ use super::list::record_risk;
 use crate::log::Finding;
 use crate::plan::GroupBelow;
 use crate::plan::cleanup::{
-    Alternative, Candidates, CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, OtherWays,
-    StaleFiles, StaleProof,
+    Alternative, Candidates, CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, StaleFiles,
+    StaleProof, VolumeRemedies,
 };
 use crate::plan::volumes::SpaceFacts;
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
@@ -240,13 +240,11 @@ pub struct CleanupCandidates {
     pub elsewhere: BTreeMap<TopicPartition, String>,
     /// Where deleted files are kept for an undo; `None` if there is no quarantine.
     pub quarantine: Option<PathBuf>,
-    pub(crate) others: OtherWays,
+    pub(crate) others: VolumeRemedies,
     /// The bytes that the volume lacks for the broker to start and catch up.
     pub(crate) missing: u64,
     /// The part of those without which the start is forbidden.
     pub(crate) blocking: u64,
-    /// The bytes to free beyond those, as far as that loses nothing.
-    pub(crate) headroom: u64,
 }
 
 impl CleanupCandidates {

@@ -34,6 +34,10 @@ pub(crate) struct CommandLine {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct GlobalOptions(Vec<Word>);
 
+impl GlobalOptions {
+    pub(crate) const NONE: Self = Self(Vec::new());
+}
+
 /// A command that can still take the arguments of its subcommand, which `S` names.
 #[derive(Debug)]
 pub(crate) struct Builder<S>(CommandLine, PhantomData<S>);
@@ -56,6 +60,11 @@ impl CommandLine {
     /// Applies the stored plan `hash` without a question.
     pub(crate) fn apply_hash(self, hash: &str) -> Self {
         self.apply().followed_by(Word::option("--yes", hash.into()))
+    }
+
+    /// Marks a change of topic settings as one that stays, if `is_lasting`.
+    pub(crate) fn lasting(self, is_lasting: bool) -> Self {
+        self.followed_by(is_lasting.then(|| Word::flag("--keep")))
     }
 
     pub(crate) fn quarantine(self, place: impl Into<Word>) -> Self {

@@ -18,6 +18,7 @@ use crate::plan::preflight::Problem;
 use crate::plan::{BackupFit, Headroom, PlanKind, RecoveryPlan, SpaceLimit, StopState};
 use crate::present::offline::compare::damaged;
 use crate::present::offline::options::PartitionRepairs;
+use crate::route::Planned;
 
 pub(super) fn planned(plan: RecoveryPlan) -> AppEvent {
     AppEvent::Planned {
@@ -66,20 +67,22 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
     session.event(AppEvent::Report(Arc::new(judge(&facts, None)), None));
     session.event(AppEvent::CheckScanned(Arc::clone(&scan)));
 
-    let remedy = facts.by_rules.iter().map(|it| &it.finding.next).find(|it| !it.is_empty());
+    let remedy = facts.by_rules.iter().find(|it| !it.finding.next.is_empty());
     let is_recovery = remedy.is_none() && !damaged(&scan).is_empty();
     let step = NextStep::from(match remedy {
-        Some(remedy) => StepKind::Outside(remedy.clone()),
+        Some(remedy) => NextStep::fix(remedy).kind,
         None if is_recovery => StepKind::Plan {
             action: "recover the broker".to_owned(),
             arguments: vec!["recover".to_owned()],
             change: None,
+            is_lasting: false,
         },
         None => StepKind::Start(None),
     });
     facts.stage = Stage::Complete;
     let report = judge(&facts, None).with_next(Some(step.clone()));
-    let advice = Advice { step, repairs, is_recovery, at: session.state.now };
+    let advice =
+        Advice { step, planned: Planned::Nothing, can_open: is_recovery, repairs, is_recovery, at: session.state.now };
     session.event(AppEvent::Report(Arc::new(report), Some(Arc::new(advice))));
 }
 

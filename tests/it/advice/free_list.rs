@@ -109,10 +109,15 @@ fn volumes_has_one_next_step_and_it_deletes_no_record() {
         assert_eq!(text.matches("\nNext: ").count(), 1, "{text}");
         shlex::split(text.lines().last().unwrap()).unwrap()
     };
-    assert_eq!(next_step(0).last().unwrap(), "preflight");
-    let plan = broker.run_exactly(&next_step(free / 12)[1..], "--json");
+    let when_full = next_step(0);
+    let of_preflight = broker.run("preflight").out;
+    assert_eq!(shlex::split(of_preflight.lines().last().unwrap()).unwrap(), when_full, "{of_preflight}");
+    let plan = broker.run_exactly(&when_full[1..], "--json");
     assert!(rows(&plan).iter().any(|it| it["chosen"] == true));
     assert!(losses(&plan.summary()).iter().all(|it| it["cause"] != "plan"));
+    let when_tight = next_step(free / 12);
+    let of_status = broker.run("status").out;
+    assert_eq!(shlex::split(of_status.lines().last().unwrap()).unwrap(), when_tight, "{of_status}");
 }
 
 #[test]

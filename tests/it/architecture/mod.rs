@@ -225,7 +225,7 @@ fn layers_keep_out_of_the_terminal_and_the_file_system() {
         let banned = match file.row().as_deref() {
             Some("host" | "ops") => terminal.to_vec(),
             Some("dashboard") if file.draws() => io.to_vec(),
-            Some("check" | "present" | "dashboard") => [&terminal[..], &io].concat(),
+            Some("check" | "route" | "present" | "dashboard") => [&terminal[..], &io].concat(),
             _ => continue,
         };
         let found = banned.into_iter().filter(|name| file.code.contains(name));

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::cli::report::{JsonReport, path};
 use crate::log::UsageKind;
-use crate::plan::cleanup::{DeletionCost, RowName, Way, WayAction};
+use crate::plan::cleanup::{DeletionCost, Remedy, RemedyAction};
 use crate::plan::{Class, GroupBelow};
 use crate::present::cleanup;
 use crate::present::cleanup::list::{List, Row};
@@ -131,17 +131,17 @@ struct FileFields {
     recognized: bool,
 }
 
-fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
+fn other_line(list: &List<'_>, row: Row<'_>, way: &Remedy) -> OtherLine {
     let (what, modified, to) = match &way.action {
-        WayAction::Backup { at, .. } => ("backup", Some(*at), None),
-        WayAction::Files { modified, .. } => ("other_files", Some(*modified), None),
-        WayAction::Move { to, .. } => ("move", None, Some(path(to))),
-        WayAction::Replica { .. } => ("replica", None, None),
+        RemedyAction::Backup { at, .. } => ("backup", Some(*at), None),
+        RemedyAction::Files { modified, .. } => ("other_files", Some(*modified), None),
+        RemedyAction::Move { to, .. } => ("move", None, Some(path(to))),
+        _ => ("replica", None, None),
     };
     let loses = list.details(row).into_iter().next();
     OtherLine {
         order: row.order(),
-        row: way.name().to_string(),
+        row: way.name().map(|name| name.to_string()).unwrap_or_default(),
         what,
         chosen: way.is_marked,
         allocated: way.freed,
@@ -150,7 +150,7 @@ fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
         modified: modified.map(Timestamp::rfc3339),
         to,
         files: match &way.action {
-            WayAction::Files { owner, is_recognized, .. } => {
+            RemedyAction::Files { owner, is_recognized, .. } => {
                 Some(FileFields { owner: owner.clone(), recognized: *is_recognized })
             }
             _ => None,
@@ -159,7 +159,7 @@ fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
 }
 
 /// Returns a line of the offer. `total` is what the plan has freed up to it.
-fn freeable_line<'a>(name: &RowName, (at, line): (usize, &'a FreeLine), total: u64) -> FreeableLine<'a> {
+fn freeable_line<'a>(name: &str, (at, line): (usize, &'a FreeLine), total: u64) -> FreeableLine<'a> {
     let shown = shown(line);
     let (cost, leftover) = match line.cost {
         DeletionCost::Leftover(kind) => ("leftover", Some(kind)),

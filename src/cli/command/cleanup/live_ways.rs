@@ -10,7 +10,7 @@ use crate::cli::report::JsonReport;
 use crate::ops::Context;
 use crate::ops::cleanup::way_command;
 use crate::plan::Class;
-use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
+use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::Fit;
 use crate::present::cleanup::live;
 use crate::present::text::{bytes, capitalized, plural, sentence};
@@ -59,19 +59,20 @@ impl<'a> FitFields<'a> {
     }
 }
 
-fn kind(way: &LiveWay) -> &'static str {
+fn kind(way: &Remedy) -> &'static str {
     match way.action {
-        LiveStep::Files(_) => "other_files",
-        LiveStep::Balance { .. } | LiveStep::Move { .. } => "move",
-        LiveStep::LocalRetention { .. } => "local_retention",
-        LiveStep::Roll { .. } => "roll",
-        LiveStep::Fit(_) => "fit",
-        LiveStep::Retention { .. } => "retention",
-        LiveStep::DeleteRecords { .. } => "delete_records",
+        RemedyAction::Files { .. } | RemedyAction::Backup { .. } => "other_files",
+        RemedyAction::Balance(_) | RemedyAction::Move { .. } => "move",
+        RemedyAction::Replica { .. } => "replica",
+        RemedyAction::LocalRetention { .. } => "local_retention",
+        RemedyAction::Roll { .. } => "roll",
+        RemedyAction::Fit(_) => "fit",
+        RemedyAction::Retention(_) => "retention",
+        RemedyAction::DeleteRecords { .. } => "delete_records",
     }
 }
 
-pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
+pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
     let mut report = JsonReport::new(out);
     for (at, way) in list.ways.iter().enumerate().filter(|it| has_command(it.1)) {
         report.line_of(
@@ -93,7 +94,7 @@ pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &LiveWays
     Ok(())
 }
 
-fn has_command(way: &LiveWay) -> bool {
+fn has_command(way: &Remedy) -> bool {
     way.fit().is_none() || way.request().is_some()
 }
 
@@ -109,7 +110,7 @@ fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
 }
 
 /// Writes the rows, each with its command. Returns how many are hidden.
-pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<usize> {
+pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<usize> {
     let (size, dir) = (bytes(list.target), list.dir.display());
     let title = if list.ways.is_empty() {
         format!("krescue found no way to free {dir} while the broker is running.")
@@ -122,7 +123,7 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays
     output::paragraph(out, 0, output::heading(title))?;
     let limit = if output::verbose() { usize::MAX } else { MAX_ROWS };
     let groups = list.ways.chunk_by(|a, b| kind(a) == kind(b));
-    let shown: Vec<&LiveWay> = groups.flat_map(|it| it.iter().take(limit)).collect();
+    let shown: Vec<&Remedy> = groups.flat_map(|it| it.iter().take(limit)).collect();
     for way in &shown {
         let earlier = shown.iter().take_while(|it| !std::ptr::eq(**it, *way));
         let rank = earlier.filter(|it| kind(it) == kind(way)).count();
@@ -151,7 +152,7 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &LiveWays
     Ok(list.ways.len() - shown.len())
 }
 
-pub(crate) fn write_text(out: &mut dyn Write, context: &Context, list: &LiveWays) -> io::Result<()> {
+pub(crate) fn write_text(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
     let hidden = write_rows(out, context, list)?;
     if list.ways.iter().map(|it| it.freed).max().is_some_and(|most| most < list.target) {
         writeln!(out, "\n{}", output::warning(format!("No single way frees {}.", bytes(list.target))))?;

@@ -27,7 +27,7 @@ use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{lists, planning_options};
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::cleanup::{RowName, StaleProof, Way};
+use crate::plan::cleanup::{Remedy, RowName, StaleProof};
 use crate::plan::{Class, RecoveryPlan};
 use crate::present::cleanup::lasting::shared_cost_text;
 use crate::present::cleanup::list::List;
@@ -170,8 +170,8 @@ fn write_offer(
 }
 
 /// Returns the finding that names a file. Only one of the broker's dumps comes with the command that deletes it.
-fn file_finding(way: &Way) -> Option<Finding> {
-    let RowName::File(path) = way.name() else {
+fn file_finding(way: &Remedy) -> Option<Finding> {
+    let Some(RowName::File(path)) = way.name() else {
         return None;
     };
     let text = format!("{} is used by {path}, which is not Kafka's", bytes(way.freed));

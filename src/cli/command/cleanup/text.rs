@@ -133,7 +133,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
         group.order_by_key(|row| !row.is_marked());
         for (index, row) in group.iter().enumerate() {
             let (risk, class) = row.risk();
-            let name = shell::quote(name_of(*row).to_string());
+            let name = shell::quote(name_of(*row));
             table.row(vec![
                 if row.is_marked() { "[x]" } else { "[ ]" }.to_owned(),
                 bytes(row.freed()),

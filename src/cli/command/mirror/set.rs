@@ -2,7 +2,7 @@
 
 use super::args::FailoverArgs;
 use super::report::MirrorReport;
-use crate::cli::admin_run::AdminRun;
+use crate::cli::admin_run::{AdminRun, Permanence};
 use crate::ops::mirror::failover::Failover;
 use crate::ops::mirror::plan::{NOTHING_TO_SET, plan_matches};
 use crate::ops::{Exit, OpError};
@@ -23,6 +23,7 @@ pub(super) fn set_offsets(
     subcommand.push(if args.restore { "--restore" } else { "--set" });
     let json = report.json;
     let mut run = AdminRun {
+        permanence: Permanence::Temporary,
         context: report.context,
         live: &live,
         answers: &args.answers,

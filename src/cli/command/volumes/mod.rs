@@ -11,15 +11,15 @@ use std::ops::ControlFlow;
 use self::args::VolumesArgs;
 use self::cluster::cluster_volumes;
 use self::json::VolumeLine;
-use self::text::{write_next, write_volumes};
+use self::text::write_volumes;
 use crate::cli::output;
 use crate::cli::report::findings::write_next_step;
 use crate::cli::report::{Advice, JsonReport, Report, Summary, TextReport};
 use crate::engine::Reading;
 use crate::host::{Host, HostAccess, has_problems};
 use crate::log::Finding;
+use crate::ops::check::{Depth, check};
 use crate::ops::listing::metadata_lines;
-use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::volumes::pressure::{Examine, read_pressures};
@@ -27,6 +27,7 @@ use crate::ops::volumes::usage;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::volumes::VolumeRow;
+use crate::route;
 
 pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if context.bootstrap.is_some() {
@@ -47,9 +48,11 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
     let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));
     let exit = if has_problems { Exit::Findings } else { Exit::Ok };
-    let next =
-        host.presence.is_running().then(|| Advisor::new(context, &host, None, &mut Unobserved).for_tight_volume());
-    let next = next.flatten().map(|it| it.shown);
+    let next = if pressures.iter().any(route::is_at_risk) || report.rows.iter().any(VolumeRow::is_exhausted) {
+        check(&host, Depth::Structure, &mut Unobserved)?.report.next
+    } else {
+        None
+    };
     if args.json {
         let mut json = JsonReport::new(out);
         json.run(&run)?;
@@ -72,10 +75,9 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
         output::detail(out, format!("Metadata: {line}"))?;
     }
     write_volumes(out, &findings, &pressures, is_stopped)?;
-    if let Some(next) = next {
+    let tidy_up = || Some(route::tidy_up(&report, is_stopped)?.with_options(planning_options(context)));
+    if let Some(next) = next.or_else(tidy_up) {
         write_next_step(out, &next)?;
-        return Ok(exit);
     }
-    write_next(out, &report, is_stopped, &planning_options(context))?;
     Ok(exit)
 }

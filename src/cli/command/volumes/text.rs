@@ -5,16 +5,10 @@ use std::io::{self, Write};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{Report as _, TextReport};
 use crate::log::{Finding, Severity};
-use crate::plan::balance::is_uneven;
-use crate::plan::volumes::{DirState, Pressure, VolumeReport, VolumeRow};
-use crate::present::cleanup;
+use crate::plan::volumes::{DirState, Pressure, VolumeRow};
 use crate::present::pressure::worst_text;
 use crate::present::text::{bytes, plural};
 use crate::present::volumes::{self, NEARLY_FULL};
-use crate::terms::{CommandLine, GlobalOptions};
-
-/// The suggested cleanup frees 1/20 of the volume.
-const SUGGESTED_SHARE_DIVISOR: u64 = 20;
 
 /// Writes the answer, a table of the log dirs, and the contents and findings of each.
 pub(crate) fn write_volumes(
@@ -131,40 +125,4 @@ fn write_contents(
         output::detail(out, format!("  {sentence}"))?;
     }
     Ok(())
-}
-
-/// Writes the one command to run next, with the global `options`.
-pub(crate) fn write_next(
-    out: &mut dyn Write,
-    report: &VolumeReport,
-    is_stopped: bool,
-    options: &GlobalOptions,
-) -> io::Result<()> {
-    let rows = &report.rows;
-    let tight = rows.iter().filter(|row| is_nearly_full(row));
-    let tight = tight.filter_map(|row| Some((row, row.facts.space?)));
-    let (text, command) = match tight.min_by_key(|(_, space)| space.free) {
-        Some((row, _)) if is_stopped && row.is_exhausted() => (
-            "Find out what the startup needs, and how to free it with the least loss:",
-            CommandLine::preflight().build(),
-        ),
-        Some((row, space)) => {
-            let size = cleanup::size((space.total / SUGGESTED_SHARE_DIVISOR).max(1));
-
-            (
-                "Preview a cleanup that loses no record:",
-                CommandLine::cleanup().free(size).on(&row.facts.dir).also("moves").lossless().build(),
-            )
-        }
-        None if is_uneven(report) => {
-            ("The log dirs are uneven. Preview the moves that even them out:", CommandLine::balance().build())
-        }
-        // A running broker deletes its stale files by itself.
-        None if is_stopped && rows.iter().any(|row| row.leftovers().allocated > 0) => {
-            ("Preview which stale files can be deleted:", CommandLine::cleanup().stale_files().build())
-        }
-        None => return Ok(()),
-    };
-    writeln!(out)?;
-    output::next_command(out, text, command.with(options))
 }

@@ -25,8 +25,8 @@ impl VolumePreview {
             let change = list.selected().fold(Change::default(), |change, way| way.added_to(change));
             return Self::of(state, row, &list.all.pressure, &change);
         }
-        let startup = form.fields.candidates.as_ref()?.others.inflow.startup;
-        let files: u64 = form.marked_ways().map(crate::plan::cleanup::Way::gain).sum();
+        let startup = form.fields.candidates.as_ref()?.others.budget.startup;
+        let files: u64 = form.marked_ways().map(crate::plan::cleanup::Remedy::gain).sum();
         let change = Change { records: form.gain().saturating_sub(files), files, startup, ..Change::default() };
         Self::of(state, row, state.view.volumes.loads.of(row)?, &change)
     }

@@ -21,7 +21,7 @@ use crate::dashboard::state::{State, Subject};
 use crate::dashboard::update::common::notify;
 use crate::dashboard::verdict::HostVerdict;
 use crate::plan::ChangeRequest;
-use crate::plan::cleanup::{LiveWay, Way};
+use crate::plan::cleanup::Remedy;
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::cleanup::request::Copies;
@@ -344,8 +344,10 @@ fn submit(state: &mut State, effects: &mut Effects) {
             let dir = dialog.dir.clone();
             return read(state, dir, effects);
         }
-        let request = live.selected().find_map(LiveWay::request);
+        let request = live.selected().find_map(Remedy::request);
         if let Some(request) = request {
+            let is_lasting = live.selected().any(Remedy::is_lasting);
+            state.view.dialogs.lasting_request = is_lasting.then(|| request.clone());
             state.view.dialogs.origin = state.view.overlays.pop();
             return match request {
                 ChangeRequest::Live(request) => state.follow_with(Action::Do(Operation::Live(request))),
@@ -379,7 +381,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
         // If the target cannot be reached, the plan is for what is marked.
         dialog.is_changed |= dialog.gain() < offered;
         let request = dialog.request();
-        let rows: Vec<_> = dialog.marked_ways().map(Way::name).collect();
+        let rows: Vec<_> = dialog.marked_ways().filter_map(Remedy::name).collect();
         if rows.is_empty() {
             request::clean_up(state, request, effects);
         } else {

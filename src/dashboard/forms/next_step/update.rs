@@ -1,7 +1,7 @@
 //! Opens a next step: that of the verdict, or the one that leads on from a refusal.
 
 use super::state::{Resume, VersionForm};
-use crate::check::step::{NextStep, StepKind};
+use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::dashboard::action::{Action, Operation, PaneId, Target};
 use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::forms::overlay::{OpenForm, Overlay};
@@ -68,13 +68,20 @@ pub(crate) fn after_refusal(state: &mut State, is_wanted: impl Fn(&NextStep) -> 
 
 pub(crate) fn open_step(state: &mut State, step: &NextStep, then: Resume, effects: &mut Effects) {
     match &step.kind {
-        StepKind::Plan { change: Some(request), .. } => request::plan_change(state, (**request).clone(), effects),
+        StepKind::Plan { change: Some(request), is_lasting, .. } => {
+            state.view.dialogs.lasting_request = is_lasting.then(|| (**request).clone());
+            request::plan_change(state, (**request).clone(), effects);
+        }
         StepKind::Plan { arguments, .. } => request::submit(state, Submission::Step(arguments.clone()), effects),
-        StepKind::NameVersion => {
+        _ if step.asks_for_version() => {
             let form = VersionForm { version: Field::default(), error: None, then };
             push(state, OpenForm::Version(form), effects);
         }
-        _ => {}
+        _ => {
+            if let Some(SpaceStep::NameTopic { arguments, .. }) = step.on_volume() {
+                request::submit(state, Submission::Step(arguments.clone()), effects);
+            }
+        }
     }
 }
 

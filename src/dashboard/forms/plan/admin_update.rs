@@ -46,10 +46,11 @@ pub(crate) fn show(state: &mut State, checked: &Arc<CheckedPlan>, effects: &mut 
     state.world.live_work = None;
     let plan = &checked.plan;
     state.view.dialogs.checked_plans.insert(plan.hash.clone(), Arc::clone(checked));
-    state.view.dialogs.is_lasting = matches!(state.view.dialogs.origin, Some(Overlay::WhatIf))
-        && state.may_last(plan)
+    let is_lasting_fix = state.view.dialogs.lasting_request.take().is_some_and(|request| request.is_met_by(plan));
+    let is_calm_change = matches!(state.view.dialogs.origin, Some(Overlay::WhatIf))
         && !plan.parts().iter().any(LivePlan::purges)
         && !is_short_of_space(state);
+    state.view.dialogs.is_lasting = (is_lasting_fix || is_calm_change) && state.may_last(plan);
     open(state, checked, obstacle(state, checked), effects);
 }
 

@@ -5,7 +5,7 @@ use tui_input::InputRequest;
 use super::admin_update;
 use super::open::{ALREADY_APPLIED, forget, offline_obstacle};
 use super::state::{Blocker, EnabledBy, Review, Unfolded};
-use crate::check::step::{NextStep, StepKind};
+use crate::check::step::NextStep;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -29,7 +29,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
     let is_applied = matches!(state.view.top(), Some(Overlay::Live(dialog)) if dialog.applied);
     let leads_on = |step: &NextStep| match action {
         Action::Choose('R') => true,
-        Action::Enter | Action::Choose('a' | 'w' | 'y') => step.kind == StepKind::NameVersion,
+        Action::Enter | Action::Choose('a' | 'w' | 'y') => step.asks_for_version(),
         _ => false,
     };
     if next_step::update::after_refusal(state, leads_on, effects) {

@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::advice::{Offered, advice, error_text};
+use super::advice::{Offered, error_text};
 use super::host_watch::RuleDigest;
 use super::message::{CheckMessage, Message, Reported};
 use super::planning::Task;
 use crate::check::health::cluster::ClusterBasis;
 use crate::dashboard::event::AppEvent;
+use crate::dashboard::state::advice::Advice;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
 use crate::host::{Host, HostAccess, Network, presence_of};
 use crate::log::Finding;
@@ -189,7 +190,7 @@ impl CheckObserver for CheckWorker {
         let next = checked.report.next.as_ref();
         self.send(CheckMessage::Report(Reported {
             report: Arc::new(checked.report.clone()),
-            advice: advice(checked).map(Arc::new),
+            advice: Advice::of(checked).map(Arc::new),
             offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
             plan: checked.plan.clone(),
             bans: checked.bans.clone(),

@@ -153,10 +153,11 @@ impl Worker {
             PreparedPlan::Stored(stored) => (stored.plan, stored.hash, None),
             PreparedPlan::Shown { plan, hash } => (*plan, hash, Some(unstored_cause(context))),
         };
-        let gate = has_work(&plan).then(|| {
-            let answer = gate::check_plan(context, &host, &plan, false);
-            answer.map_err(|refusal| self.refused(&host, &request, &refusal))
-        });
+        let gate = if has_work(&plan) {
+            Some(gate::check_plan(context, &host, &plan, false).map_err(|it| self.refused(&host, &request, &it)))
+        } else {
+            None
+        };
         self.emit(AppEvent::PlanFacts(Arc::new(PlanFacts {
             gate,
             backup: backup_evidence(context, &plan),

@@ -13,7 +13,7 @@ use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::check::health::startup::StartupCheck;
 use crate::check::problems::{DiskDamage, PartitionFindings, partition_problems};
 use crate::check::report::{HostReport, Stage};
-use crate::check::step::NextStep;
+use crate::check::step::SpaceStep;
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::state::advice::Advice;
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
@@ -142,8 +142,7 @@ impl Logs {
 
     /// Checks whether the next step is to wait until Kafka has moved or deleted segments.
     pub(crate) fn is_kafka_freeing_space(&self) -> bool {
-        let code = self.report().and_then(|it| it.next.as_ref()?.code.as_deref());
-        code == Some(NextStep::FREEING_SPACE)
+        self.report().and_then(|it| it.next_step().on_volume()).is_some_and(SpaceStep::is_wait)
     }
 
     /// Makes the verdict wait for the reports of the check.

@@ -19,12 +19,13 @@ use crate::host::ports::client_ports;
 use crate::host::{Candidate, Presence, presence_of};
 use crate::observe::server_log::{Boot, BootEnd, BootPhase, LogSource};
 use crate::observe::{BootReport, BootWatch, CatchUp, MetricsAgent, Origin, PollInterval, SETTLE};
-use crate::ops::check::stop_first;
+use crate::ops::next_step::broker_of;
 use crate::ops::recording::Recorder;
 use crate::ops::{Context, ErrorCode, Exit, OpError, clock};
 use crate::present::recording::Fact;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::startup::outcome::{AfterStart, Outcome};
+use crate::route::end_crash_loop;
 
 /// The time between two [`Update::Progress`] events.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
@@ -213,7 +214,7 @@ fn wait_for_log(
             if let Some(stop) = &report.last_stop {
                 listener(Update::LastStop(stop))?;
             }
-            if let Some(step) = stop_first(&broker.host, &report) {
+            if let Some(step) = end_crash_loop(&report, &broker_of(&broker.host)) {
                 listener(Update::Verdict { text: &start_headline(&report), step: step.text().as_deref() })?;
             }
         }

@@ -15,8 +15,9 @@ use crate::ops::check::StartupChecker;
 use crate::ops::offline::repeated_options;
 use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, OpError};
-use crate::present::health::{health_headline, health_step};
+use crate::present::health::health_headline;
 use crate::present::urgency::Urgency;
+use crate::route::health_step;
 use crate::terms::Timestamp;
 
 /// How long the first verdict waits for the check.
@@ -84,7 +85,11 @@ impl VerdictWatch {
             return Ok(());
         }
         self.shown = now;
-        let command = step.text_with(&repeated_options(context)).filter(|_| step.kind != StepKind::FollowStartup);
+        let command = if step.kind == StepKind::FollowStartup {
+            None
+        } else {
+            step.with_options(repeated_options(context)).text()
+        };
         listener(Update::Verdict { text: &health_headline(&health), step: command.as_deref() })
     }
 }

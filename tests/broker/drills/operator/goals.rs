@@ -54,7 +54,7 @@ impl Shift<'_> {
             self.failures.add(Check::PlansFit, format!("a plan is needless: {}", plan.join(" ")));
         }
         let since = goals.growing_since;
-        let changes = self.plans.iter().filter(|it| !it.iter().any(|word| word == "--keep")).count();
+        let changes = self.plans.len();
         if since.is_some() && changes != 1 {
             self.failures.add(Check::PlansFit, format!("ordinary growth took {changes} plans"));
         }

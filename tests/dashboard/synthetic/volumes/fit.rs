@@ -11,7 +11,7 @@ use super::{GIB, assert_shows, measure, orders, start_broker, volume, with_volum
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::free_space::state::FreeFacts;
-use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
+use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::{Cause, Pressure, ReplicaLoad, SegmentTimes, SizeLimits, TopicChoices, VolumeLoad};
 use crate::terms::Timestamp;
 
@@ -67,19 +67,10 @@ fn a_typed_limit_shows_the_future_after_it() {
 fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
     let (mut session, pressure) = growing(7);
     let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
-    let way = LiveWay { action: LiveStep::Fit(fit), freed: 384 * GIB, within_ms: Some(360_000), brokers: vec![3] };
+    let way = Remedy { within_ms: Some(360_000), brokers: vec![3], ..Remedy::new(RemedyAction::Fit(fit), 384 * GIB) };
     let dir = dirs()[0].clone();
-    let live = LiveWays {
-        dir: dir.clone(),
-        pressure,
-        target: 240 * GIB,
-        ways: vec![way],
-        best: Some(0),
-        pending: 0,
-        pending_ms: 0,
-        rolling: None,
-        warnings: Vec::new(),
-    };
+    let live =
+        RemedyList { target: 240 * GIB, ways: vec![way], best: Some(0), ..RemedyList::new(dir.clone(), pressure) };
     session.type_keys("F");
     let facts = FreeFacts { dir, real_dirs: BTreeMap::new(), backup_space: 0, amount: None, live: Some(live) };
     session.event(AppEvent::FreeFacts(Box::new(facts)));
@@ -87,7 +78,7 @@ fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
     assert_shows(
         &mut session,
         (80, 24),
-        &["keeps 4 d 18 h instead of 7 days", "A volume of 2.47 TiB", "levels off at 77%"],
+        &["keeps 4 d 18 h instead of 7 days", "A volume of 2.46 TiB", "levels off at 77%"],
     );
     keep("free-space-fit", &mut session);
     for _ in 0..3 {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays, Way};
+use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::FitTopic;
 
 /// The ways of a running broker. A plan is either one change to the cluster, or any number of files.
 #[derive(Debug, Clone)]
 pub(crate) struct LiveList {
-    pub(crate) all: LiveWays,
+    pub(crate) all: RemedyList,
     pub(crate) marked: BTreeSet<usize>,
     /// The value of the amount field that the rows were made for.
     pub(crate) amount: Option<u64>,
@@ -19,7 +19,7 @@ pub(crate) struct LiveList {
 /// A row on screen, with the index of its way.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum LiveRow<'a> {
-    Way(usize, &'a LiveWay),
+    Way(usize, &'a Remedy),
     /// A topic under the way that makes the volume fit.
     Topic(usize, &'a FitTopic),
 }
@@ -53,7 +53,7 @@ impl LiveList {
 
     /// Adds a topic or leaves it out, and finds the share for the topics that are then chosen.
     fn toggle_topic(&mut self, at: usize, name: &str) {
-        let Some(LiveWay { action: LiveStep::Fit(fit), freed, .. }) = self.all.ways.get_mut(at) else { return };
+        let Some(Remedy { action: RemedyAction::Fit(fit), freed, .. }) = self.all.ways.get_mut(at) else { return };
         for topic in &mut fit.topics {
             (topic.is_chosen, topic.after) = (topic.is_chosen != (topic.name == name), None);
         }
@@ -66,22 +66,15 @@ impl LiveList {
         self.marked = BTreeSet::from([at]);
     }
 
-    pub(crate) fn selected(&self) -> impl Iterator<Item = &LiveWay> + Clone {
+    pub(crate) fn selected(&self) -> impl Iterator<Item = &Remedy> + Clone {
         self.marked.iter().filter_map(|at| self.all.ways.get(*at))
     }
 
     pub(super) fn toggle(&mut self, at: usize) {
-        let is_file = |at: usize| self.all.ways.get(at).and_then(files_of).is_some();
+        let is_file = |at: usize| self.all.ways.get(at).is_some_and(Remedy::is_outside_kafka);
         if at < self.all.ways.len() && !self.marked.remove(&at) {
             self.marked.retain(|other| is_file(*other) && is_file(at));
             self.marked.insert(at);
         }
-    }
-}
-
-pub(super) fn files_of(way: &LiveWay) -> Option<&Way> {
-    match &way.action {
-        LiveStep::Files(files) => Some(files),
-        _ => None,
     }
 }

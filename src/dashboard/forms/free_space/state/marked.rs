@@ -7,11 +7,11 @@ use super::FreeDialog;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::volumes::state::marks::{Mark, path_of_dir};
 use crate::log::UsageKind;
-use crate::plan::cleanup::{Candidates, Marks, StaleProof, Way};
+use crate::plan::cleanup::{Candidates, Marks, Remedy, StaleProof};
 
 impl FreeDialog {
     /// Checks whether a mark contains all files of a way.
-    pub(super) fn is_way_in(&self, mark: &Mark, way: &Way) -> bool {
+    pub(super) fn is_way_in(&self, mark: &Mark, way: &Remedy) -> bool {
         let real = self.fields.real_dirs.get(&mark.log_dir);
         mark.contains_way(way, real.unwrap_or(&mark.log_dir))
     }
@@ -32,7 +32,7 @@ impl FreeDialog {
         };
         let ways = list.others.ways.iter();
         let ways = ways.filter(|way| take(&|mark| self.is_way_in(mark, way), way.freed));
-        let names: Vec<_> = ways.map(Way::name).collect();
+        let names: Vec<_> = ways.filter_map(Remedy::name).collect();
         let mut rows = list.marks(&names).unwrap_or_default();
         let mut take_path = |dir: &Path, path: &[UsageKey], freed| take(&|mark| mark.contains(dir, path), freed);
         for (at, it) in list.stale.iter().enumerate() {

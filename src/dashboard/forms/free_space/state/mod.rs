@@ -14,7 +14,7 @@ use self::live::{LiveList, LiveRow};
 use crate::dashboard::kit::Field;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::volumes::state::marks::Mark;
-use crate::plan::cleanup::{Choices, DeletionCost, LiveStep, LiveWay, LiveWays, Way};
+use crate::plan::cleanup::{Choices, DeletionCost, Remedy, RemedyAction, RemedyList};
 use crate::plan::{AdminRequest, ChangeRequest, Class};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
@@ -69,7 +69,7 @@ pub(crate) struct FreeFields {
     pub(crate) volume_size: Option<u64>,
     pub(crate) candidates: Option<Arc<CleanupCandidates>>,
     /// The rows that are neither stale files nor old segments, with their marks.
-    pub(crate) ways: Vec<Way>,
+    pub(crate) ways: Vec<Remedy>,
     /// What the automatic selection may take for the proposed amount, and the files that the operator has selected.
     pub(crate) choices: Choices,
     /// The list of a volume that a running broker serves. There is no offer then.
@@ -93,7 +93,7 @@ pub(crate) struct FreeFacts {
     pub(crate) backup_space: u64,
     /// The amount that the operator gave.
     pub(crate) amount: Option<u64>,
-    pub(crate) live: Option<LiveWays>,
+    pub(crate) live: Option<RemedyList>,
 }
 
 /// The form that frees space.
@@ -321,16 +321,16 @@ impl FreeDialog {
 }
 
 /// Checks whether the next step names this row. Their amounts differ while the volume grows.
-fn is_named_by(way: &LiveWay, step: &ChangeRequest) -> bool {
+fn is_named_by(way: &Remedy, step: &ChangeRequest) -> bool {
     let ChangeRequest::Live(step) = step else {
         return way.fit().is_some() && matches!(step, ChangeRequest::Topics(_));
     };
     match (&way.action, step) {
-        (LiveStep::Fit(_), AdminRequest::Configs { set, .. }) => set.iter().any(|(key, _)| key == "retention.ms"),
-        (LiveStep::Retention { topic, .. }, AdminRequest::Configs { topic: named, set, .. }) => {
-            topic == named && set.iter().any(|(key, _)| key == "retention.bytes")
+        (RemedyAction::Fit(_), AdminRequest::Configs { set, .. }) => set.iter().any(|(key, _)| key == "retention.ms"),
+        (RemedyAction::Retention(limit), AdminRequest::Configs { topic: named, set, .. }) => {
+            limit.topic == *named && set.iter().any(|(key, _)| key == "retention.bytes")
         }
-        (LiveStep::DeleteRecords { partition, .. }, AdminRequest::DeleteRecords { partition: named, .. }) => {
+        (RemedyAction::DeleteRecords { partition, .. }, AdminRequest::DeleteRecords { partition: named, .. }) => {
             partition == named
         }
         _ => false,
@@ -339,14 +339,14 @@ fn is_named_by(way: &LiveWay, step: &ChangeRequest) -> bool {
 
 impl FreeDialog {
     /// Shows the ways of a running broker. `amount` is the one that was asked for, and `step` is the next step.
-    pub(crate) fn show_live(&mut self, all: LiveWays, amount: Option<u64>, step: Option<&ChangeRequest>) {
+    pub(crate) fn show_live(&mut self, all: RemedyList, amount: Option<u64>, step: Option<&ChangeRequest>) {
         self.stage = FreeStage::Asking;
         if !self.fields.is_given {
             self.propose(Some(all.target).filter(|it| *it > 0));
         }
         let amount = if self.fields.is_given { amount } else { self.fields.target };
         let step = step.filter(|_| !self.fields.is_given);
-        let may_select = |way: &LiveWay| way.is_harmless() || step.is_some_and(|it| is_named_by(way, it));
+        let may_select = |way: &Remedy| way.is_harmless() || step.is_some_and(|it| is_named_by(way, it));
         let mut list =
             LiveList { all, marked: BTreeSet::new(), amount, asked: amount.filter(|_| self.fields.is_given) };
         let marks = &self.fields.marks;
@@ -374,14 +374,14 @@ impl FreeDialog {
     }
 
     /// Checks whether a way deletes nothing but what is marked.
-    fn is_live_way_in(&self, mark: &Mark, way: &LiveWay) -> bool {
+    fn is_live_way_in(&self, mark: &Mark, way: &Remedy) -> bool {
         match (&way.action, mark.path.last()) {
-            (LiveStep::Files(files), _) => self.is_way_in(mark, files),
-            (LiveStep::DeleteRecords { partition, .. }, Some(UsageKey::Log(name))) => {
+            (RemedyAction::Files { .. } | RemedyAction::Backup { .. }, _) => self.is_way_in(mark, way),
+            (RemedyAction::DeleteRecords { partition, .. }, Some(UsageKey::Log(name))) => {
                 mark.topic().is_some() && partition.to_string() == *name
             }
-            (LiveStep::Retention { topic, .. } | LiveStep::LocalRetention { topic, .. }, Some(UsageKey::Topic(_))) => {
-                mark.topic() == Some(topic)
+            (RemedyAction::Retention(_) | RemedyAction::LocalRetention { .. }, Some(UsageKey::Topic(_))) => {
+                mark.topic() == way.topic()
             }
             _ => false,
         }

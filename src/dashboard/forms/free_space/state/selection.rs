@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use super::live::{LiveList, files_of};
+use super::live::LiveList;
 use super::{FreeDialog, FreeFocus, FreeStage};
-use crate::plan::cleanup::{Also, BackupObstacle, BackupRoom, Choices, CleanupBackup, DeletionCost, Way};
+use crate::plan::cleanup::{Also, BackupObstacle, BackupRoom, Choices, CleanupBackup, DeletionCost, Remedy};
 use crate::plan::{Class, parse_partition};
 use crate::present::cleanup::list::{List, Row};
 use crate::present::cleanup::offer::{FreeLine, FreeOffer, ranked_lines};
 use crate::present::cleanup::request::Copies;
+use crate::route::amount::{self, Size};
 use crate::terms::Timestamp;
 
 impl FreeDialog {
@@ -24,11 +25,12 @@ impl FreeDialog {
         else {
             return;
         };
-        if all.missing == 0 {
+        let missing = all.missing.max(all.others.budget.missing());
+        if missing == 0 {
             self.fields.choices.also.clear();
             return self.propose(all.safe_amount());
         }
-        let proposal = all.list().propose(all.missing, all.headroom, &Choices::all(true));
+        let proposal = amount::choose(&all.list(), missing, Size::WithHeadroom, &Choices::all(true));
         self.propose(Some(proposal.target));
         self.fields.choices = proposal.choices;
         let mut ways = all.others.ways.iter();
@@ -42,7 +44,7 @@ impl FreeDialog {
         let all = self.fields.candidates.as_ref();
         let choices = &mut self.fields.choices;
         (choices.also, choices.is_lossless) = (Also::ALL.into(), !is_allowed);
-        choices.topic = all.and_then(|it| it.others.inflow.growing_topic()).map(str::to_owned);
+        choices.topic = all.and_then(|it| it.others.budget.growing_topic()).map(str::to_owned);
     }
 
     /// Checks whether valid records could make up what the selection lacks.
@@ -90,8 +92,8 @@ impl FreeDialog {
         };
         if way.also().is_none() {
             let rows = &mut self.fields.choices.rows;
-            rows.retain(|it| *it != way.name());
-            rows.extend((!way.is_marked).then(|| way.name()));
+            rows.retain(|it| Some(it) != way.name().as_ref());
+            rows.extend(way.name().filter(|_| !way.is_marked));
             if !self.is_changed {
                 return self.reselect();
             }
@@ -111,15 +113,15 @@ impl FreeDialog {
         self.is_changed = true;
     }
 
-    pub(crate) fn marked_ways(&self) -> impl Iterator<Item = &Way> + Clone {
+    pub(crate) fn marked_ways(&self) -> impl Iterator<Item = &Remedy> + Clone {
         let live = self.fields.live.iter().flat_map(LiveList::selected);
         let offline = self.fields.ways.iter().filter(|it| it.is_marked);
-        offline.chain(live.filter_map(files_of))
+        offline.chain(live.filter(|way| way.is_outside_kafka()))
     }
 
     /// Returns by how much the selection raises the free space once the broker has caught up.
     pub(crate) fn gain(&self) -> u64 {
-        let ways = self.marked_ways().map(Way::gain);
+        let ways = self.marked_ways().map(Remedy::gain);
         self.lines.iter().map(FreeLine::freed).chain(ways).sum()
     }
 
@@ -139,7 +141,7 @@ impl FreeDialog {
         CleanupBackup {
             is_needed: self.class() > Some(Class::A) || has_files || has_replica,
             deletes_kept_data: self.lost() > 0 || has_files,
-            has_move: self.marked_ways().any(Way::is_move),
+            has_move: self.marked_ways().any(Remedy::is_move),
             has_room: self.backup_room().fits(),
         }
     }

@@ -9,7 +9,7 @@ use crate::dashboard::forms::free_space::state::live::{LiveList, LiveRow};
 use crate::dashboard::kit::view::canvas::cut_middle;
 use crate::dashboard::kit::view::drawn::Target;
 use crate::plan::Class;
-use crate::plan::cleanup::{LiveStep, LiveWay};
+use crate::plan::cleanup::{Remedy, RemedyAction};
 use crate::plan::loss::{LossClaim, LossEvidence};
 use crate::present::account::claim::{self, DELETED_BACKUP, UNRECOGNIZED_FILE};
 use crate::present::cleanup::live::{brokers, fit_topic_text, frees, needed_size_text, risk, what, when};
@@ -82,16 +82,16 @@ impl Page<'_> {
         if list.amount != self.form.fields.target {
             dialog.pinned.text("Press Enter to list the ways for this amount.", theme.title);
         } else if !list.marked.is_empty() {
-            let class = if list.selected().any(LiveWay::loses_records) {
+            let class = if list.selected().any(Remedy::loses_records) {
                 dialog.border = Some(theme.danger);
                 Class::C
-            } else if list.selected().any(|it| matches!(it.action, LiveStep::Roll { .. })) {
+            } else if list.selected().any(|it| matches!(it.action, RemedyAction::Roll { .. })) {
                 Class::B
             } else {
                 Class::A
             };
             let claim = LossEvidence::of_selection(class, self.form.marked_ways()).claim();
-            let is_later = list.selected().all(LiveWay::deletes_only_later);
+            let is_later = list.selected().all(Remedy::deletes_only_later);
             let loss = match claim {
                 LossClaim::NoLoss => "No record is lost.",
                 LossClaim::NotChecked(_) | LossClaim::OtherLoss => "No record is deleted.",

@@ -32,7 +32,7 @@ use crate::dashboard::kit::view::drawn::Target;
 use crate::dashboard::kit::view::{Dialog, KeyHint, Prose, Theme};
 use crate::dashboard::state::State;
 use crate::plan::Class;
-use crate::plan::cleanup::Way;
+use crate::plan::cleanup::Remedy;
 use crate::plan::loss::{LossClaim, LossEvidence};
 use crate::present::account::claim::{self, DELETED_BACKUP, UNRECOGNIZED_FILE};
 use crate::present::cleanup as words;
@@ -354,7 +354,7 @@ impl Page<'_> {
         if is_running && !is_offline && self.form.offer().is_some() {
             let text = "The broker is running now. Close this form and open it again for its ways.";
             pinned.text(text, self.theme.warn);
-        } else if is_running && self.form.marked_ways().any(Way::is_move) {
+        } else if is_running && self.form.marked_ways().any(Remedy::is_move) {
             let text = "A move needs a stopped broker. The offline log dir needs a restart anyway: stop the \
                         broker, then press F again.";
             pinned.text(text, self.theme.warn);

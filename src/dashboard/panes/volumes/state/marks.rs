@@ -6,7 +6,7 @@ use super::items::{UsageItem, UsageKey};
 use super::outside::{OTHER_FILES, ROTATED_LOGS};
 use super::{VolumesView, row_of};
 use crate::log::UsageKind;
-use crate::plan::cleanup::{DeletionCost, RowName, Way, WayAction};
+use crate::plan::cleanup::{DeletionCost, Remedy, RemedyAction, RowName};
 use crate::plan::volumes::{LogUsage, VolumeReport};
 use crate::present::cleanup::offer::FreeLine;
 
@@ -32,11 +32,11 @@ impl Mark {
     }
 
     /// Checks whether the item contains all files that `way` deletes. `real_dir` is the log dir without links.
-    pub(crate) fn contains_way(&self, way: &Way, real_dir: &Path) -> bool {
+    pub(crate) fn contains_way(&self, way: &Remedy, real_dir: &Path) -> bool {
         let path = match &way.action {
-            WayAction::Backup { dir, .. } => dir.clone(),
-            WayAction::Files { dir, names, .. } => match names.as_slice() {
-                [name] if matches!(way.name(), RowName::File(_)) || dir == real_dir => dir.join(name),
+            RemedyAction::Backup { dir, .. } => dir.clone(),
+            RemedyAction::Files { dir, names, .. } => match names.as_slice() {
+                [name] if matches!(way.name(), Some(RowName::File(_))) || dir == real_dir => dir.join(name),
                 _ => dir.join(ROTATED_LOGS),
             },
             _ => return false,

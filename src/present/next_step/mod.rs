@@ -1,10 +1,16 @@
-//! Words the next step for a command.
+//! Words the next step. A front end adds only a command or a key.
+
+mod cluster;
+mod host;
+mod space;
 
 use serde::Serialize;
 
+pub(crate) use self::cluster::{KEEP_LIMIT, RESTORE_LATER, replica_purpose, replica_task};
+pub(crate) use self::host::startup_task;
 use super::text::{bytes, capitalized, duration, sentence};
-use crate::check::step::{NextStep, StepKind};
-use crate::terms::{CommandLine, GlobalOptions};
+use crate::check::step::{NextStep, SpaceStep, StepKind};
+use crate::terms::CommandLine;
 
 /// The fields of a next step in a JSON summary.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
@@ -18,20 +24,23 @@ pub(crate) struct NextFields {
 impl NextStep {
     /// Returns the step in full sentences.
     pub(crate) fn text(&self) -> Option<String> {
-        self.text_with(&GlobalOptions::default())
-    }
-
-    /// Works like [`Self::text`]. A command in it gets the global `options` that name this broker.
-    pub(crate) fn text_with(&self, options: &GlobalOptions) -> Option<String> {
-        let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(options));
+        let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(&self.options));
         Some(match &self.kind {
             // The list of problems or of unfinished work has the step.
-            StepKind::Nothing | StepKind::RestoreSetting | StepKind::SeeDamage => return None,
+            StepKind::Nothing | StepKind::Healthy { .. } | StepKind::SettleSetting | StepKind::SeeDamage => {
+                return None;
+            }
             StepKind::Plan { action, .. } => sentence(action),
-            StepKind::Outside(text) => text.clone(),
+            StepKind::Host(step) => host::text(step, &self.options),
+            StepKind::Space(step) => space::text(step, &self.options),
+            StepKind::Cluster(step) => cluster::text(step, &self.options),
             StepKind::Start(None) => "Start the broker.".to_owned(),
             StepKind::Start(Some(command)) => format!("Start the broker: {command}"),
-            StepKind::Plain(text) | StepKind::SeeReplicas { then: text, .. } => capitalized(text),
+            StepKind::Attend(task) => capitalized(&startup_task(*task)),
+            StepKind::SeeReplicas(task) => capitalized(&replica_task(task)),
+            StepKind::EndCrashLoop(command) => {
+                format!("A restart is coming. {}", capitalized(&stop_now(command.as_deref(), None)))
+            }
             StepKind::StopNow { command, pid } => capitalized(&stop_now(command.as_deref(), *pid)),
             StepKind::RecoverOffline(stop) => {
                 let stop =
@@ -41,7 +50,6 @@ impl NextStep {
                     CommandLine::recover().hand_over("clean").build(),
                 )
             }
-            StepKind::NameVersion => "Name the Kafka version with --kafka-version.".to_owned(),
             StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
             StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),
             StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
@@ -51,6 +59,18 @@ impl NextStep {
             StepKind::FreeSpace { .. } => run("See what fills it", CommandLine::volumes().build()),
             StepKind::CheckAgain { .. } => run("Check again", CommandLine::preflight().build()),
         })
+    }
+
+    /// Returns what the step does, as a command in lower case, if the dashboard opens a plan or a question for it.
+    pub(crate) fn action(&self) -> Option<String> {
+        if let StepKind::Plan { action, .. } = &self.kind {
+            return Some(action.clone());
+        }
+        // A script gets no command for this step. In the dashboard, the operator confirms its plan.
+        if let Some(SpaceStep::NameTopic { topic, .. }) = self.on_volume() {
+            return Some(format!("delete the oldest records of {topic}, if that topic is not compacted"));
+        }
+        self.asks_for_version().then(|| "enter the broker's Kafka version".to_owned())
     }
 
     /// Returns the step's command for a shell, if it is a plan.

@@ -1,10 +1,12 @@
 //! The kind of step that can settle each kind of finding.
 
+use crate::check::can_accept;
 use crate::log::FindingCode;
+use crate::plan::preflight::Problem;
 
 /// The operations that are tried for a finding. Whether one helps in a given state is decided by its trial plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Remedy {
+pub(super) enum Cure {
     /// krescue sees the wrong files, or not all of them. Until that is fixed, any repair could destroy data.
     Host,
     /// A cleanup or a move.
@@ -21,8 +23,18 @@ pub(crate) enum Remedy {
     None,
 }
 
-impl Remedy {
-    pub(crate) fn of(code: FindingCode) -> Self {
+impl Cure {
+    pub(super) fn of(problem: &Problem) -> Self {
+        if !problem.fixes.is_empty() {
+            return Self::FixOrOutside;
+        }
+        if can_accept(problem) {
+            return Self::Accept;
+        }
+        Self::of_code(problem.finding.code)
+    }
+
+    fn of_code(code: FindingCode) -> Self {
         use FindingCode as Code;
         match code {
             Code::NotMounted

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Advisor, Proposal, Step, by_hand};
-use crate::check::step::NextStep;
+use crate::check::step::{ClusterStep, NextStep};
 use crate::format::file_name::DirName;
 use crate::host::cluster::peers;
-use crate::log::FindingCode;
 use crate::ops::OpError;
 use crate::ops::offline::options::repair_options;
 use crate::ops::offline::prepare::{Planner, Purpose};
@@ -15,7 +14,6 @@ use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::plan::loss::{Copies, LossEntry, RecordState};
 use crate::plan::{EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
-use crate::present::findings::code_name;
 use crate::present::leaders::export_command;
 use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
 use crate::present::offline::compare::damaged;
@@ -200,25 +198,16 @@ impl Advisor<'_> {
                 names.insert(entry.partition.as_str());
             }
         }
-        let names = names_text(&Vec::from_iter(names));
-        let command = command.with(&repeated_options(&self.context));
-        let brokers = |ids: BTreeSet<i32>| crate::plan::salvage::brokers_text(&Vec::from_iter(ids));
-        let text = if !silent.is_empty() {
-            format!(
-                "Start {} first, then check again: they may have the records that {names} would lose. If they are \
-                 gone for good, run: {command}",
-                brokers(silent)
-            )
+        let partitions = names.into_iter().map(str::to_owned).collect();
+        let give_up = command.with(&repeated_options(&self.context));
+        let step = if !silent.is_empty() {
+            ClusterStep::StartOthers { brokers: silent.into_iter().collect(), partitions, give_up }
         } else if !ahead.is_empty() {
-            format!(
-                "Wait until {} leads {names} without this broker in the ISR, then check again: it has records that \
-                 this replica would lose. To give them up, run: {command}",
-                format_args!("broker {}", ahead.iter().map(i32::to_string).collect::<Vec<_>>().join(" or "))
-            )
+            ClusterStep::AwaitLeader { brokers: ahead.into_iter().collect(), partitions, give_up }
         } else {
             return None;
         };
-        Some(NextStep::outside(Some(&code_name(FindingCode::OtherReplicas)), text).into())
+        Some(NextStep::from(step).with_code(NextStep::OTHER_REPLICAS).into())
     }
 }
 

@@ -1,0 +1,278 @@
+//! Reads what a cleanup can free on the volumes that Kafka does not serve, and makes its plan.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use super::driver::{Failure, Prepared};
+use super::{Advisor, Proposal};
+use crate::check::step::{CleanupObstacle, NextStep, RestartCause, SpaceStep, StepKind};
+use crate::engine::StoredPlan;
+use crate::host::{Host, HostAccess};
+use crate::log::FindingCode;
+use crate::ops::cleanup::CleanupInspection;
+use crate::ops::offline::gate::{Refusal, check_dirs_offline};
+use crate::ops::offline::request::Request;
+use crate::ops::offline::{location_options, resume_command};
+use crate::ops::service::hold_line;
+use crate::ops::{ErrorCode, OpError};
+use crate::plan::RecoveryPlan;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Also, Choices, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal};
+use crate::plan::preflight::{StartupFacts, missing_inodes};
+use crate::present::cleanup::lasting::lasts_text;
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+use crate::present::confirm::PlanSummary;
+use crate::present::text::{bytes, plural, with_period};
+use crate::route::amount::{self, Size};
+use crate::route::{Cleanups, ShortVolume, VolumeCleanup};
+use crate::terms::{CommandLine, Order, TopicPartition};
+
+/// The inspection behind the cleanups of a route.
+pub(super) struct ReadCleanups {
+    inspection: CleanupInspection,
+    volumes: Vec<ShortVolume>,
+    /// The broker with its topic settings, if the check has left those unread.
+    host: Option<Host>,
+}
+
+impl ReadCleanups {
+    pub(super) fn facts(&self) -> Cleanups<'_> {
+        Cleanups { candidates: self.inspection.list(), volumes: &self.volumes, held: self.inspection.held_space() }
+    }
+}
+
+impl Advisor<'_> {
+    /// Reads what can be freed on the volumes of `goals`.
+    ///
+    /// # Errors
+    ///
+    /// Returns what the operator must do before any cleanup.
+    pub(super) fn read_cleanups(
+        &self,
+        mut goals: Vec<VolumeGoal>,
+        budgets: &[VolumeBudget],
+    ) -> Result<ReadCleanups, Box<NextStep>> {
+        let refusal = |error: OpError| Box::new(Proposal::outside(&error).shown);
+        if goals.is_empty() {
+            return Err(Box::new(NextStep::NOTHING));
+        }
+        let dir = goals.remove(0).dir;
+        let reopened = self.beside_broker(&dir)?;
+        let host = reopened.as_ref().unwrap_or(self.host);
+        if let Some(state_dir) = &self.context.settings.state_dir
+            && let Some(stored) = StoredPlan::stalled(&state_dir.value, std::slice::from_ref(&dir))
+        {
+            let command = resume_command(&self.context, &stored.plan, &stored.hash);
+            return Err(Box::new(SpaceStep::ResumeCleanup { command }.into()));
+        }
+        // Without amounts, the inspection reads only the list.
+        let others = goals.into_iter().filter(|goal| !host.is_foreign_dir(&goal.dir));
+        let others = others.map(|goal| VolumeGoal { bytes: 0, ..goal }).collect();
+        let inspection =
+            self.inspect(host, &dir, &Choices { volumes: others, ..Choices::default() }).map_err(refusal)?;
+        let mut volumes = Vec::new();
+        for part in &inspection.parts {
+            let mut part = part.clone();
+            part.others.budget.repairs = budgets.iter().find(|it| it.holds(&part.goal.dir)).map_or(0, |it| it.repairs);
+            part.others.budget.doubtful = inspection.doubtful_catch_up(&part.log_dirs);
+            let unknown_topics = match inspection.parts.len() {
+                _ if inspection.unnamed.is_empty() => BTreeMap::new(),
+                1 => inspection.unnamed.clone(),
+                // The question about such a topic is about one volume.
+                _ => self.inspect(host, &part.goal.dir, &Choices::default()).map_err(refusal)?.unnamed,
+            };
+            let unread_active_bytes = if host.skips_batches() { inspection.active_bytes(&part.log_dirs) } else { 0 };
+            volumes.push(ShortVolume { part, unread_active_bytes, unknown_topics });
+        }
+        Ok(ReadCleanups { inspection, volumes, host: reopened })
+    }
+
+    /// Returns a running broker with its topic settings, if the log dir `dir` can be changed beside it.
+    fn beside_broker(&self, dir: &Path) -> Result<Option<Host>, Box<NextStep>> {
+        if !self.host.presence.is_running() {
+            return Ok(None);
+        }
+        if let Err(error) = check_dirs_offline(self.host, &[dir.to_owned()]) {
+            if !self.host.offline_dirs().any(|offline| offline == dir) {
+                return Err(Box::new(Proposal::outside(&error).shown));
+            }
+            let (dir, stop) = (dir.to_owned(), hold_line(self.host));
+            return Err(Box::new(SpaceStep::Restart { dir, stop, cause: RestartCause::FilesAreOpen }.into()));
+        }
+        let access = HostAccess { batches: self.host.access().batches, ..HostAccess::PLAN_WITH_METADATA };
+        self.host.reopen(access).map(Some).map_err(|error| Box::new(Proposal::outside(&error).shown))
+    }
+
+    fn inspect(&self, host: &Host, dir: &Path, choices: &Choices) -> Result<CleanupInspection, OpError> {
+        CleanupInspection::read(&self.context, host, (&request(dir, 0), choices), host.presence.is_running())
+    }
+
+    /// Runs `prepare` on the host that the `cleanups` were read from.
+    pub(super) fn for_cleanups(
+        &mut self,
+        cleanups: Option<&ReadCleanups>,
+        prepare: impl FnOnce(&mut Advisor<'_>) -> Prepared,
+    ) -> Prepared {
+        match cleanups.and_then(|cleanups| cleanups.host.as_ref()) {
+            Some(host) => prepare(&mut Advisor::new(&self.context, host, None, &mut self.observer)),
+            None => prepare(self),
+        }
+    }
+
+    /// Makes the one plan that frees these volumes, with a backup if that is possible.
+    pub(super) fn prepare_cleanup(&mut self, volumes: &[VolumeCleanup]) -> Prepared {
+        let (first, others) = volumes.split_first().ok_or(Failure::Unavailable)?;
+        let mut choices = first.choices.clone();
+        for other in others {
+            choices.also.extend(&other.choices.also);
+            let topic = other.choices.topic.clone().filter(|topic| Some(topic) != first.choices.topic.as_ref());
+            choices.volumes.push(VolumeGoal { dir: other.dir.clone(), bytes: other.target, topic });
+        }
+        let step = self.step(self.cleanup_request(&first.dir, first.target, choices));
+        let mut obstacle = match first.choices.topic.clone() {
+            Some(topic) => CleanupObstacle::TopicFills { topic, any_topic: self.any_cleanup(&first.dir, first.target) },
+            None => CleanupObstacle::NothingToDelete,
+        };
+        let mut rows = volumes.iter().flat_map(|volume| volume.selection.marked()).filter_map(Remedy::name);
+        let backup = rows.find_map(|row| if let RowName::Backup(plan) = row { Some(plan) } else { None });
+        // Another state dir does not know the backups in this one.
+        let spare = if backup.is_none() { step.with_spare_state_dir() } else { None };
+        let (step, kept) = spare.unwrap_or((step, String::new()));
+        for step in [Some(step.clone()), step.without_backup()].into_iter().flatten() {
+            match self.trial(&step) {
+                Ok(Some(plan)) => {
+                    return Ok(step.propose(&(action(&plan, volumes) + &kept), Some(FindingCode::NoSpace.name())));
+                }
+                Ok(None) => {}
+                Err(Refusal { error, .. }) if error.code == ErrorCode::StateDirUnusable => {
+                    let purge = backup.as_ref().map(|plan| {
+                        let purge = CommandLine::quarantine_purge().plan(plan).with(&location_options(&self.context));
+                        format!(" Or delete a backup: {purge}")
+                    });
+                    let (error, hints) = (with_period(&error.to_string()), error.hints.join(" "));
+                    obstacle = CleanupObstacle::Refused(format!("{error} {hints}{}", purge.unwrap_or_default()));
+                }
+                // A larger volume would not remove this cause.
+                Err(Refusal { error, .. }) if error.code == ErrorCode::Precondition && self.context.now_given => {
+                    return Err(Failure::blocked(Proposal::outside(&error).shown));
+                }
+                Err(_) if first.choices.topic.is_some() && first.selection.plan.missing > 0 => {}
+                Err(Refusal { error, .. }) => obstacle = CleanupObstacle::Refused(with_period(&error.to_string())),
+            }
+        }
+        Err(Failure::FreesTooLittle(obstacle))
+    }
+
+    /// Makes the plan that takes records of a `topic` with unknown settings. A script gets no command for it.
+    pub(super) fn prepare_named_topic(&mut self, dir: &Path, needed: u64, topic: &str) -> Prepared {
+        let named = Choices { topic: Some(topic.to_owned()), ..Choices::all(true) };
+        let inspection = self.inspect(self.host, dir, &named).map_err(|_| Failure::Unavailable)?;
+        let list = inspection.list();
+        let amount = amount::choose(&list, needed, Size::WithHeadroom, &named);
+        let choices = Choices { topic: named.topic, ..amount.choices };
+        // If this topic is not enough, the step after it asks about another one.
+        let target = list.select(amount.target, &choices, &Marks::default()).gain.min(amount.target);
+        if target == 0 {
+            return Err(Failure::Unavailable);
+        }
+        let mut proposal = self.prepare_cleanup(&[VolumeCleanup::new(dir, &list, target, choices)])?;
+        if let StepKind::Plan { action, arguments, .. } = proposal.shown.kind {
+            proposal.shown = SpaceStep::NameTopic { topic: topic.to_owned(), action, arguments }.into();
+        }
+        Ok(proposal)
+    }
+
+    /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
+    pub(super) fn ask_about_files(&self, dir: &Path, needed: u64, files: &Remedy, mut choices: Choices) -> NextStep {
+        let (files, now) = (files.clone(), self.context.now);
+        if files.is_unrecognized() {
+            let list = self.cleanup_request(dir, needed, choices).command_line(&self.context);
+            return SpaceStep::AskOwner { files, now, list }.into();
+        }
+        // The promise is no larger than the file, and the command deletes no record for the rest.
+        let bytes = files.gain().min(needed);
+        choices.rows = files.name().into_iter().collect();
+        let cleanup = self.cleanup_request(dir, bytes, choices).command_line(&self.context);
+        SpaceStep::DeleteOtherFiles { files, bytes, now, cleanup }.into()
+    }
+
+    pub(super) fn await_leaders(&self, dir: &Path, needed: u64, partition: &TopicPartition) -> NextStep {
+        SpaceStep::AwaitLeaders { partition: partition.clone(), cleanup: self.any_cleanup(dir, needed) }.into()
+    }
+
+    /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
+    pub(super) fn free_inodes(&mut self, facts: &StartupFacts, dir: &Path) -> Option<Proposal> {
+        let read = self.inspect(self.host, dir, &Choices::default()).ok()?;
+        let list = read.list();
+        let mut moves: Vec<&Remedy> = list.others.ways.iter().filter(|it| it.is_move()).collect();
+        moves.order_by_key(|it| it.gain());
+        let mut missing = missing_inodes(facts, dir);
+        let mut choices = Choices { is_lossless: true, ..Choices::default() };
+        for way in moves {
+            let mut logs =
+                (facts.dirs.iter()).flat_map(|dir| dir.logs().filter(|log| way.takes(&dir.path, &log.dir_name)));
+            if let Some(log) = logs.next().filter(|_| missing > 0) {
+                missing = missing.saturating_sub(log.entries.len() as u64 + 1);
+                choices.rows.extend(way.name());
+            }
+        }
+        let count = plural(choices.rows.len() as u64, "partition", "partitions");
+        let action = format!("free inodes in {} by moving {count}", dir.display());
+        choices.rows.first()?;
+        let step = self.step(self.cleanup_request(dir, 1, choices));
+        self.trial(&step).ok()??;
+        Some(step.propose(&action, Some(FindingCode::NoInodes.name())))
+    }
+
+    fn cleanup_request(&self, dir: &Path, bytes: u64, choices: Choices) -> Request {
+        Request::Cleanup { request: request(dir, bytes), choices, beside_broker: self.host.presence.is_running() }
+    }
+
+    /// Returns the cleanup that may take the records of any topic.
+    fn any_cleanup(&self, dir: &Path, bytes: u64) -> CommandLine {
+        self.cleanup_request(dir, bytes, Choices::default()).command_line(&self.context)
+    }
+}
+
+fn request(dir: &Path, bytes: u64) -> CleanupRequest {
+    CleanupRequest { ask: CleanupAsk::Free(bytes), on: Some(dir.to_owned()), copies: Copies::Kept }
+}
+
+/// Describes what a cleanup does, as a command in lower case.
+fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
+    let selections = || volumes.iter().map(|it| &it.selection);
+    let losing = volumes.iter().filter(|it| it.selection.deletes_records());
+    let topics: Option<BTreeSet<&str>> = losing.map(|it| it.choices.topic.as_deref()).collect();
+    let of = topics.map(|it| format!(" of {}", Vec::from_iter(it).join(" and "))).unwrap_or_default();
+    let mut segments = selections().flat_map(|it| it.plan.segments().into_values());
+    let has_expired = segments.any(|(_, cost)| cost == DeletionCost::PastRetention);
+    let moves = selections().flat_map(Selection::marked).filter(|it| it.is_move()).count() as u64;
+    let emptied: u64 = volumes.iter().map(|it| it.emptied as u64).sum();
+    let how = match moves {
+        _ if emptied > 0 => {
+            format!("by deleting records{of}, which empties {}", plural(emptied, "partition", "partitions"))
+        }
+        _ if selections().any(Selection::deletes_records) => {
+            let is_shared = of.is_empty() && volumes.iter().any(|it| it.budget.ordinary.is_some());
+            format!(
+                "by deleting the oldest records{}",
+                if is_shared { ", the same share of each large topic" } else { &of }
+            )
+        }
+        0 if selections().any(|it| it.also().contains(&Also::Replicas)) => {
+            "by dropping replicas that Kafka fetches again".to_owned()
+        }
+        0 if has_expired => "and lose only expired records".to_owned(),
+        0 => "without losing a record".to_owned(),
+        moves => format!("by moving {}", plural(moves, "partition", "partitions")),
+    };
+    let place = match volumes {
+        [only] => format!("in {}", only.dir.display()),
+        _ => format!("on {} volumes", volumes.len()),
+    };
+    // After a move, its destination may fill first. The next check judges both volumes.
+    let first_full = volumes.iter().min_by_key(|it| it.budget.lasts(it.selection.gain).unwrap_or(u64::MAX));
+    let lasts = first_full.filter(|_| moves == 0).and_then(|it| lasts_text(&it.budget, it.selection.gain));
+    let lasts = lasts.map(|it| format!(" ({it})")).unwrap_or_default();
+    format!("free {} {place} {how}{lasts}", bytes(PlanSummary::of(plan).freed_bytes))
+}

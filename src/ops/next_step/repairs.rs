@@ -1,0 +1,207 @@
+//! Makes the plan of each repair of a stopped broker.
+
+use std::collections::BTreeSet;
+
+use super::driver::{Failure, Prepared};
+use super::recovery::RepairStep;
+use super::{Advisor, Proposal, Step};
+use crate::check::is_covered_by_step;
+use crate::check::report::HostReport;
+use crate::check::step::{HostStep, NextStep};
+use crate::check::verdict::Impact;
+use crate::engine::Shortage;
+use crate::engine::WrongIndex;
+use crate::format::file_name::{DirName, FileKind, PartitionFile};
+use crate::host::Presence;
+use crate::log::{Finding, FindingCode};
+use crate::ops::leaders::startup::propose_election;
+use crate::ops::metadata::recommended_request;
+use crate::ops::offline::request::{Recovery, Request};
+use crate::plan::loss::{Cause, RecordState};
+use crate::plan::preflight::{Problem, ProblemKind, StartupFacts};
+use crate::plan::{OnLoss, TruncationTarget};
+use crate::present::account::outlook;
+use crate::present::offline::options::PartitionRepairs;
+use crate::route::Repair;
+use crate::terms::{CommandLine, TopicPartition};
+
+/// What a check found on a broker.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Situation<'a> {
+    pub(super) facts: &'a StartupFacts,
+    pub(super) report: &'a HostReport,
+}
+
+/// A request that may settle some problems.
+pub(super) enum Candidate {
+    /// The request has yet to pass its trial.
+    Untried { step: Box<Step>, action: String, code: Option<FindingCode> },
+    /// The request has passed it, or the operator must do something first.
+    Decided(Box<Proposal>),
+}
+
+impl Candidate {
+    pub(super) fn untried(step: Step, action: impl Into<String>, code: FindingCode) -> Self {
+        Self::Untried { step: Box::new(step), action: action.into(), code: Some(code) }
+    }
+}
+
+impl<T: Into<Proposal>> From<T> for Candidate {
+    fn from(proposal: T) -> Self {
+        Self::Decided(Box::new(proposal.into()))
+    }
+}
+
+/// Removes the fixed advice of the damage that the next step deals with. A running broker has no such step.
+pub(crate) fn drop_covered_advice<'f>(presence: &Presence, findings: impl Iterator<Item = &'f mut Finding>) {
+    if presence.is_down() {
+        findings.filter(|it| is_covered_by_step(it)).for_each(|it| it.next.clear());
+    }
+}
+
+impl Advisor<'_> {
+    pub(super) fn prepare_repair(&mut self, repair: Repair, found: Situation<'_>) -> Prepared {
+        let proposal = match self.candidate(repair, found).ok_or(Failure::Unavailable)? {
+            Candidate::Untried { step, action, code } => self.try_step(*step, &action, code.map(FindingCode::name))?,
+            Candidate::Decided(proposal) => *proposal,
+        };
+        if proposal.shown.arguments().is_none() {
+            return Err(Failure::blocked(proposal.shown));
+        }
+        Ok(proposal)
+    }
+
+    /// Returns the bytes that `repair` lacks even without a backup.
+    pub(super) fn shortage_of(&mut self, repair: Repair, found: Situation<'_>) -> Option<Shortage> {
+        let Candidate::Untried { step, .. } = self.candidate(repair, found)? else {
+            return None;
+        };
+        let lean = step.without_backup();
+        self.trial(lean.as_ref().unwrap_or(&step)).err()?.shortage
+    }
+
+    fn candidate(&mut self, repair: Repair, found: Situation<'_>) -> Option<Candidate> {
+        let report = found.report;
+        match repair {
+            Repair::Evacuate => self.evacuation(found).map(Candidate::from),
+            Repair::UnreadableFiles => self.repair_unreadable(report),
+            Repair::Fix => {
+                let action = "fix the problems that disturb startup";
+                Some(Candidate::untried(self.step(Request::Fix), action, report.fixable()?.finding.code))
+            }
+            Repair::FreeInodes => {
+                self.free_inodes(found.facts, report.lack_of_inodes()?.dir.as_ref()?).map(Candidate::from)
+            }
+            Repair::Metadata => self.metadata(report),
+            Repair::RestoreFromMove => self.restore_from_move(found).map(Candidate::from),
+            Repair::RebuildIndexes => self.indexes(report),
+            Repair::Refetch => self.refetch(found),
+            Repair::TruncateGap => self.gap_at_end(report),
+            Repair::Recover => self.recovery(report),
+            Repair::AcceptLoss => self.acceptance(report),
+            Repair::SkipRecovery => Some(Candidate::Untried {
+                step: Box::new(self.step(Request::Recover(Recovery::handing_over_clean()))),
+                action: "recover the broker offline, so that its startup skips the recovery".to_owned(),
+                code: report.of_kind(ProblemKind::LastStop).map(|problem| problem.finding.code),
+            }),
+            Repair::RecoverFaster => self.faster_than_start().map(Candidate::from),
+            Repair::VerifyTransactionIndexes => Some(self.verify_txn_indexes(report).into()),
+            Repair::Elect => {
+                let problems = (report.problems.as_slice(), NextStep::OTHER_REPLICAS);
+                propose_election(&self.context, self.host, problems).map(Candidate::from)
+            }
+        }
+    }
+
+    fn metadata(&mut self, report: &HostReport) -> Option<Candidate> {
+        let code = report.damaged_metadata()?.finding.code;
+        Some(match recommended_request(&self.context, self.host) {
+            Ok(request) => Candidate::untried(self.step(request), "repair the metadata log", code),
+            Err(error) => Proposal::outside(&error).into(),
+        })
+    }
+
+    fn indexes(&mut self, report: &HostReport) -> Option<Candidate> {
+        let wrong: BTreeSet<_> = report.harmful_indexes().filter_map(wrong_index).collect();
+        let partitions = partitions_of(report.harmful_indexes());
+        partitions.first()?;
+        let is_of_transactions = |index: &WrongIndex| {
+            matches!(PartitionFile::parse(&index.file), PartitionFile::Segment { kind: FileKind::TxnIndex, .. })
+        };
+        let action = if wrong.iter().all(is_of_transactions) {
+            "remove the invalid transaction indexes"
+        } else {
+            "rebuild the invalid indexes"
+        };
+        let step = self.step(Request::RebuildIndexes(partitions, wrong));
+        Some(Candidate::untried(step, action, FindingCode::IndexCorrupt))
+    }
+
+    fn verify_txn_indexes(&self, report: &HostReport) -> NextStep {
+        let code = FindingCode::IndexCorrupt;
+        let is_affected =
+            |problem: &&Problem| problem.kind() == ProblemKind::TxnIndexesUnread || problem.finding.code == code;
+        let partitions = partitions_of(report.problems.iter().filter(is_affected));
+        let step = self.step(Request::RebuildIndexes(partitions, BTreeSet::new()));
+        NextStep::from(HostStep::VerifyTransactionIndexes(step.request.command_line(&step.context).apply())).about(code)
+    }
+
+    /// The truncation deletes only empty segments, so it needs no proof of a copy.
+    fn gap_at_end(&mut self, report: &HostReport) -> Option<Candidate> {
+        let problem = report.gap_at_end()?;
+        let name = problem.partition.as_deref()?;
+        let step = self.step(Request::Truncate {
+            partition: DirName::parse(name).partition()?.clone(),
+            target: TruncationTarget::Offset(problem.finding.offset?),
+            hand_over: None,
+        });
+        Some(Candidate::untried(step, format!("truncate {name} after its last record"), problem.finding.code))
+    }
+
+    fn recovery(&mut self, report: &HostReport) -> Option<Candidate> {
+        let code = report.worst_to_recover()?.finding.code;
+        match self.repair_step(Recovery::default()) {
+            // Recovering the other partitions does not bring the start closer.
+            Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
+            Ok(RepairStep::Recover(step, mut action) | RepairStep::Salvage(step, mut action)) => {
+                let salvages = |it: &PartitionRepairs| it.best().is_some_and(|it| it.decision == OnLoss::Salvage);
+                let is_optional = report.serious().all(|problem| Impact::of(problem) > Impact::Damage);
+                if is_optional && self.repairs.iter().any(salvages) {
+                    action.push_str(", which is faster than refetching");
+                }
+                Some(Candidate::untried(*step, action, code))
+            }
+            Ok(RepairStep::Wait(proposal)) => Some(Candidate::Decided(proposal)),
+            Ok(RepairStep::Nothing) => None,
+            Err(error) => Some(Proposal::outside(&error).into()),
+        }
+    }
+
+    fn acceptance(&mut self, report: &HostReport) -> Option<Candidate> {
+        let code = report.blocking().next()?.finding.code;
+        let mut open = report.loss.clone();
+        open.entries.retain(|it| {
+            it.cause == Cause::AlreadyLost && it.state == RecordState::Missing && !it.accepted && it.is_data_loss()
+        });
+        if let Some(wait) = self.wait_for_others(open.entries.iter(), CommandLine::accept_loss().build()) {
+            return Some(wait.into());
+        }
+        let what = outlook(&open, None).into_iter().next();
+        let action = what.map_or_else(|| "accept the loss".to_owned(), |it| format!("accept that {it}"));
+        Some(Candidate::untried(self.step(Request::AcceptLoss), action, code))
+    }
+}
+
+pub(super) fn wrong_index(problem: &Problem) -> Option<WrongIndex> {
+    Some(WrongIndex {
+        log_dir: problem.dir.clone()?,
+        dir_name: problem.partition.clone()?,
+        file: problem.finding.file.clone()?,
+    })
+}
+
+/// Returns the partitions that `problems` are about, each once and in order.
+pub(super) fn partitions_of<'a>(problems: impl Iterator<Item = &'a Problem>) -> Vec<TopicPartition> {
+    let partitions = problems.filter_map(|problem| DirName::parse(problem.partition.as_ref()?).partition().cloned());
+    partitions.collect::<BTreeSet<_>>().into_iter().collect()
+}

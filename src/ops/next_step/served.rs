@@ -1,0 +1,171 @@
+//! Makes the plans that change the running cluster, or a volume that the broker serves.
+
+use std::collections::BTreeMap;
+
+use super::driver::{Failure, Prepared};
+use super::{Advisor, Proposal};
+use crate::check::step::{NextStep, SpaceStep};
+use crate::client::Client;
+use crate::ops::admin::facts::{producer_quotas, retention_check_interval, topic_values};
+use crate::ops::admin::next_step::{change_step, lasting_step, trial};
+use crate::ops::cleanup::{files_request, way_command};
+use crate::ops::cluster::connection::{live_client, runtime};
+use crate::ops::offline::repeated_options;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
+use crate::plan::volumes::SizeLimits;
+use crate::plan::{AdminRequest, QuotaLimit};
+use crate::present::cleanup::lasting::lasts_text;
+use crate::present::cleanup::{live, size};
+use crate::present::text::bytes;
+use crate::route::{self, ClusterChange, ClusterState, Step};
+use crate::terms::CommandLine;
+
+impl Advisor<'_> {
+    /// Returns the step after the list that the operator has asked for.
+    pub(crate) fn after_list(&mut self, list: &RemedyList) -> Proposal {
+        let proposal = match route::after_list(list) {
+            Step::Relieve(change) => self.prepare_change(&change, Some(list)).ok(),
+            Step::Manual(step) => Some(step.into()),
+            _ => None,
+        };
+        let choice = || NextStep::from(SpaceStep::ChooseWay { has_ways: !list.ways.is_empty() }).into();
+        self.naming_this_broker(proposal.unwrap_or_else(choice))
+    }
+
+    /// Makes the plan of a remedy. `list` has the other remedies of its volume, if the broker serves that.
+    pub(super) fn prepare_change(&mut self, change: &ClusterChange, list: Option<&RemedyList>) -> Prepared {
+        let remedy = &change.remedy;
+        let action = live::action(remedy) + &list.map(|list| effect_text(remedy, list)).unwrap_or_default();
+        if remedy.is_outside_kafka() {
+            return self.prepare_deletion(remedy, list.ok_or(Failure::Unavailable)?, action);
+        }
+        let request = remedy.request().ok_or(Failure::Unavailable)?;
+        let context = &self.context;
+        let Some(plan) = self.ask(async |client| trial(context, client, &request).await) else {
+            list.ok_or(Failure::Unavailable)?;
+            let command = way_command(context, &change.dir, remedy);
+            return Ok(NextStep::from(SpaceStep::ExplainRefusal { remedy: remedy.clone(), command }).into());
+        };
+        if change.can_wait && plan.live().is_none_or(|plan| plan.loss.records != Some(0)) {
+            return Err(Failure::Unavailable);
+        }
+        Ok(match remedy.action {
+            RemedyAction::Fit(_) => lasting_step(context, &action, request, "make_it_fit"),
+            _ if remedy.is_lasting() => lasting_step(context, &action, request, "limit_topic"),
+            _ => change_step(context, &action, request, "no_space"),
+        }
+        .into())
+    }
+
+    /// Only the operator knows whether an unrecognized file or a backup is still needed, so that step has no command.
+    fn prepare_deletion(&mut self, files: &Remedy, list: &RemedyList, action: String) -> Prepared {
+        let (dir, amount) = (list.dir.clone(), list.target);
+        if files.is_unrecognized() {
+            let options = repeated_options(&self.context);
+            let list = CommandLine::cleanup().free(size(amount)).on(&dir).with(&options);
+            return Ok(NextStep::from(SpaceStep::AskOwner { files: files.clone(), now: self.context.now, list }).into());
+        }
+        let step = self.step(files_request(&dir, files));
+        let proposal = match self.try_step(step, &action, None) {
+            Ok(proposal) => proposal,
+            Err(Failure::LacksSpace(_, refusal) | Failure::Blocked(refusal)) => {
+                return Ok((*refusal).into());
+            }
+            Err(failure) => return Err(failure),
+        };
+        if files.may_be_needed()
+            && let Some(command) = proposal.shown.command()
+        {
+            return Ok(NextStep::from(SpaceStep::DeleteIfUnneeded { action, dir, amount, command }).into());
+        }
+        Ok(Proposal { shown: proposal.shown.with_code(SpaceStep::OTHER_FILES), ..proposal })
+    }
+
+    /// Makes the plan of a quota, unless it may miss the flood or the gate refuses it.
+    pub(super) fn prepare_quota(&self, budget: &VolumeBudget, bytes_per_s: u64) -> Prepared {
+        // Kafka has no quota for a topic, so it is the default of all clients.
+        let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(bytes_per_s) };
+        let context = &self.context;
+        let plan = self.ask(async |client| {
+            let quotas = producer_quotas(client).await.ok()?;
+            if !quotas.lacks_only_a_default(|quota| budget.is_slowed_by(quota)) {
+                return None;
+            }
+            trial(context, client, &request).await
+        });
+        plan.ok_or(Failure::Unavailable)?;
+        let action = format!("slow every producer to {}/s, so that freed space lasts", bytes(bytes_per_s));
+        Ok(change_step(context, &action, request, "slow_producers").into())
+    }
+
+    pub(super) fn prepare_end_of_quota(&self) -> Prepared {
+        let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Restore };
+        let context = &self.context;
+        self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
+        let action = "lift the quota, because the volumes fit with the new limit";
+        Ok(change_step(context, action, request, "lift_quota").into())
+    }
+
+    pub(super) fn ask_cluster(&self, budgets: &[VolumeBudget]) -> ClusterState {
+        let answer = self.ask(async |client| {
+            client.metadata(Some(&[])).await.ok()?;
+            let quota = producer_quotas(client).await.ok().and_then(|quotas| quotas.ceiling());
+            let mut limits = BTreeMap::new();
+            for topic in budgets.iter().filter_map(VolumeBudget::topic) {
+                if !limits.contains_key(topic)
+                    && let Some(known) = limits_of(client, topic).await
+                {
+                    limits.insert(topic.to_owned(), known);
+                }
+            }
+            Some(ClusterState { answers: true, quota, limits })
+        });
+        answer.unwrap_or_default()
+    }
+
+    /// Asks this broker if it serves, and else the others. Returns `None` if none answers.
+    fn ask<T: Send>(&self, question: impl AsyncFnOnce(&Client) -> Option<T> + Send) -> Option<T> {
+        if self.host.presence.is_running() {
+            let live = live_client(&self.context, Ok(self.host.candidate.clone())).ok()?;
+            return runtime().ok()?.block_on(question(&live.client));
+        }
+        self.host.cluster()?.ask_again(&self.context, |client| async move { question(&client).await })?
+    }
+}
+
+/// Returns the end of a remedy's action: how long it lasts, and its reason if the verdict gives none.
+fn effect_text(remedy: &Remedy, list: &RemedyList) -> String {
+    if !list.pressure.is_tight() && route::is_at_risk(&list.pressure) {
+        return format!(". Otherwise {} is nearly full within a week", list.dir.display());
+    }
+    if list.pressure.fastest().is_none() || remedy.is_limit() || remedy.is_move() {
+        return String::new();
+    }
+    let files = if remedy.loses_records() { 0 } else { remedy.freed };
+    let lasts = lasts_text(&VolumeBudget::of(&list.pressure).without_files(files), remedy.freed - files);
+    lasts.map(|lasts| format!(" and {lasts}")).unwrap_or_default()
+}
+
+async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {
+    let values = topic_values(client, topic).await.ok()?;
+    let value = |key: &str| values.get(key)?.value.as_deref();
+    // A negative value is no limit.
+    let number = |key: &str| value(key)?.parse::<u64>().ok();
+    let policy = value("cleanup.policy")?;
+    let deletes = policy.contains("delete");
+    let is_tiered = value("remote.storage.enable") == Some("true");
+    let delays = [retention_check_interval(client).await, number("file.delete.delay.ms")];
+    let known_delay: u64 = delays.into_iter().flatten().fold(0, u64::saturating_add);
+    // This host knows the local limits of a tiered topic.
+    (!is_tiered).then_some(SizeLimits {
+        ms: number("retention.ms").filter(|_| deletes),
+        bytes: number("retention.bytes").filter(|_| deletes),
+        deletes,
+        is_compacted: policy.contains("compact"),
+        is_tiered,
+        segment_bytes: number("segment.bytes")?,
+        segment_ms: number("segment.ms").unwrap_or(SizeLimits::NONE.segment_ms),
+        delay_ms: if delays.contains(&None) { known_delay.max(SizeLimits::NONE.delay_ms) } else { known_delay },
+    })
+}

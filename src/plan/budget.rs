@@ -1,0 +1,288 @@
+//! The space of one volume: what is free, what the way back needs, and how the volume grows.
+//!
+//! A budget answers two questions for every caller: how much is missing, and how much may a move add?
+
+use std::path::{Path, PathBuf};
+
+use crate::plan::preflight::{SpaceNeed, freed_threshold};
+use crate::plan::volumes::{Curve, OrdinaryGrowth, Pressure, SpaceFacts, move_limit, rounded_bytes};
+use crate::terms::TopicPartition;
+
+/// A cleanup makes room for this many seconds of growth, and a move leaves its destination that room.
+const GOAL_SECONDS: u64 = 3600;
+/// Room for fewer seconds than this leaves no time to remove the cause.
+const SHORT_SECONDS: u64 = 900;
+/// A stopped broker is expected to run this many seconds after its cleanup was planned.
+const REPAIR_SECONDS: u64 = 300;
+/// A cleanup for a flood frees at most one part in this many of the volume, if the producers must slow down anyway.
+const RESERVE_DIVISOR: u64 = 4;
+/// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
+const HEADROOM_DIVISOR: u64 = 20;
+/// A remedy is worth a step if it frees one part in this many of the volume.
+const STEP_DIVISOR: u64 = 100;
+
+/// The budget of one volume. The default stands for a volume of which nothing is known.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct VolumeBudget {
+    /// The log dirs on the volume.
+    pub(crate) dirs: Vec<PathBuf>,
+    /// The size without the blocks that are reserved for root.
+    pub(crate) total: u64,
+    /// The bytes that the broker's user can write.
+    pub(crate) free: u64,
+    /// The bytes that only root can write.
+    pub(crate) reserved: u64,
+    /// The bytes that a startup and its catch-up write before any new record. It is 0 for a served volume.
+    pub(crate) startup: u64,
+    /// The part of the catch-up that may be records which the leaders have deleted.
+    pub(crate) doubtful: Option<DoubtfulCatchUp>,
+    /// The bytes that the repairs before the start lack.
+    pub(crate) repairs: u64,
+    /// The bytes that moves and catch-ups are known to write still.
+    pub(crate) incoming: u64,
+    /// The rate at which the producers write to the volume.
+    pub(crate) bytes_per_second: u64,
+    /// The future of the volume if all rates continue. A plan must not assume that they end.
+    pub(crate) curve: Curve,
+    pub(crate) flood: Option<Flood>,
+    /// The topics that fill the volume together, internal ones too.
+    pub(crate) growers: Vec<String>,
+    /// It is known only for a volume that a cleanup frees.
+    pub(crate) ordinary: Option<OrdinaryGrowth>,
+    /// The projection behind these figures.
+    pub(crate) pressure: Option<Pressure>,
+}
+
+/// Bytes that leaders still count for their logs, but will remove at their next retention check.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct DoubtfulCatchUp {
+    pub(crate) bytes: u64,
+    /// The partition with the most of them.
+    pub(crate) partition: TopicPartition,
+}
+
+/// The topic that fills a volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Flood {
+    pub(crate) topic: String,
+    pub(crate) bytes_per_second: u64,
+}
+
+impl VolumeBudget {
+    /// Returns the budget of a volume of which only the size and the free bytes are known.
+    pub(crate) fn of_size(total: u64, free: u64) -> Self {
+        Self { total, free, ..Self::default() }
+    }
+
+    pub(crate) fn of_space(space: SpaceFacts) -> Self {
+        Self { reserved: space.reserved(), ..Self::of_size(space.used().saturating_add(space.free), space.free) }
+    }
+
+    /// Returns the budget of a volume whose broker needs no start.
+    pub(crate) fn of(pressure: &Pressure) -> Self {
+        let topics = pressure.shares.iter().filter(|share| share.cause.topic().is_some());
+        let flood = pressure.flood();
+        Self {
+            dirs: pressure.dirs.clone(),
+            incoming: pressure.incoming,
+            bytes_per_second: topics.map(|share| share.bytes_per_s).sum(),
+            curve: pressure.forecast.sustained.clone(),
+            growers: pressure.growers(),
+            flood: flood.map(|(topic, share)| Flood { topic: topic.to_owned(), bytes_per_second: share.bytes_per_s }),
+            pressure: Some(pressure.clone()),
+            ..Self::of_space(pressure.space)
+        }
+    }
+
+    /// Returns the budget of a volume that Kafka must load first, with the need among `needs` that is its own.
+    pub(crate) fn before_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Self {
+        let budget = Self::of(pressure);
+        match needs.iter().find(|need| need.dirs.iter().any(|dir| pressure.holds(dir))) {
+            Some(need) => Self { startup: need.needed(), free: need.free, ..budget },
+            None => budget,
+        }
+    }
+
+    pub(crate) fn holds(&self, dir: &Path) -> bool {
+        self.dirs.iter().any(|own| own == dir)
+    }
+
+    pub(crate) fn used(&self) -> u64 {
+        self.total.saturating_sub(self.free)
+    }
+
+    /// Returns the bytes that the repairs lack, or that the broker lacks to run until a new retention has its effect.
+    ///
+    /// Even an idle broker writes its metadata log. Producers that need more than the headroom must slow down.
+    pub(crate) fn missing(&self) -> u64 {
+        let lack = |growth: u64| self.startup.saturating_add(growth).max(self.idle_need()).saturating_sub(self.free);
+        if self.repairs == 0 && lack(self.curve.need(SHORT_SECONDS).min(self.headroom())) == 0 {
+            return 0;
+        }
+        // The cleanup deletes what retention would, and the leaders go on meanwhile. With room for both, one is enough.
+        let rate = self.pressure.as_ref().map_or(self.bytes_per_second, |it| it.projection.peak_bytes_per_s());
+        let writes = rate.saturating_mul(SHORT_SECONDS).max(self.curve.need(SHORT_SECONDS));
+        let backlog = rate.saturating_mul(REPAIR_SECONDS);
+        // A repair frees what it has replaced, so the two needs do not add up.
+        lack(writes.min(self.headroom()) + backlog.min(self.headroom())).max(self.repairs)
+    }
+
+    /// Checks whether a broker without producers could run.
+    pub(crate) fn holds_idle_broker(&self) -> bool {
+        self.free >= self.idle_need()
+    }
+
+    fn idle_need(&self) -> u64 {
+        freed_threshold(self.total).min(self.least_step())
+    }
+
+    /// Returns the longest time from reaching a limit to the removal of a file, in seconds.
+    pub(crate) fn retention_delay_s(&self) -> u64 {
+        self.pressure.as_ref().map_or(0, |pressure| pressure.projection.delay_s())
+    }
+
+    /// Returns the bytes that moves may add. The volume then stays below the limit while it catches up and grows for
+    /// an hour.
+    pub(crate) fn move_room(&self) -> u64 {
+        // Producers that need more than the reserve get a limit anyway. No record is deleted to leave them room.
+        let growth = self.curve.need(GOAL_SECONDS).min(self.total / RESERVE_DIVISOR).max(self.incoming);
+        move_limit(self.total).saturating_sub(self.used().saturating_add(self.startup).saturating_add(growth))
+    }
+
+    /// Returns the bytes for new records that a cleanup should free beyond what is missing.
+    pub(crate) fn headroom(&self) -> u64 {
+        self.total / HEADROOM_DIVISOR
+    }
+
+    /// Returns the fewest bytes that are worth a step.
+    pub(crate) fn least_step(&self) -> u64 {
+        self.total / STEP_DIVISOR
+    }
+
+    /// Returns the bytes to free so that the volume has room for an hour.
+    pub(crate) fn wanted(&self) -> u64 {
+        // The leaders go on while the broker is repaired, and no limit shortens what it then has to fetch.
+        let backlog = self.startup.saturating_add(self.bytes_per_second.saturating_mul(REPAIR_SECONDS));
+        let least = if self.startup > 0 { backlog.saturating_sub(self.free) } else { 0 };
+        self.curve.shortage(self.free, self.startup, GOAL_SECONDS).max(least).min(self.used())
+    }
+
+    /// Returns how much to free if `most` is possible. If even that is short, the hour is one of slowed producers.
+    pub(crate) fn wanted_of(&self, most: u64) -> u64 {
+        let reserve = (self.total / RESERVE_DIVISOR).saturating_add(self.startup);
+        let limit = if self.is_short(most) { reserve.saturating_sub(self.free) } else { most };
+        self.wanted().min(most).min(limit)
+    }
+
+    /// Returns the seconds until the volume is full once it has gained `freed` bytes, or `None` if it does not fill.
+    /// They count as the oldest records, which is the worst case: the topic then grows back to its limits.
+    pub(crate) fn lasts(&self, freed: u64) -> Option<u64> {
+        let room = self.free.saturating_add(freed).saturating_sub(self.startup);
+        self.curve.without_oldest(freed).lasts(room)
+    }
+
+    /// Returns the same after `bytes` were freed for good, as by deleting a file that is not Kafka's.
+    pub(crate) fn without_files(&self, bytes: u64) -> Self {
+        Self { free: self.free.saturating_add(bytes), ..self.clone() }
+    }
+
+    /// Checks whether the producers must slow down, because `freed` bytes are soon used up.
+    pub(crate) fn is_short(&self, freed: u64) -> bool {
+        self.lasts(freed).is_some_and(|it| it < SHORT_SECONDS)
+    }
+
+    /// Checks whether the free space lasts less than the hour that a cleanup aims for.
+    pub(crate) fn fills_within_goal(&self) -> bool {
+        self.lasts(0).is_some_and(|it| it < GOAL_SECONDS)
+    }
+
+    /// Returns the topic that floods the volume. While there is one, no step deletes records of another topic.
+    pub(crate) fn topic(&self) -> Option<&str> {
+        self.flood.as_ref().map(|it| it.topic.as_str())
+    }
+
+    /// Returns that topic if it was still being written to.
+    pub(crate) fn growing_topic(&self) -> Option<&str> {
+        self.topic().filter(|_| self.flood.iter().any(|it| it.bytes_per_second > 0))
+    }
+
+    /// Returns the quota at which one client needs an hour for a quarter of the volume, or for the free space if that
+    /// is more. If `grace_s` is given, the free space also lasts that many seconds.
+    pub(crate) fn quota_rate(&self, grace_s: Option<u64>) -> u64 {
+        let for_an_hour = (self.total / RESERVE_DIVISOR).max(self.free) / GOAL_SECONDS;
+        let for_grace = grace_s.and_then(|seconds| self.free.checked_div(seconds)).unwrap_or(u64::MAX);
+        // A quota above the current rate would slow no producer.
+        rounded_bytes(for_an_hour.min(for_grace).min(self.bytes_per_second / 4))
+    }
+
+    /// Checks whether `quota` is low enough. That does not depend on the growth, which the quota itself lowers.
+    pub(crate) fn is_slowed_by(&self, quota: u64) -> bool {
+        quota <= rounded_bytes(0).max(self.total / GOAL_SECONDS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+    const GIB: u64 = 1 << 30;
+
+    fn flooded() -> VolumeBudget {
+        VolumeBudget {
+            total: 1000 * GIB,
+            free: 50 * GIB,
+            bytes_per_second: 128 * MIB,
+            curve: Curve::steady(128 * MIB),
+            flood: Some(Flood { topic: "bulk".to_owned(), bytes_per_second: 128 * MIB }),
+            ..VolumeBudget::default()
+        }
+    }
+
+    #[test]
+    fn the_amount_lasts_an_hour_after_the_catch_up() {
+        let budget = VolumeBudget { startup: 60 * GIB, ..flooded() };
+        assert_eq!(budget.wanted(), 460 * GIB);
+        assert_eq!(budget.lasts(460 * GIB), Some(3600));
+        assert!(budget.is_short(100 * GIB) && !budget.is_short(200 * GIB));
+        let idle = VolumeBudget::default();
+        assert_eq!((idle.wanted(), idle.is_short(0)), (0, false));
+    }
+
+    #[test]
+    fn a_quota_slows_the_flood_and_is_not_lowered_by_its_own_effect() {
+        assert_eq!(flooded().quota_rate(None), 32 * MIB);
+        assert_eq!(VolumeBudget { free: 12 * GIB, ..flooded() }.quota_rate(Some(1024)), 12 * MIB);
+        let slowed = VolumeBudget { bytes_per_second: MIB, ..flooded() };
+        assert!(slowed.is_slowed_by(32 * MIB) && !slowed.is_slowed_by(GIB));
+    }
+
+    #[test]
+    fn a_volume_refills_only_if_it_lasts_less_than_an_hour() {
+        let fills = |free, startup| VolumeBudget { free, startup, ..flooded() }.fills_within_goal();
+        // An hour at 128 MiB/s takes 450 GiB.
+        assert!(fills(449 * GIB, 0));
+        assert!(!fills(450 * GIB, 0));
+        assert!(fills(450 * GIB, GIB));
+        assert!(!VolumeBudget::default().fills_within_goal());
+    }
+
+    #[test]
+    fn a_move_leaves_its_destination_at_85_percent_after_the_catch_up_and_an_hour() {
+        let idle = VolumeBudget::of_size(1000 * GIB, 400 * GIB);
+        assert_eq!(idle.move_room(), 250 * GIB);
+        assert_eq!(VolumeBudget { startup: 50 * GIB, ..idle.clone() }.move_room(), 200 * GIB);
+        assert_eq!(VolumeBudget { incoming: 70 * GIB, ..idle.clone() }.move_room(), 180 * GIB);
+        // An hour at 64 MiB/s takes 225 GiB.
+        assert_eq!(VolumeBudget { curve: Curve::steady(64 * MIB), ..idle }.move_room(), 25 * GIB);
+        // A flood reserves a quarter of the volume at most.
+        assert_eq!(VolumeBudget { free: 900 * GIB, ..flooded() }.move_room(), 500 * GIB);
+        assert_eq!(VolumeBudget::of_size(1000 * GIB, 100 * GIB).move_room(), 0);
+    }
+
+    #[test]
+    fn an_idle_broker_needs_more_to_run_than_to_start() {
+        let budget = VolumeBudget { startup: 100 << 10, ..VolumeBudget::of_size(100 * GIB, MIB) };
+        assert_eq!(budget.missing(), 63 * MIB);
+    }
+}

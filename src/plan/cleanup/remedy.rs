@@ -1,0 +1,330 @@
+//! The ways to free space on a volume, apart from Kafka's stale files and the oldest segments of a stopped broker.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use super::MoveDestination;
+use crate::format::other_file::OtherFileKind;
+use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::retention::is_internal;
+use crate::plan::volumes::{Change, Fit, SizeLimit};
+use crate::plan::{AdminRequest, ChangeRequest, RecordsTo};
+use crate::terms::{Offset, Timestamp, TopicPartition};
+
+/// The `segment.ms` that makes Kafka roll the active segments of a topic.
+pub(super) const ROLL_MS: i64 = 300_000;
+
+/// The kinds of ways that a cleanup takes by itself if it is allowed to. Files that are not Kafka's are not among them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Also {
+    Backups,
+    Moves,
+    Replicas,
+}
+
+impl Also {
+    pub(crate) const ALL: [Self; 3] = [Self::Backups, Self::Moves, Self::Replicas];
+
+    /// Returns its word on the command line.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Backups => "backups",
+            Self::Moves => "moves",
+            Self::Replicas => "replicas",
+        }
+    }
+}
+
+/// One way to free space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Remedy {
+    pub(crate) action: RemedyAction,
+    /// The bytes that the volume gains beyond what Kafka is already freeing. A roll frees at most this much.
+    pub(crate) freed: u64,
+    pub(crate) is_marked: bool,
+    /// The longest delay by Kafka's timers. A move adds the time of its copy. `None` if it depends on the producers.
+    pub(crate) within_ms: Option<u64>,
+    /// The running brokers that gain space. It is empty if they are unknown.
+    pub(crate) brokers: Vec<i32>,
+}
+
+/// What a remedy does. Dropping a replica needs a stopped broker, and the variants after that need a running one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RemedyAction {
+    /// Deletes the backup of an applied plan.
+    Backup {
+        plan: String,
+        dir: PathBuf,
+        at: Timestamp,
+    },
+    /// Deletes files that are not Kafka's, or moves them to the quarantine.
+    Files {
+        dir: PathBuf,
+        /// One file, or all rotated logs of the directory.
+        names: Vec<String>,
+        kind: OtherFileKind,
+        /// The last write to any of them.
+        modified: Timestamp,
+        /// The user who owns the largest of them.
+        owner: String,
+        /// Whether they are the broker's own dumps or rotated logs.
+        is_recognized: bool,
+    },
+    /// Moves a partition to a log dir on another volume.
+    Move {
+        partition: TopicPartition,
+        from: PathBuf,
+        to: PathBuf,
+        /// The bytes that the replica will fetch from its leader. They are written to the new volume.
+        catch_up: u64,
+    },
+    /// Empties a follower replica, which Kafka then fetches again.
+    Replica {
+        partition: TopicPartition,
+        log_dir: PathBuf,
+        leader: i32,
+        /// The bytes that it will fetch in addition to those that it lacks now.
+        refetch: u64,
+    },
+    /// Moves several partitions, where no single one frees enough.
+    Balance(Vec<PlannedMove>),
+    /// Sets `local.retention.bytes` of a tiered topic.
+    LocalRetention {
+        topic: String,
+        bytes: u64,
+    },
+    /// Closes the active segments, so that compaction and retention reach them.
+    Roll {
+        topic: String,
+        /// A lower `segment.bytes`, if the segments are too large for the volume.
+        segment_bytes: Option<u64>,
+    },
+    /// Shortens `retention.ms` of the large topics by the same share.
+    Fit(Fit),
+    /// Sets `retention.bytes`.
+    Retention(SizeLimit),
+    DeleteRecords {
+        partition: TopicPartition,
+        before: Offset,
+    },
+}
+
+impl Remedy {
+    pub(crate) fn new(action: RemedyAction, freed: u64) -> Self {
+        Self { action, freed, is_marked: false, within_ms: Some(0), brokers: Vec::new() }
+    }
+
+    /// Returns by how much the volume has more space once the broker has caught up.
+    pub(crate) fn gain(&self) -> u64 {
+        match self.action {
+            RemedyAction::Move { catch_up, .. } => self.freed.saturating_add(catch_up),
+            RemedyAction::Replica { refetch, .. } => self.freed.saturating_sub(refetch),
+            _ => self.freed,
+        }
+    }
+
+    /// Returns the permission that an automatic selection needs for it; `None` if only the operator may select it.
+    pub(crate) fn also(&self) -> Option<Also> {
+        match self.action {
+            RemedyAction::Backup { .. } => Some(Also::Backups),
+            RemedyAction::Move { .. } => Some(Also::Moves),
+            RemedyAction::Replica { .. } => Some(Also::Replicas),
+            _ => None,
+        }
+    }
+
+    /// Returns the log dir and the partition that it takes whole. Nothing else of that partition can be selected with it.
+    pub(crate) fn partition(&self) -> Option<(&Path, &TopicPartition)> {
+        match &self.action {
+            RemedyAction::Move { partition, from, .. } => Some((from, partition)),
+            RemedyAction::Replica { partition, log_dir, .. } => Some((log_dir, partition)),
+            _ => None,
+        }
+    }
+
+    /// Checks whether it takes the directory `dir_name` of `log_dir` whole.
+    pub(crate) fn takes(&self, log_dir: &Path, dir_name: &str) -> bool {
+        self.partition().is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
+    }
+
+    /// Checks whether it deletes files that may be another program's data. No next step selects such a way.
+    pub(crate) fn is_unrecognized(&self) -> bool {
+        matches!(self.action, RemedyAction::Files { is_recognized: false, .. })
+    }
+
+    pub(crate) fn is_heap_dump(&self) -> bool {
+        matches!(self.action, RemedyAction::Files { kind: OtherFileKind::HeapDump, is_recognized: true, .. })
+    }
+
+    /// Checks whether it is a move.
+    pub(crate) fn is_move(&self) -> bool {
+        matches!(self.action, RemedyAction::Move { .. } | RemedyAction::Balance(_))
+    }
+
+    /// Checks whether it deletes only files that are not Kafka's, or a backup of krescue.
+    pub(crate) fn is_outside_kafka(&self) -> bool {
+        matches!(self.action, RemedyAction::Files { .. } | RemedyAction::Backup { .. })
+    }
+
+    /// Returns its place in the list of a served volume.
+    pub(super) fn order_of_loss(&self) -> u8 {
+        match self.action {
+            RemedyAction::Files { .. } | RemedyAction::Backup { .. } => 0,
+            RemedyAction::Balance(_) | RemedyAction::Move { .. } | RemedyAction::Replica { .. } => 1,
+            RemedyAction::LocalRetention { .. } => 2,
+            RemedyAction::Roll { .. } => 3,
+            RemedyAction::Fit(_) => 4,
+            RemedyAction::Retention(_) => 5,
+            RemedyAction::DeleteRecords { .. } => 6,
+        }
+    }
+
+    pub(crate) fn is_roll(&self) -> bool {
+        matches!(self.action, RemedyAction::Roll { .. })
+    }
+
+    /// Returns its request to a running broker. Files have none, because a cleanup deletes them.
+    pub(crate) fn request(&self) -> Option<ChangeRequest> {
+        let configs = |topic: &str, key: &str, value: String, segment_bytes: Option<u64>| {
+            let mut set = vec![(key.to_owned(), value)];
+            set.extend(segment_bytes.map(|bytes| ("segment.bytes".to_owned(), bytes.to_string())));
+            AdminRequest::Configs { topic: topic.to_owned(), set, reset: Vec::new() }
+        };
+        let request = match &self.action {
+            RemedyAction::Backup { .. } | RemedyAction::Files { .. } | RemedyAction::Replica { .. } => return None,
+            RemedyAction::Fit(fit) => return fit.request(),
+            RemedyAction::Balance(_) => {
+                AdminRequest::Balance { broker: *self.brokers.first()?, tolerance: DEFAULT_TOLERANCE }
+            }
+            RemedyAction::Move { partition, to, .. } => AdminRequest::Move {
+                partition: partition.clone(),
+                broker: *self.brokers.first()?,
+                to: Some(to.display().to_string()),
+            },
+            RemedyAction::LocalRetention { topic, bytes } => {
+                configs(topic, "local.retention.bytes", bytes.to_string(), None)
+            }
+            RemedyAction::Roll { topic, segment_bytes } => {
+                configs(topic, "segment.ms", ROLL_MS.to_string(), *segment_bytes)
+            }
+            RemedyAction::Retention(limit) => {
+                configs(&limit.topic, "retention.bytes", limit.bytes.to_string(), limit.segment_bytes)
+            }
+            RemedyAction::DeleteRecords { partition, before } => {
+                AdminRequest::DeleteRecords { partition: partition.clone(), to: RecordsTo::Offset(*before) }
+            }
+        };
+        Some(request.into())
+    }
+
+    /// Adds its effect on the volume to `change`.
+    pub(crate) fn added_to(&self, mut change: Change) -> Change {
+        match &self.action {
+            RemedyAction::Fit(fit) => change = fit.change(),
+            RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
+                change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
+            }
+            RemedyAction::Roll { .. } | RemedyAction::DeleteRecords { .. } => change.records += self.freed,
+            RemedyAction::Move { partition, .. } => {
+                change.files += self.freed;
+                change.moved = Some(partition.to_string());
+            }
+            _ => change.files += self.gain(),
+        }
+        change
+    }
+
+    /// Checks whether it is a limit that no record has reached yet.
+    pub(crate) fn deletes_only_later(&self) -> bool {
+        self.loses_records() && self.is_limit() && self.freed == 0
+    }
+
+    /// Checks whether it also ends the growth.
+    pub(crate) fn is_limit(&self) -> bool {
+        matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::LocalRetention { .. })
+    }
+
+    /// Checks whether it is a limit with which the volume fits for good, so that it must not be restored.
+    pub(crate) fn is_lasting(&self) -> bool {
+        match &self.action {
+            RemedyAction::Fit(_) => true,
+            RemedyAction::Retention(limit) => limit.is_lasting,
+            _ => false,
+        }
+    }
+
+    pub(crate) fn fit(&self) -> Option<&Fit> {
+        if let RemedyAction::Fit(fit) = &self.action { Some(fit) } else { None }
+    }
+
+    pub(crate) fn loses_records(&self) -> bool {
+        matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::DeleteRecords { .. })
+    }
+
+    /// Returns the one topic that it changes.
+    pub(crate) fn topic(&self) -> Option<&str> {
+        match &self.action {
+            RemedyAction::Move { partition, .. }
+            | RemedyAction::Replica { partition, .. }
+            | RemedyAction::DeleteRecords { partition, .. } => Some(&partition.topic),
+            RemedyAction::LocalRetention { topic, .. }
+            | RemedyAction::Roll { topic, .. }
+            | RemedyAction::Retention(SizeLimit { topic, .. }) => Some(topic),
+            _ => None,
+        }
+    }
+
+    /// Checks whether it deletes a file that another program may need, or a backup that may be the only copy.
+    pub(crate) fn may_be_needed(&self) -> bool {
+        self.is_unrecognized() || matches!(self.action, RemedyAction::Backup { .. })
+    }
+
+    /// Checks whether it is known to free space and to lose nothing that is needed.
+    pub(crate) fn is_harmless(&self) -> bool {
+        match &self.action {
+            // Internal topics have few keys. The compaction of another topic may need more space than it frees.
+            RemedyAction::Roll { topic, .. } => is_internal(topic),
+            _ => !self.loses_records() && !self.may_be_needed(),
+        }
+    }
+}
+
+impl Fit {
+    /// Returns the request that sets its limits, if it has any.
+    pub(crate) fn request(&self) -> Option<ChangeRequest> {
+        let topics = self.shortened().map(|(topic, seconds)| {
+            let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
+            let smaller = self.segment_bytes.filter(|it| *it < topic.segment_bytes);
+            set.extend(smaller.map(|it| ("segment.bytes".to_owned(), it.to_string())));
+            (topic.name.clone(), set)
+        });
+        let topics: Vec<_> = topics.collect();
+        (!topics.is_empty()).then(|| ChangeRequest::topic_configs(topics))
+    }
+}
+
+/// A file that krescue does not delete, because a program has it open or may write to it as its log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FileInUse {
+    pub(crate) path: PathBuf,
+    pub(crate) bytes: u64,
+}
+
+/// The ways of a volume, and the facts that rank its segments.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct VolumeRemedies {
+    /// The ways, the largest of each kind first.
+    pub(crate) ways: Vec<Remedy>,
+    /// The largest such file on the volume.
+    pub(crate) file_in_use: Option<FileInUse>,
+    /// What the log dirs on other volumes can take, one log dir for each volume.
+    pub(crate) rooms: Vec<MoveDestination>,
+    pub(crate) budget: VolumeBudget,
+    /// The partitions of which no other broker is known to have an in-sync copy.
+    pub(crate) sole: BTreeSet<TopicPartition>,
+    /// The base offsets of the active segments that can be deleted.
+    pub(crate) active: BTreeMap<TopicPartition, Offset>,
+    /// The partitions whose leader has already deleted some of their segments.
+    pub(crate) deleted_by_leader: BTreeSet<TopicPartition>,
+}

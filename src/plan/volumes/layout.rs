@@ -1,0 +1,398 @@
+//! The volumes of one broker over the coming days, and what moves and new limits would do to them.
+//!
+//! A [`Projection`] has one curve for a volume. A layout has a coarse one for each replica, so that it can place the
+//! replica on another volume. It answers what a lasting fix must ask: how full does each volume get?
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::projection::partition_at;
+use super::rate::{Rate, Reach};
+use super::source::Source;
+use super::trace::{HOUR, float, whole};
+use super::{Cause, Change, GOAL_PERCENT, Projection, SizeLimits};
+use crate::terms::{Order, TopicPartition};
+
+/// No move leaves its destination fuller than this, in percent.
+const MOVE_LIMIT_PERCENT: u64 = 85;
+/// A fix lasts if it holds for this many seconds, and for twice the retention of the large topics.
+pub(crate) const WEEK_SECONDS: u64 = 7 * 86_400;
+/// Until its oversized segments have expired, a volume may be this many percent above its level.
+pub(super) const OVERSHOOT_PERCENT: u64 = 12;
+/// The future is sampled at this many times in its first part, and at this many in the rest.
+const EARLY_SAMPLES: i32 = 5;
+const LATE_SAMPLES: i32 = 16;
+/// A replica is not worth a move if it is smaller than this share of the volume, and than this share of the largest.
+const MIN_MOVE_OF_VOLUME: f64 = 0.01;
+const MIN_MOVE_OF_LARGEST: f64 = 0.05;
+/// The retention of a topic with less than this share of the volume does not decide how far to look.
+const MINOR_TOPIC: f64 = 0.01;
+
+/// Returns the usage up to which moves may fill a volume of `capacity` bytes.
+pub(crate) fn move_limit(capacity: u64) -> u64 {
+    whole(float(capacity) * float(MOVE_LIMIT_PERCENT) / 100.0)
+}
+
+/// A replica, and the index of the volume that it goes to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReplicaMove {
+    pub(crate) partition: TopicPartition,
+    pub(crate) to: usize,
+}
+
+/// What the best moves make of a volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Relief {
+    pub(crate) moves: Vec<ReplicaMove>,
+    /// The highest usage after them, in bytes.
+    pub(crate) peak: u64,
+    /// The same, once the oversized segments have expired.
+    pub(crate) level: u64,
+}
+
+/// The volumes of a broker, after the steps that were applied to them so far. An index names a volume.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Layout {
+    pub(super) volumes: Vec<Projection>,
+    /// The topics that flood a volume. If their rate has jumped, it is taken to go on, however young it is.
+    pub(super) floods: BTreeSet<String>,
+    /// The replicas that may be moved, and the volumes that may take them.
+    movable: BTreeSet<TopicPartition>,
+    destinations: BTreeSet<usize>,
+    /// The replicas that are on their way to another volume, or will be.
+    moved: BTreeMap<TopicPartition, usize>,
+}
+
+/// The usage of each volume and of each movable replica at the sampled times.
+struct Usage {
+    volumes: Vec<Vec<f64>>,
+    movable: Vec<MovableReplica>,
+    /// The index of the first sample after the oversized segments have expired.
+    settled: usize,
+}
+
+struct MovableReplica {
+    partition: TopicPartition,
+    bytes: Vec<f64>,
+    peak: f64,
+}
+
+impl Layout {
+    /// Returns the layout in which the moves that Kafka has begun are finished.
+    pub(crate) fn of<'a>(volumes: impl IntoIterator<Item = &'a Projection>) -> Self {
+        let mut layout = Self { volumes: volumes.into_iter().cloned().collect(), ..Self::default() };
+        if layout.volumes.len() == 1 {
+            return layout;
+        }
+        for (index, volume) in layout.volumes.iter_mut().enumerate() {
+            volume.sources.retain(|source| source.cause != Cause::Move);
+            for (partition, copied) in std::mem::take(&mut volume.arriving) {
+                volume.used = volume.used.saturating_sub(copied);
+                layout.moved.insert(partition, index);
+            }
+        }
+        layout
+    }
+
+    pub(crate) fn add_flood(&mut self, topic: &str) {
+        self.floods.insert(topic.to_owned());
+    }
+
+    /// Returns the largest of the floods on a volume, whichever volume it has filled first.
+    pub(crate) fn flood_on(&self, volume: usize) -> Option<&str> {
+        let sources = self.volumes.get(volume)?.sources.iter().filter(|source| self.is_flood(source));
+        let in_a_week = |source: &Source| source.bytes() + self.rate_of(source).sustained() * float(WEEK_SECONDS);
+        sources.max_by(|a, b| in_a_week(a).total_cmp(&in_a_week(b)))?.cause.topic()
+    }
+
+    /// Lets the `replicas` be moved to the `destinations`.
+    pub(crate) fn allow_moves(
+        &mut self,
+        replicas: impl IntoIterator<Item = TopicPartition>,
+        destinations: impl IntoIterator<Item = usize>,
+    ) {
+        self.movable.extend(replicas);
+        self.destinations.extend(destinations);
+    }
+
+    /// Lets every replica be moved to every volume.
+    pub(crate) fn allow_all_moves(&mut self) {
+        if self.volumes.len() > 1 {
+            let paths = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(Source::paths);
+            self.movable = paths.filter_map(partition_at).collect();
+            self.destinations = (0..self.volumes.len()).collect();
+        }
+    }
+
+    pub(crate) fn has_size_limit(&self, topic: &str) -> bool {
+        let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
+        sources.any(|source| source.cause.topic() == Some(topic) && source.limits.bytes.is_some())
+    }
+
+    /// Frees `bytes` for good, as by deleting a file that is not Kafka's.
+    pub(crate) fn free(&mut self, volume: usize, bytes: u64) {
+        if let Some(volume) = self.volumes.get_mut(volume) {
+            volume.used = volume.used.saturating_sub(bytes);
+        }
+    }
+
+    /// Ends the growth of the files that are not Kafka's.
+    pub(crate) fn stop_other_writers(&mut self, volume: usize) {
+        if let Some(volume) = self.volumes.get_mut(volume) {
+            volume.sources.retain(|source| !matches!(source.cause, Cause::File(_) | Cause::Unexplained));
+        }
+    }
+
+    /// Gives the topics the limits of `change` on all volumes.
+    pub(crate) fn set_limits(&mut self, change: &Change) {
+        for source in self.sources_mut() {
+            source.limits = change.applied_to(source);
+        }
+    }
+
+    /// Replaces what this host knows about the settings of `topic` with the cluster's answer.
+    pub(crate) fn replace_limits(&mut self, topic: &str, limits: SizeLimits) {
+        for source in self.sources_mut().filter(|source| source.cause == Cause::Topic(topic.to_owned())) {
+            source.limits = limits;
+        }
+    }
+
+    /// Gives the producers that a quota holds back their earlier rates. Returns their topics.
+    pub(crate) fn lift_quota(&mut self) -> BTreeSet<String> {
+        let mut topics = BTreeSet::new();
+        for volume in &mut self.volumes {
+            for source in &mut volume.sources {
+                let Some((rate, topic)) = source.before_quota.zip(source.cause.topic()) else { continue };
+                if rate > 2.0 * source.rate.sustained() {
+                    topics.insert(topic.to_owned());
+                    source.lasting = Rate::known(rate.min(float(volume.capacity)));
+                    source.has_jumped = false;
+                }
+            }
+        }
+        topics
+    }
+
+    /// Takes the floods that pause where they were fastest to have ended. Returns whether there are any.
+    pub(crate) fn end_paused_floods(&mut self) -> bool {
+        let mut has_ended = false;
+        for topic in self.floods.clone() {
+            let mut sources: Vec<_> = self.sources_mut().filter(|it| it.cause.topic() == Some(&topic)).collect();
+            sources.order_by(|a, b| b.rate.sustained().total_cmp(&a.rate.sustained()));
+            if sources.first().is_none_or(|fastest| fastest.if_ended.is_none()) {
+                continue;
+            }
+            has_ended = true;
+            for source in sources {
+                source.has_jumped = false;
+                if let Some(rate) = source.if_ended.take() {
+                    source.lasting = rate;
+                }
+            }
+        }
+        has_ended
+    }
+
+    pub(crate) fn apply_moves(&mut self, moves: &[ReplicaMove]) {
+        self.moved.extend(moves.iter().map(|it| (it.partition.clone(), it.to)));
+    }
+
+    /// Returns `percent` of a volume in bytes.
+    pub(crate) fn part(&self, volume: usize, percent: u64) -> u64 {
+        self.volumes.get(volume).map_or(0, |it| it.capacity / 100 * percent)
+    }
+
+    /// Returns the highest usage of each volume from the next retention check on.
+    pub(crate) fn peaks(&self) -> Vec<u64> {
+        let usage = self.usage(None, &Change::default());
+        (0..self.volumes.len()).map(|volume| whole(self.peak_of(&usage, volume))).collect()
+    }
+
+    /// Returns the seconds after which `volume` stays below `bytes`, or `None` if it does not.
+    pub(crate) fn seconds_until_below(&self, volume: usize, bytes: u64) -> Option<u64> {
+        let (times, _) = self.times(&Change::default());
+        let usage = self.usage(None, &Change::default());
+        let last_above = usage.volumes.get(volume)?.iter().rposition(|used| *used >= float(bytes));
+        times.get(last_above.map_or(0, |at| at + 1)).copied().map(whole)
+    }
+
+    /// Returns the moves that bring `volume` closest to the goal under the limits of `change`.
+    ///
+    /// It moves the largest replicas that fit elsewhere, and ends with the smallest one that is enough.
+    pub(crate) fn relief(&self, volume: usize, change: &Change) -> Relief {
+        let mut usage = self.usage(Some(volume), change);
+        let goal = float(self.part(volume, GOAL_PERCENT));
+        let mut left = std::mem::take(&mut usage.movable);
+        left.order_by(|a, b| a.peak.total_cmp(&b.peak));
+        let largest = left.last().map_or(0.0, |replica| replica.peak);
+        let least = (largest * MIN_MOVE_OF_LARGEST).min(float(self.part(volume, 100)) * MIN_MOVE_OF_VOLUME);
+        left.retain(|replica| replica.peak >= least.max(1.0));
+        // A limit that counts on a move leaves its destination a margin, so that the move still fits afterwards.
+        let fullest = if change.limits.is_empty() { MOVE_LIMIT_PERCENT } else { GOAL_PERCENT + 2 };
+        let mut moves = Vec::new();
+        loop {
+            let excess = self.peak_of(&usage, volume) - goal;
+            if excess <= 0.0 {
+                break;
+            }
+            let smallest_enough = left.partition_point(|replica| replica.peak < excess);
+            let at = smallest_enough.min(left.len().saturating_sub(1));
+            let Some(replica) = left.get(at) else { break };
+            let Some(to) = self.destination(&usage, volume, replica, fullest) else {
+                // The larger ones do not fit either.
+                left.truncate(at);
+                continue;
+            };
+            let replica = left.remove(at);
+            usage.add(volume, &replica.bytes, -1.0);
+            usage.add(to, &replica.bytes, 1.0);
+            moves.push(ReplicaMove { partition: replica.partition, to });
+        }
+        let samples = usage.volumes.get(volume).and_then(|it| it.get(usage.settled..));
+        Relief { moves, peak: whole(self.peak_of(&usage, volume)), level: whole(highest(samples.unwrap_or_default())) }
+    }
+
+    /// Returns the volume that is emptiest with `replica`, among those that it fills no further than `percent`.
+    fn destination(&self, usage: &Usage, from: usize, replica: &MovableReplica, percent: u64) -> Option<usize> {
+        let mut best: Option<(f64, usize)> = None;
+        for &to in self.destinations.iter().filter(|to| **to != from) {
+            let (Some(volume), Some(bytes)) = (self.volumes.get(to), usage.volumes.get(to)) else { continue };
+            let peak = bytes.iter().zip(&replica.bytes).map(|(own, added)| own + added).fold(0.0, f64::max);
+            let share = peak / float(volume.capacity);
+            if peak <= float(self.part(to, percent)) && best.is_none_or(|(lowest, _)| share < lowest) {
+                best = Some((share, to));
+            }
+        }
+        best.map(|(_, to)| to)
+    }
+
+    fn peak_of(&self, usage: &Usage, volume: usize) -> f64 {
+        let samples = usage.volumes.get(volume).map(Vec::as_slice).unwrap_or_default();
+        let (early, late) = samples.split_at(usage.settled.min(samples.len()));
+        highest(late).max(highest(early) - float(self.part(volume, OVERSHOOT_PERCENT)))
+    }
+
+    /// Samples the future under the limits of `change`. It lists the movable replicas of the volume `from`.
+    fn usage(&self, from: Option<usize>, change: &Change) -> Usage {
+        let (times, settled) = self.times(change);
+        let base = |volume: &Projection| vec![float(volume.used.saturating_sub(volume.returning)); times.len()];
+        let mut usage = Usage { volumes: self.volumes.iter().map(base).collect(), movable: Vec::new(), settled };
+        let may_move = !self.moved.is_empty() || from.is_some() && !self.movable.is_empty();
+        for (index, volume) in self.volumes.iter().enumerate() {
+            for source in &volume.sources {
+                for future in source.futures(&times, self.rate_of(source), change.applied_to(source)) {
+                    let partition = future.path.filter(|_| may_move).and_then(partition_at);
+                    let new_volume = partition.as_ref().and_then(|it| self.moved.get(it)).copied();
+                    usage.remove_present(index, future.now);
+                    usage.add(new_volume.unwrap_or(index), &future.bytes, 1.0);
+                    if let Some(partition) = partition
+                        && from == Some(index)
+                        && new_volume.is_none()
+                        && self.movable.contains(&partition)
+                    {
+                        let peak = highest(&future.bytes);
+                        usage.movable.push(MovableReplica { partition, bytes: future.bytes, peak });
+                    }
+                }
+            }
+        }
+        usage
+    }
+
+    /// Returns the times to sample, and the index of the first one after the oversized segments have expired.
+    fn times(&self, change: &Change) -> (Vec<f64>, usize) {
+        let mut longest = 0.0_f64;
+        let mut expiries = Vec::new();
+        for volume in &self.volumes {
+            for source in volume.sources.iter().filter(|it| it.bytes() > MINOR_TOPIC * float(volume.capacity)) {
+                let limits = change.applied_to(source);
+                let Some(kept) = limits.ms.map(|ms| float(ms) / 1000.0) else { continue };
+                longest = longest.max(kept);
+                if source.has_oversized_segment(limits) {
+                    expiries.push(kept);
+                }
+            }
+        }
+        let first = self.volumes.iter().map(Projection::first_check).fold(0.0, f64::max);
+        let view = self.volumes.iter().map(Projection::lasting_view).fold(HOUR, f64::max);
+        let span = view.min(float(WEEK_SECONDS).max(2.0 * longest));
+        let step = span / f64::from(LATE_SAMPLES);
+        let early = (1..=EARLY_SAMPLES).rev().map(|power| step / 3.0_f64.powi(power));
+        // Uneven steps meet the daily cycles and the deletions in different phases.
+        let late = (1..=LATE_SAMPLES)
+            .map(|number| step * (f64::from(number) - (f64::from(LATE_SAMPLES - number) * 0.618).fract()));
+        let mut times: Vec<f64> = std::iter::once(0.0).chain(early).chain(late).map(|time| first + time).collect();
+        // The usage peaks just before oversized segments expire.
+        times.extend(expiries.iter().filter(|expiry| (first..span).contains(*expiry)));
+        times.order_by(f64::total_cmp);
+        times.dedup();
+        let last_expiry = expiries.into_iter().reduce(f64::max);
+        let settled =
+            last_expiry.map_or(0, |expiry| times.partition_point(|time| *time < first + expiry.min(span / 2.0)));
+        (times, settled)
+    }
+
+    pub(super) fn is_flood(&self, source: &Source) -> bool {
+        source.cause.topic().is_some_and(|topic| self.floods.contains(topic))
+    }
+
+    fn rate_of<'a>(&self, source: &'a Source) -> &'a Rate {
+        if source.has_jumped && self.is_flood(source) { &source.rate } else { &source.lasting }
+    }
+
+    fn sources_mut(&mut self) -> impl Iterator<Item = &mut Source> {
+        self.volumes.iter_mut().flat_map(|volume| &mut volume.sources)
+    }
+}
+
+impl Usage {
+    fn add(&mut self, volume: usize, bytes: &[f64], factor: f64) {
+        for (total, bytes) in self.volumes.get_mut(volume).into_iter().flatten().zip(bytes) {
+            *total += factor * bytes;
+        }
+    }
+
+    fn remove_present(&mut self, volume: usize, bytes: f64) {
+        for total in self.volumes.get_mut(volume).into_iter().flatten() {
+            *total -= bytes;
+        }
+    }
+}
+
+impl Projection {
+    /// Works like [`Self::view`] for the lasting rates. The files show those for longer than a leader's answer does.
+    fn lasting_view(&self) -> f64 {
+        let major = self.sources.iter().filter(|source| source.bytes() > MINOR_TOPIC * float(self.capacity));
+        major.map(|source| source.lasting.horizon(Reach::Proved)).fold(self.view(), f64::max)
+    }
+
+    /// Checks whether the writes of `topic` have fallen far below the rate that the forecast counts on.
+    pub(crate) fn is_pausing(&self, topic: &str) -> bool {
+        self.sources.iter().any(|source| source.cause.topic() == Some(topic) && source.if_ended.is_some())
+    }
+
+    /// Checks whether Kafka is moving a replica here.
+    pub(crate) fn is_move_target(&self) -> bool {
+        !self.arriving.is_empty()
+    }
+
+    /// Returns the rate of the topics, each at the highest of its current, its lasting and its daily rate.
+    pub(crate) fn peak_bytes_per_s(&self) -> u64 {
+        let topics = self.sources.iter().filter(|source| source.cause.topic().is_some());
+        whole(
+            topics
+                .map(|source| source.rate.bytes_per_s.max(source.lasting.bytes_per_s).max(source.daily_bytes_per_s))
+                .sum(),
+        )
+    }
+
+    /// Checks whether the volume is full within `seconds` even without the rates that have only just begun.
+    pub(super) fn fills_at_lasting_rates(&self, seconds: f64) -> bool {
+        let futures = self.sources.iter().flat_map(|source| source.futures(&[seconds], &source.lasting, source.limits));
+        let growth: f64 = futures.map(|future| highest(&future.bytes) - future.now).sum();
+        growth > float(self.capacity - self.used)
+    }
+}
+
+fn highest(samples: &[f64]) -> f64 {
+    samples.iter().copied().fold(0.0, f64::max)
+}

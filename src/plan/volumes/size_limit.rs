@@ -1,0 +1,89 @@
+//! Finds the `retention.bytes` with which a flooding topic fits its volume for good.
+
+use super::source::Source;
+use super::trace::whole;
+use super::{Cause, Change, GOAL_PERCENT, Layout, move_limit};
+use crate::plan::retention::WhatIf;
+use crate::plan::retention::segment_size::fitting_segment_bytes;
+
+/// The topic keeps at least one part in this many of the space that it can use now. The rest is not its fault.
+const MIN_KEPT_DIVISOR: u64 = 4;
+/// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
+const MIN_CUT_DIVISOR: u64 = 8;
+const KIB: u64 = 1024;
+
+/// A `retention.bytes` for a topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SizeLimit {
+    pub(crate) topic: String,
+    pub(crate) bytes: u64,
+    /// The seconds of records that this keeps, if that is known.
+    pub(crate) kept_s: Option<u64>,
+    /// A lower `segment.bytes`, because retention deletes no active segment.
+    pub(crate) segment_bytes: Option<u64>,
+    /// Whether it is sized for the volume, and not for an amount that the operator wants now.
+    pub(crate) is_lasting: bool,
+}
+
+impl SizeLimit {
+    pub(crate) fn change(&self) -> Change {
+        let limit = WhatIf { retention_ms: None, retention_bytes: i64::try_from(self.bytes).ok() };
+        Change { limits: [(self.topic.clone(), limit)].into(), segment_bytes: self.segment_bytes, ..Change::default() }
+    }
+}
+
+impl Layout {
+    /// Returns the highest limit for `topic` with which `volume` reaches the goal after the best moves.
+    ///
+    /// Returns `None` if the topic has such a limit already, or if Kafka would ignore one.
+    pub(crate) fn size_limit(&self, volume: usize, topic: &str) -> Option<SizeLimit> {
+        let projection = self.volumes.get(volume)?;
+        let is_of_topic = |source: &&Source| source.cause == Cause::Topic(topic.to_owned());
+        let sources: Vec<&Source> = projection.sources.iter().filter(is_of_topic).collect();
+        let current = sources.first()?.limits;
+        // The limit of a tiered topic would delete its remote segments too.
+        if !current.deletes || current.is_compacted || current.is_tiered {
+            return None;
+        }
+        let partitions: u64 = sources.iter().map(|source| source.partitions()).sum();
+        let segment_bytes = fitting_segment_bytes(projection.capacity, partitions, current.segment_bytes);
+        let limit = |bytes| SizeLimit { topic: topic.to_owned(), bytes, kept_s: None, segment_bytes, is_lasting: true };
+        let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
+
+        let size = whole(sources.iter().map(|source| source.bytes()).sum());
+        let usable = projection.capacity.saturating_sub(projection.used).saturating_add(size);
+        let mut enough = (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
+        let mut too_high = self.volumes.iter().map(|it| it.capacity).max()?;
+        while too_high > enough + enough / 64 {
+            let middle = (u128::from(enough) * u128::from(too_high)).isqrt().try_into().ok()?;
+            if peak(middle) <= self.part(volume, GOAL_PERCENT) {
+                enough = middle;
+            } else {
+                too_high = middle;
+            }
+        }
+        // A little less margin is better than deleting records now.
+        let on_all_volumes = self.volumes.iter().flat_map(|it| &it.sources).filter(is_of_topic);
+        let largest = whole(on_all_volumes.map(Source::largest).fold(0.0, f64::max));
+        let mut bytes = rounded_bytes(enough);
+        if bytes < largest && peak(largest) <= move_limit(projection.capacity) {
+            bytes = largest.next_multiple_of(unit_of(largest));
+        }
+        if let Some(old) = current.bytes {
+            if old <= bytes + bytes / MIN_CUT_DIVISOR && segment_bytes.is_none() {
+                return None;
+            }
+            bytes = bytes.min(old);
+        }
+        Some(SizeLimit { kept_s: projection.seconds_in(topic, bytes), ..limit(bytes) })
+    }
+}
+
+/// Rounds down to whole KiB, MiB or GiB, by at most a tenth, and to no less than 1 KiB.
+pub(crate) fn rounded_bytes(bytes: u64) -> u64 {
+    (bytes - bytes % unit_of(bytes)).max(KIB)
+}
+
+fn unit_of(bytes: u64) -> u64 {
+    [KIB * KIB * KIB, KIB * KIB].into_iter().find(|unit| bytes / unit >= 10).unwrap_or(KIB)
+}

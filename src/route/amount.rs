@@ -1,0 +1,197 @@
+//! Chooses how much a cleanup frees on a volume that Kafka does not serve, and by which ways.
+//!
+//! As far as it loses nothing, a cleanup makes room for an hour of new records. While topics flood the volume, only they
+//! lose records. If they are compacted or internal, no topic does. If the active segments of one topic are most of the
+//! volume, or nothing else is enough, only that topic loses records. Otherwise the cleanup deletes at most the headroom
+//! beyond what is needed. After ordinary growth, the large topics with a time limit lose the same share of their time.
+
+use crate::plan::cleanup::{Also, Candidates, Choices, FreeableLog, Marks, Remedy, Selection};
+
+/// How much more than the needed bytes a cleanup frees.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Size {
+    Exact,
+    /// Only what the repairs lack, if records must be deleted. More ways may be open after them.
+    ForRepair,
+    /// Also room for new records.
+    WithHeadroom,
+}
+
+/// What to free on a volume that lacks space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Amount {
+    pub(crate) target: u64,
+    pub(crate) choices: Choices,
+    /// The files to ask the operator about before any valid record is deleted, the recognized ones first.
+    pub(crate) files: Vec<Remedy>,
+}
+
+/// Returns the way to gain `needed` bytes that loses the least, with the `allowed` kinds.
+pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> Amount {
+    let chooser = Chooser { list, needed, allowed, culprit: culprit(list, needed, allowed) };
+    if size == Size::Exact {
+        return chooser.exact();
+    }
+    let amount = chooser.with_headroom();
+    let repairs = list.others.budget.repairs;
+    if size == Size::ForRepair && !amount.choices.is_lossless && repairs > 0 {
+        return Chooser { needed: repairs, ..chooser }.exact();
+    }
+    amount
+}
+
+#[derive(Clone, Copy)]
+struct Chooser<'a> {
+    list: &'a Candidates<'a>,
+    needed: u64,
+    allowed: &'a Choices,
+    /// The only topic that may lose records.
+    culprit: Option<&'a str>,
+}
+
+impl Chooser<'_> {
+    fn select(&self, target: u64, choices: &Choices) -> Selection {
+        self.list.select(target, choices, &Marks::default())
+    }
+
+    /// Returns the lossless selection for `target`, and its choices. They allow only the kinds of ways that it takes.
+    fn lossless(&self, target: u64) -> (Selection, Choices) {
+        let choices = Choices { is_lossless: true, ..self.allowed.clone() };
+        let selection = self.select(target, &choices);
+        let also = selection.also();
+        (selection, Choices { also, ..choices })
+    }
+
+    fn exact(&self) -> Amount {
+        let (selection, choices) = self.lossless(self.needed);
+        if self.is_a_step(&selection) {
+            return Amount { target: self.needed, choices, files: Vec::new() };
+        }
+        self.files_or_records(selection.plan.missing, choices, self.needed, |_| self.needed)
+    }
+
+    fn with_headroom(&self) -> Amount {
+        let budget = &self.list.others.budget;
+        let roomy = self.needed.saturating_add(budget.headroom());
+        let hour = budget.wanted().max(self.needed);
+        // No backup or replica is given up only for the space that is not needed.
+        let (mut selection, mut choices) = self.lossless(self.needed);
+        let mut wanted = hour.max(roomy);
+        if has_move(&selection) {
+            // A move takes the growth with it, so it should leave half of the room at its destination.
+            let spare: u64 = self.list.others.rooms.iter().map(|room| room.bytes / 2).sum();
+            wanted = hour.min(spare).max(roomy);
+            let is_tight = self.select(wanted, &choices).gain > spare;
+            let files = files_for(self.list, if is_tight { self.needed } else { u64::MAX });
+            if (is_tight || hour > wanted) && files.iter().map(Remedy::gain).sum::<u64>() >= self.needed {
+                choices.also.clear();
+                return Amount { target: self.needed, choices, files };
+            }
+        }
+        let gain = self.select(wanted, &choices).gain.min(wanted);
+        // A quota cannot stretch so little space until the flooding topic has a limit.
+        if self.needed > 0 && self.culprit.is_some() && gain < roomy && budget.is_short(gain) {
+            (selection, choices) = self.lossless(roomy);
+        }
+        let target = gain.max(self.needed).max(selection.gain.min(roomy));
+        if selection.plan.missing > 0
+            && has_move(&selection)
+            && let Some(amount) = self.without_moves()
+        {
+            return amount;
+        }
+        if self.is_a_step(&selection) {
+            return Amount { target, choices, files: Vec::new() };
+        }
+        self.files_or_records(selection.plan.missing, choices, target, |choices| match self.culprit {
+            Some(topic) => {
+                let most = self.select(u64::MAX, choices).gain.saturating_sub(newest_bytes(self.list, topic));
+                budget.wanted_of(most).max(roomy)
+            }
+            None => hour.min(roomy),
+        })
+    }
+
+    /// Moves that do not spare the flooding topic's records would only delay the start by a plan.
+    fn without_moves(&self) -> Option<Amount> {
+        self.culprit?;
+        let allowed = &self.allowed.clone().without(Also::Moves);
+        let amount = Chooser { allowed, culprit: culprit(self.list, self.needed, allowed), ..*self }.with_headroom();
+        (self.select(amount.target, &amount.choices).gain >= self.needed).then_some(amount)
+    }
+
+    /// Returns the question about files that could spare the `missing` bytes, or else the deletion of records.
+    ///
+    /// `target` is the amount of the question, and `wanted` gives that of the deletion.
+    fn files_or_records(
+        &self,
+        missing: u64,
+        choices: Choices,
+        target: u64,
+        wanted: impl Fn(&Choices) -> u64,
+    ) -> Amount {
+        let files = files_for(self.list, missing);
+        if !files.is_empty() {
+            return Amount { target, choices, files };
+        }
+        let choices = Choices { is_lossless: false, topic: self.culprit.map(str::to_owned), ..choices };
+        let wanted = wanted(&choices);
+        Amount { target: self.select(wanted, &choices).gain.min(wanted).max(self.needed), choices, files }
+    }
+
+    /// Moves that are not enough come first in a plan of their own, so that the deletion of the rest can have a backup.
+    fn is_a_step(&self, lossless: &Selection) -> bool {
+        lossless.plan.missing == 0 || has_move(lossless) && lossless.gain >= self.list.others.budget.least_step()
+    }
+}
+
+fn has_move(selection: &Selection) -> bool {
+    selection.marked().any(Remedy::is_move)
+}
+
+/// Returns the one topic that pays for the space, if any has caused the shortage.
+fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<&'a str> {
+    let budget = &list.others.budget;
+    if let Some(flood) = budget.topic() {
+        return Some(flood);
+    }
+    // A topic without a deletable segment is still the cause, so that no bystander pays for it.
+    let deletable = budget.growers.iter().find(|topic| newest_bytes(list, topic) > 0);
+    if let Some(grower) = deletable.or(budget.growers.first()) {
+        return Some(grower);
+    }
+    let (topic, active_bytes) = list.most_active()?;
+    let is_enough = |topic: Option<&str>| {
+        let choices = Choices { is_lossless: false, topic: topic.map(str::to_owned), ..allowed.clone() };
+        list.select(needed, &choices, &Marks::default()).plan.missing == 0
+    };
+    let is_most_of_volume = budget.total > 0 && active_bytes > budget.used() / 2;
+    (is_most_of_volume || !is_enough(None) && is_enough(Some(topic))).then_some(topic)
+}
+
+/// Checks whether certain topics have filled the volume, and not files that are not Kafka's.
+pub(super) fn is_filled_by_producers(list: &Candidates<'_>) -> bool {
+    let budget = &list.others.budget;
+    let files: u64 = other_files(list).map(Remedy::gain).sum();
+    let has_cause = budget.topic().is_some() || !budget.growers.is_empty();
+    has_cause && files <= budget.used() / 2
+}
+
+/// Returns the size of the newest deletable segments of a topic. They stay, as their times show its rate.
+fn newest_bytes(list: &Candidates<'_>, topic: &str) -> u64 {
+    let newest = |log: &FreeableLog| -> u64 {
+        list.closed(log).last().into_iter().chain(list.active(log)).map(|segment| segment.freed).sum()
+    };
+    list.logs.iter().filter(|log| log.topic_partition.topic == topic).map(newest).sum()
+}
+
+fn other_files<'a>(list: &Candidates<'a>) -> impl Iterator<Item = &'a Remedy> + use<'a> {
+    list.others.ways.iter().filter(|way| way.also().is_none())
+}
+
+/// Returns the files that are not Kafka's. An unrecognized one may be needed, so it is worth a question only if it
+/// spares all records.
+fn files_for(list: &Candidates<'_>, missing: u64) -> Vec<Remedy> {
+    let is_enough = other_files(list).map(Remedy::gain).sum::<u64>() >= missing;
+    other_files(list).filter(|files| is_enough || !files.is_unrecognized()).cloned().collect()
+}

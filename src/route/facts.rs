@@ -1,0 +1,136 @@
+//! What a route is chosen from.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::Repair;
+use crate::check::report::HostReport;
+use crate::check::step::{CleanupObstacle, NextStep};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Candidates, RemedyList, VolumeGoal, VolumePart};
+use crate::plan::volumes::SizeLimits;
+
+/// Everything that is known about a broker.
+#[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct Facts<'a> {
+    pub(crate) report: &'a HostReport,
+    /// Whether the batches were read. Without that, no repair of a partition can be compared with another.
+    pub(crate) is_scanned: bool,
+    /// Whether the budgets include what the repairs lack.
+    pub(crate) has_repair_needs: bool,
+    pub(crate) space: Space<'a>,
+}
+
+/// What is known about the volumes, and about the ways to free them. A `None` has not been read yet.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Space<'a> {
+    pub(crate) broker: &'a Broker,
+    /// The worst volume comes first.
+    pub(crate) budgets: &'a [VolumeBudget],
+    pub(crate) cleanups: Option<&'a Cleanups<'a>>,
+    /// The remedies of the served volumes that are at risk.
+    pub(crate) lists: Option<&'a [RemedyList]>,
+    pub(crate) cluster: Option<&'a ClusterState>,
+    pub(crate) attempts: &'a Attempts,
+}
+
+impl<'a> Space<'a> {
+    pub(super) fn budget_of(&self, dir: &Path) -> Option<&'a VolumeBudget> {
+        self.budgets.iter().find(|budget| budget.holds(dir))
+    }
+
+    /// Returns what the operator must do before krescue can read the ways to free space.
+    pub(super) fn failed_listing(&self) -> Option<&'a NextStep> {
+        if let Outcome::Blocked(step) = self.attempts.get(&Attempt::Listing)? { Some(step) } else { None }
+    }
+}
+
+/// The broker's process and its service.
+#[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct Broker {
+    pub(crate) is_running: bool,
+    pub(crate) is_in_container: bool,
+    /// The step that must come first, because it is not certain that no broker uses the log dirs.
+    pub(crate) doubt: Option<NextStep>,
+    /// The commands of its service, if that is known. A hold is a stop that no supervisor undoes.
+    pub(crate) start: Option<String>,
+    pub(crate) stop: Option<String>,
+    pub(crate) hold: Option<String>,
+    /// The log dirs that a running broker serves.
+    pub(crate) served: Vec<PathBuf>,
+}
+
+/// What can be deleted or moved on the volumes that Kafka does not serve, and that lack space.
+#[derive(Debug)]
+pub(crate) struct Cleanups<'a> {
+    pub(crate) candidates: Candidates<'a>,
+    pub(crate) volumes: &'a [ShortVolume],
+    /// A sentence about space that a link, a snapshot or a process keeps in use.
+    pub(crate) held: Option<String>,
+}
+
+/// One of those volumes.
+#[derive(Debug)]
+pub(crate) struct ShortVolume {
+    pub(crate) part: VolumePart,
+    /// The size of the active segments that could be deleted, if a check had read where they end.
+    pub(crate) unread_active_bytes: u64,
+    /// The topics whose settings are unknown, with the bytes that each would free.
+    pub(crate) unknown_topics: BTreeMap<String, u64>,
+}
+
+/// What the running brokers say.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ClusterState {
+    pub(crate) answers: bool,
+    /// The highest rate that the quotas allow any producer, if every producer has one.
+    pub(crate) quota: Option<u64>,
+    /// The settings of the flooding topics, which may be newer than this host's.
+    pub(crate) limits: BTreeMap<String, SizeLimits>,
+}
+
+/// A fact that is read only when a route needs it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Unread {
+    /// The space that these repairs lack.
+    RepairNeeds(Vec<Repair>),
+    Cleanups(Vec<VolumeGoal>),
+    /// The remedies of the served volumes with these log dirs.
+    Lists(Vec<PathBuf>),
+    Cluster,
+}
+
+/// Something that the driver has tried to plan or to read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Attempt {
+    Repair(Repair),
+    /// Reading what can be freed.
+    Listing,
+    /// One cleanup for several volumes.
+    JointCleanup,
+    Cleanup,
+    NameTopic,
+    Quota,
+    LiftQuota,
+    SizeLimit,
+    Fit,
+    /// Any other remedy for a served volume. Only a deletion of files fails this way: the refusal of a move is a step.
+    Remedy,
+}
+
+/// Why an attempt gave no plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    /// The plan would do nothing, or cannot be made. The route goes on without it.
+    Unavailable,
+    /// The plan lacks space. The budget of its volume has the amount.
+    LacksSpace,
+    /// The operator must do this first.
+    Blocked(NextStep),
+    /// The cleanup does not free enough.
+    FreesTooLittle(CleanupObstacle),
+}
+
+pub(crate) type Attempts = BTreeMap<Attempt, Outcome>;

@@ -1,0 +1,119 @@
+//! The step that the health of a broker calls for, and whether it goes before the step that was planned.
+//!
+//! The dashboard judges the health by newer samples than its last check had, and so asks this again for each frame.
+
+use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::check::health::{Health, HealthCause};
+use crate::check::label::Label;
+use crate::check::step::{HostStep, NextStep, ReplicaTask, StartupTask, StepKind};
+use crate::observe::server_log::BootPhase;
+use crate::plan::volumes::DirState;
+
+/// What the planned step of a running broker is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Planned {
+    #[default]
+    Nothing,
+    /// It is a plan that frees a volume which raises the alarm.
+    FreesTightVolume,
+    /// It is about a volume that raises no alarm yet.
+    Precaution,
+    /// It restarts the broker.
+    Restart,
+    /// It is any other advice.
+    Advice,
+}
+
+pub(super) fn is_busy(health: &Health) -> bool {
+    matches!(health.label, Label::Starting | Label::CrashLoop | Label::Stopping | Label::Start(_))
+}
+
+/// Returns the step of the health, unless the `planned` one goes first.
+pub(crate) fn health_first(health: &Health, planned: Planned) -> Option<NextStep> {
+    let own = is_first(health, planned).then(|| cause_step(&health.cause));
+    let restarts = match &own {
+        Some(step) => matches!(step.kind, StepKind::RepairDisk { .. }) || step.has_code(Diagnosis::FOLLOWER_FAILED),
+        None => planned == Planned::Restart,
+    };
+    // A restart beside a dead peer can cost the quorum, or the last replica.
+    if restarts && let Some(cause) = &health.before_restart {
+        return Some(cause_step(cause).with_code(NextStep::OTHER_REPLICAS));
+    }
+    own
+}
+
+/// Returns the step of the health where nothing was planned.
+pub(crate) fn health_step(health: &Health) -> NextStep {
+    health_first(health, Planned::Nothing).unwrap_or(NextStep::NOTHING)
+}
+
+fn is_first(health: &Health, planned: Planned) -> bool {
+    if planned == Planned::Nothing || is_busy(health) {
+        return true;
+    }
+    if let Some(diagnosis) = health.cause.diagnosis() {
+        // Freeing a tight volume goes before any diagnosis but that of a loss.
+        return diagnosis.harm == Harm::Loss || planned != Planned::FreesTightVolume;
+    }
+    if planned != Planned::Precaution {
+        return false;
+    }
+    // A quota is lifted only once the volumes fit, and a catch-up needs nothing but time.
+    let can_wait = matches!(
+        health.cause,
+        HealthCause::EmergencySetting { .. } | HealthCause::CatchingUp { .. } | HealthCause::CatchingUpOnDisk(_)
+    );
+    health.cause.is_problem() && !can_wait
+}
+
+fn cause_step(cause: &HealthCause) -> NextStep {
+    let kind = match cause {
+        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.step.clone(),
+        HealthCause::NotChecked(problem) | HealthCause::CannotWrite(problem) => {
+            return HostStep::FollowAdvice((**problem).clone()).into();
+        }
+        HealthCause::StalledStartup { progress, .. } => StepKind::Attend(match progress.phase {
+            BootPhase::Loading => StartupTask::CheckDisks,
+            _ => StartupTask::CheckControllers,
+        }),
+        HealthCause::ForbiddenStartup { stop, pid, .. } => StepKind::StopNow { command: stop.clone(), pid: *pid },
+        HealthCause::KillAhead { stop, .. } | HealthCause::DoomedLoop { stop, .. } => {
+            StepKind::RecoverOffline(stop.clone())
+        }
+        HealthCause::CannotRegister { remedy } => StepKind::Attend(StartupTask::AllowRegistration(remedy)),
+        HealthCause::CrashLoop { .. }
+        | HealthCause::FailuresOvercome { .. }
+        | HealthCause::Starting(_)
+        | HealthCause::Launching => StepKind::FollowStartup,
+        HealthCause::Stopping => StepKind::Attend(StartupTask::AwaitExit),
+        HealthCause::OtherKrescue(_) => StepKind::Attend(StartupTask::AwaitJob),
+        HealthCause::StartupLosses(_) => StepKind::SeeLosses,
+        HealthCause::Full { is_offline, .. } => StepKind::FreeSpace { is_served: !is_offline },
+        HealthCause::Filling { .. } => StepKind::FreeSpace { is_served: true },
+        HealthCause::FailedDir { state, .. } => StepKind::RepairDisk { is_offline: *state == DirState::Offline },
+        HealthCause::Absent(_) => StepKind::SeeReplicas(ReplicaTask::CheckNetwork),
+        HealthCause::Unavailable(_) => StepKind::SeeReplicas(ReplicaTask::BringBack),
+        HealthCause::Stuck(found) => StepKind::SeeReplicas(ReplicaTask::Unstick(found.clone().map(|(_, cause)| cause))),
+        HealthCause::CatchingUp { peer, seconds_left, .. } => StepKind::SeeReplicas(ReplicaTask::WatchLag {
+            is_peer: peer.is_some(),
+            is_shrinking: seconds_left.is_some(),
+        }),
+        HealthCause::CatchingUpOnDisk(_) => {
+            StepKind::SeeReplicas(ReplicaTask::WatchLag { is_peer: false, is_shrinking: false })
+        }
+        HealthCause::PeerFault { peer, dir, .. } => {
+            StepKind::SeeReplicas(ReplicaTask::HelpPeer { peer: *peer, is_down: dir.is_none() })
+        }
+        HealthCause::EmergencySetting { .. } => StepKind::SettleSetting,
+        HealthCause::Damaged(_) => StepKind::SeeDamage,
+        HealthCause::Unreachable
+        | HealthCause::UnconfirmedIsr(_)
+        | HealthCause::HiddenTopics
+        | HealthCause::NotListed => StepKind::SeeWhyUnknown,
+        HealthCause::InSync { only_here: Some(only_here), .. } => StepKind::Healthy { only_here: *only_here },
+        HealthCause::Awaited | HealthCause::Projecting | HealthCause::InSync { only_here: None, .. } => {
+            StepKind::Nothing
+        }
+    };
+    kind.into()
+}

@@ -1,0 +1,83 @@
+//! The choice among remedies that the operator has asked to see.
+
+use super::lasting::LastingFix;
+use super::{Attempts, Broker, ClusterChange, Space, Step};
+use crate::check::step::{NextStep, SpaceStep};
+use crate::plan::balance::is_uneven;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Choices, Remedy, RemedyList};
+use crate::plan::volumes::VolumeReport;
+
+/// A file that may be needed is worth a question if it frees enough, or one part in this many of the volume.
+const QUESTION_DIVISOR: u64 = 5;
+
+/// Returns the first remedy of the lasting fix for the volume of `list`, among the `budgets` of its broker.
+pub(crate) fn best_for_volume(list: &RemedyList, budgets: &[VolumeBudget]) -> Option<Remedy> {
+    if !super::is_at_risk(&list.pressure) {
+        return None;
+    }
+    let (broker, attempts) = (&Broker::default(), &Attempts::new());
+    let space = Space { broker, budgets, cleanups: None, lists: None, cluster: None, attempts };
+    let steps = LastingFix::while_served(space, std::slice::from_ref(list)).into_steps();
+    match steps.into_iter().next()? {
+        Step::Relieve(change) => Some(change.remedy),
+        _ => None,
+    }
+}
+
+/// Returns the row of `list` that frees its target with the least loss. It need not last.
+pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<usize> {
+    let budget = VolumeBudget::of(&list.pressure);
+    let missing = list.target.saturating_sub(list.pending);
+    let worth = budget.least_step().min(missing);
+    let find = |is_wanted: &dyn Fn(&Remedy) -> bool| list.ways.iter().position(is_wanted);
+    if missing > 0
+        && let Some(harmless) = find(&|row| row.is_harmless() && row.freed >= worth)
+    {
+        return Some(harmless);
+    }
+    // Nothing is lost while Kafka is freeing space.
+    if list.pending == 0 {
+        let large = missing.min(budget.total / QUESTION_DIVISOR);
+        let source = choices.topic.as_deref().or(budget.topic());
+        let costly = find(&|row| row.may_be_needed() && row.freed >= large)
+            .or_else(|| {
+                find(&|row| row.loses_records() && source.is_some() && row.topic() == source && row.freed >= worth)
+            })
+            .or_else(|| find(&|row| row.is_roll() && row.topic() == budget.topic()));
+        if costly.is_some() {
+            return costly;
+        }
+    }
+    // No topic pays for other growth, or for space that a move is freeing.
+    let is_ordinary = list.pressure.fastest().is_none_or(|share| share.cause.topic().is_some());
+    if !list.pressure.is_tight() || !is_ordinary || list.is_moving_away {
+        return None;
+    }
+    find(&|row| row.fit().is_some_and(|fit| fit.is_proportionate))
+}
+
+/// Returns the step after a list: its best row, or a wait for Kafka.
+pub(crate) fn after_list(list: &RemedyList) -> Step {
+    let dir = list.dir.clone();
+    if let Some(remedy) = list.best_way() {
+        return Step::Relieve(ClusterChange { dir, remedy: remedy.clone(), can_wait: false });
+    }
+    if list.pending > 0 {
+        return SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }.into();
+    }
+    match &list.rolling {
+        Some(topic) => SpaceStep::AwaitRoll { topic: topic.clone(), dir, amount: list.target }.into(),
+        None => SpaceStep::ChooseWay { has_ways: !list.ways.is_empty() }.into(),
+    }
+}
+
+/// Returns what is worth a look on volumes that all have room.
+pub(crate) fn tidy_up(report: &VolumeReport, is_stopped: bool) -> Option<NextStep> {
+    if is_uneven(report) {
+        return Some(SpaceStep::PreviewBalance.into());
+    }
+    // A running broker deletes its stale files by itself.
+    let has_stale_files = report.rows.iter().any(|row| row.leftovers().allocated > 0);
+    (is_stopped && has_stale_files).then(|| SpaceStep::PreviewStaleFiles.into())
+}

@@ -1,0 +1,71 @@
+//! Chooses the way back: the steps from a broker's present state to one that serves, on volumes that do not fill again.
+//!
+//! [`choose`] is a pure function. It goes through a fixed table of stages, and each stage adds the steps that it needs:
+//!
+//! | Stage | Steps | Module |
+//! |---|---|---|
+//! | 1. Stop the damage | End a crash loop. | `stopped` |
+//! | 2. Make the files usable | Fix owners and small files, or evacuate a failing disk. | `stopped` |
+//! | 3. Make room | Limit the cause on the cluster, if that answers. Then free space, lossless ways first. Records are deleted only if the broker cannot run without that, and then with headroom. | `producers`, `room`, `amount` |
+//! | 4. Repair | The metadata, then the partitions. | `repairs` |
+//! | 5. Start | Limit the producers if they would soon fill a volume, and start. | `producers`, `stopped` |
+//! | 6. Make it last | Files, limits and moves with which each volume fits. Lift the quota, unless it is still needed. | `lasting` |
+//!
+//! A running broker (`running`) needs a quota at most, and the last stage, unless it has taken a log dir offline. The
+//! step of a worse problem (`health`) goes before that.
+//!
+//! The stages ask each volume's `VolumeBudget` three things. `missing` is what the repairs, the startup, the catch-up
+//! and 15 minutes of writes lack. `is_short` says that the free space lasts less than those 15 minutes. `move_room` is
+//! what moves may add. A volume is *tight* if it is 90% full or will be full within a day, which raises the alarm.
+//!
+//! Only the first step is shown. The driver in `ops::next_step` makes its real plan. If the plan does nothing or is
+//! refused, that becomes one of the [`Attempts`], and `choose` runs again. A route also ends where it needs a fact that
+//! is costly to read. If it has no step by then, the driver reads the fact and asks again.
+//!
+//! `tests/projection` tests single routes in `steps.rs`, and follows the advice through 1,000 incidents in `routes.rs`.
+
+pub(crate) mod amount;
+mod cure;
+mod facts;
+mod health;
+mod lasting;
+mod listed;
+mod problems;
+mod producers;
+mod repairs;
+mod room;
+mod running;
+mod step;
+mod stopped;
+
+pub(crate) use self::facts::{
+    Attempt, Attempts, Broker, Cleanups, ClusterState, Facts, Outcome, ShortVolume, Space, Unread,
+};
+pub(crate) use self::health::{Planned, health_first, health_step};
+pub(crate) use self::lasting::is_at_risk;
+pub(crate) use self::listed::{after_list, best_for_amount, best_for_volume, tidy_up};
+pub(crate) use self::repairs::Repair;
+pub(crate) use self::room::VolumeCleanup;
+pub(crate) use self::step::{ClusterChange, Route, Step};
+pub(crate) use self::stopped::{end_crash_loop, is_certain_before_scan};
+use crate::check::report::{BrokerState, HostReport};
+use crate::check::step::NextStep;
+use crate::plan::cleanup::VolumeGoal;
+
+/// Returns the route of a stopped, starting or running broker.
+pub(crate) fn choose(facts: Facts<'_>) -> Route {
+    match facts.report.broker {
+        BrokerState::Starting | BrokerState::Running => running::route(facts),
+        BrokerState::Stopped | BrokerState::Unknown => Route::build(|steps| stopped::add_steps(facts, steps)),
+    }
+}
+
+/// Returns the first step if that is a stop or the step of the broker's health, which need no trial plan.
+pub(crate) fn without_plans(report: &HostReport, broker: &Broker) -> Option<NextStep> {
+    end_crash_loop(report, broker).or_else(|| report.health.as_ref().map(health_step))
+}
+
+/// Returns only the stage that makes room, for a plan that the operator has asked for and that lacks space.
+pub(crate) fn choose_room(space: Space<'_>, goal: VolumeGoal, size: amount::Size) -> Route {
+    Route::build(|steps| room::add_steps(space, &[goal], size, steps))
+}

@@ -1,0 +1,105 @@
+//! Picks from a report the problems that each step is about.
+
+use super::cure::Cure;
+use crate::check::report::HostReport;
+use crate::check::verdict::Impact;
+use crate::format::file_name::{FileKind, PartitionFile};
+use crate::log::{FindingCode, Severity};
+use crate::plan::loss::Unchecked;
+use crate::plan::preflight::{Problem, ProblemKind};
+
+impl HostReport {
+    pub(crate) fn serious(&self) -> impl Iterator<Item = &Problem> + Clone {
+        self.problems.iter().filter(|problem| problem.finding.severity > Severity::Routine)
+    }
+
+    /// Returns the problems that forbid the start, worst first.
+    pub(crate) fn blocking(&self) -> impl Iterator<Item = &Problem> {
+        let with = |impact| self.problems.iter().filter(move |problem| Impact::of(problem) == impact);
+        with(Impact::Fatal).chain(with(Impact::DataLoss))
+    }
+
+    pub(crate) fn of_kind(&self, kind: ProblemKind) -> Option<&Problem> {
+        self.problems_and_skipped().find(|problem| problem.kind() == kind)
+    }
+
+    /// Returns the problem of a volume that is too full for the start.
+    pub(crate) fn lack_of_space(&self) -> Option<&Problem> {
+        self.serious().find(|problem| Cure::of(problem) == Cure::FreeSpace)
+    }
+
+    pub(crate) fn lack_of_inodes(&self) -> Option<&Problem> {
+        self.blocking().find(|problem| problem.finding.code == FindingCode::NoInodes)
+    }
+
+    /// Returns the problem of an evacuation that has begun.
+    pub(crate) fn evacuation(&self) -> Option<&Problem> {
+        self.problems.iter().find(|problem| problem.kind() == ProblemKind::Evacuation && problem.partition.is_none())
+    }
+
+    pub(crate) fn read_only_volume(&self) -> Option<&Problem> {
+        self.problems.iter().find(|problem| problem.finding.code == FindingCode::ReadOnlyVolume)
+    }
+
+    /// Returns the files of partitions that cannot be read.
+    pub(crate) fn unreadable_files(&self) -> impl Iterator<Item = &Problem> {
+        self.blocking().filter(|problem| Cure::of(problem) == Cure::Host && is_unreadable_file(problem))
+    }
+
+    /// Returns a problem that `preflight --fix` repairs.
+    pub(crate) fn fixable(&self) -> Option<&Problem> {
+        self.serious().find(|problem| !problem.fixes.is_empty())
+    }
+
+    pub(crate) fn damaged_metadata(&self) -> Option<&Problem> {
+        self.blocking().find(|problem| Cure::of(problem) == Cure::Metadata)
+    }
+
+    /// Returns the indexes that no recovery repairs, and by which Kafka would delete records or expose aborted ones.
+    pub(crate) fn harmful_indexes(&self) -> impl Iterator<Item = &Problem> {
+        // Rebuilding only the known transaction indexes would hide that others may be missing too.
+        let knows_all_transactions = self.of_kind(ProblemKind::TxnIndexesUnread).is_none();
+        let indexes = self.serious().filter(|problem| problem.finding.code == FindingCode::IndexCorrupt);
+        indexes.filter(move |problem| match PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default()) {
+            PartitionFile::Segment { kind: FileKind::TimeIndex, .. } => true,
+            PartitionFile::Segment { kind: FileKind::TxnIndex, .. } => knows_all_transactions,
+            // A wrong offset index can wait, unless Kafka looks for the log end by it.
+            PartitionFile::Segment { kind: FileKind::Index, .. } => problem.finding.severity >= Severity::Loss,
+            _ => false,
+        })
+    }
+
+    pub(crate) fn gap_at_end(&self) -> Option<&Problem> {
+        self.blocking().find(|problem| problem.kind() == ProblemKind::GapAtEnd)
+    }
+
+    /// Returns the worst problem that a recovery settles. Among warnings, that is damage that Kafka would refetch.
+    pub(crate) fn worst_to_recover(&self) -> Option<&Problem> {
+        let problems = self.serious().filter(|problem| Cure::of(problem) == Cure::Recover);
+        problems.max_by_key(|Problem { finding, .. }| {
+            (finding.severity, finding.severity == Severity::Warning && finding.damage.is_some())
+        })
+    }
+
+    /// Returns the problem that this broker could lead although it may have lost writes.
+    pub(super) fn unsafe_first_start(&self) -> Option<&Problem> {
+        if !self.loss.unchecked.contains(&Unchecked::LostWrites) {
+            return None;
+        }
+        self.of_kind(ProblemKind::LeaderUnknown)
+    }
+
+    /// Returns the problem of a replica that lacks records, if its finding says what to try.
+    pub(super) fn lack_of_records(&self) -> Option<&Problem> {
+        let kinds = [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle, ProblemKind::OldDisk];
+        self.problems.iter().find(|problem| kinds.contains(&problem.kind()) && !problem.finding.next.is_empty())
+    }
+
+    pub(super) fn has_unread_batches(&self) -> bool {
+        self.of_kind(ProblemKind::BatchesUnread).is_some()
+    }
+}
+
+pub(super) fn is_unreadable_file(problem: &Problem) -> bool {
+    problem.finding.code == FindingCode::Unreadable && problem.partition.is_some()
+}

@@ -1,0 +1,181 @@
+//! Stage 4: the repairs of a stopped broker, in the order in which they depend on each other.
+
+use std::ops::ControlFlow;
+
+use super::cure::Cure;
+use super::step::{Stage, end_with};
+use super::{Attempt, Facts, Outcome, Step};
+use crate::check::report::HostReport;
+use crate::check::step::{HostStep, NextStep};
+use crate::check::verdict::Impact;
+use crate::log::{FindingCode, Severity};
+use crate::plan::loss::RecordState;
+use crate::plan::preflight::ProblemKind;
+
+/// A plan whose content the driver finds by trials.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Repair {
+    /// Copies the partitions off a failing or read-only disk.
+    Evacuate,
+    /// Rebuilds or salvages files with bad sectors.
+    UnreadableFiles,
+    /// Applies the safe fixes of `preflight --fix`.
+    Fix,
+    /// Moves small partitions to another volume.
+    FreeInodes,
+    Metadata,
+    /// Takes lost records from the `-delete` or `-future` dir of a move, which Kafka would delete.
+    RestoreFromMove,
+    RebuildIndexes,
+    /// Lets Kafka fetch again the replicas whose segments were removed.
+    Refetch,
+    /// Deletes the empty segments after the last record.
+    TruncateGap,
+    /// Recovers the partitions, each with the option that loses the least.
+    Recover,
+    AcceptLoss,
+    /// Recovers an undamaged broker offline, because a limit kills Kafka's own recovery.
+    SkipRecovery,
+    /// The same, because it spares Kafka a second pass over what the check has scanned.
+    RecoverFaster,
+    /// Has the operator read all segments that may have lost their transaction indexes.
+    VerifyTransactionIndexes,
+    /// Elects a better replica. Waiting for it to lead would never end, because Kafka waits for this broker.
+    Elect,
+}
+
+/// What may settle some problems.
+enum Candidate {
+    Plan(Repair),
+    Manual(NextStep),
+}
+
+/// Returns the repairs that the report calls for.
+pub(super) fn wanted(facts: Facts<'_>) -> Vec<Repair> {
+    let plan = |candidate| if let Candidate::Plan(repair) = candidate { Some(repair) } else { None };
+    candidates(facts).into_iter().filter_map(plan).collect()
+}
+
+fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
+    let report = facts.report;
+    let after_scan = |repair, code| {
+        if facts.is_scanned { Candidate::Plan(repair) } else { Candidate::Manual(find_repair(code)) }
+    };
+    let mut all = Vec::new();
+    if report.fixable().is_some() {
+        all.push(Candidate::Plan(Repair::Fix));
+    }
+    if report.damaged_metadata().is_some() {
+        all.push(Candidate::Plan(Repair::Metadata));
+    } else if let Some(wrong) = report.blocking().find(|it| it.finding.code == FindingCode::MetadataIncompatible) {
+        // The later repairs are planned for a release and a configuration, so those must be right first.
+        all.push(Candidate::Manual(NextStep::fix(wrong)));
+    }
+    if has_lost_records(report) {
+        all.push(Candidate::Plan(Repair::RestoreFromMove));
+    }
+    if report.harmful_indexes().next().is_some() {
+        all.push(after_scan(Repair::RebuildIndexes, FindingCode::IndexCorrupt));
+    }
+    if report.problems.iter().any(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind())) {
+        all.push(Candidate::Plan(Repair::Refetch));
+    }
+    if report.gap_at_end().is_some() {
+        all.push(Candidate::Plan(Repair::TruncateGap));
+    }
+    if let Some(worst) = report.worst_to_recover()
+        && (facts.is_scanned || worst.finding.severity >= Severity::Loss)
+    {
+        all.push(after_scan(Repair::Recover, worst.finding.code));
+    }
+    all
+}
+
+fn has_lost_records(report: &HostReport) -> bool {
+    let mut open = report.loss.entries.iter().filter(|entry| entry.is_data_loss() && !entry.accepted);
+    open.any(|entry| matches!(entry.state, RecordState::Missing | RecordState::Damaged))
+}
+
+pub(super) fn find_repair(code: FindingCode) -> NextStep {
+    NextStep::from(HostStep::FindRepair).about(code)
+}
+
+/// Adds the repairs. Returns a step for damage that no plan repairs, but that does not forbid the start.
+pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<Option<NextStep>> {
+    let report = facts.report;
+    let mut has_plan = false;
+    let mut unrepaired = None;
+    for candidate in candidates(facts) {
+        let manual = match candidate {
+            Candidate::Manual(step) => step,
+            Candidate::Plan(repair) => match facts.space.attempts.get(&Attempt::Repair(repair)) {
+                None | Some(Outcome::LacksSpace) => {
+                    if !steps.iter().any(|step| matches!(step, Step::Repair(earlier) if *earlier == repair)) {
+                        steps.push(Step::Repair(repair));
+                    }
+                    has_plan = true;
+                    continue;
+                }
+                Some(Outcome::Blocked(step)) => step.clone(),
+                Some(Outcome::Unavailable | Outcome::FreesTooLittle(_)) => continue,
+            },
+        };
+        if matches!(manual.on_host(), Some(HostStep::AllowSalvage { .. })) {
+            // Damage that stays does not forbid the start, so whatever does comes first.
+            unrepaired = Some(manual);
+        } else if report.blocking().next().is_some() {
+            // What Kafka makes of the partitions depends on the small files and on the metadata log.
+            return end_with_manual(facts, steps, manual);
+        } else {
+            unrepaired.get_or_insert(manual);
+        }
+    }
+    if has_plan {
+        return ControlFlow::Continue(None);
+    }
+    settle_the_rest(facts, steps)?;
+    let has_damage = report.serious().any(|problem| Impact::of(problem) == Impact::Damage);
+    ControlFlow::Continue(if has_damage { unrepaired } else { None })
+}
+
+/// Adds the step for what forbids the start although no repair is left.
+fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    let report = facts.report;
+    if let Some(problem) = report.blocking().find(|problem| Cure::of(problem) != Cure::Accept) {
+        return end_with_manual(facts, steps, NextStep::fix(problem));
+    }
+    let Some(loss) = report.blocking().next() else {
+        return ControlFlow::Continue(());
+    };
+    if report.has_unread_batches() {
+        return end_with(steps, check_batches());
+    }
+    if !try_plan(facts, steps, Repair::AcceptLoss)? {
+        return end_with_manual(facts, steps, NextStep::fix(loss));
+    }
+    ControlFlow::Continue(())
+}
+
+pub(super) fn check_batches() -> NextStep {
+    NextStep::from(HostStep::CheckBatches).about(FindingCode::NotLookedAt)
+}
+
+/// Adds `repair`, and returns whether it is available. If the operator must do something first, the route ends there.
+pub(super) fn try_plan(facts: Facts<'_>, steps: &mut Vec<Step>, repair: Repair) -> Stage<bool> {
+    match facts.space.attempts.get(&Attempt::Repair(repair)) {
+        None | Some(Outcome::LacksSpace) => {
+            steps.push(Step::Repair(repair));
+            ControlFlow::Continue(true)
+        }
+        Some(Outcome::Blocked(step)) => end_with_manual(facts, steps, step.clone()),
+        Some(Outcome::Unavailable | Outcome::FreesTooLittle(_)) => ControlFlow::Continue(false),
+    }
+}
+
+/// Ends the route with `step`. If that waits for other replicas, an election is tried first.
+pub(super) fn end_with_manual<T>(facts: Facts<'_>, steps: &mut Vec<Step>, step: NextStep) -> Stage<T> {
+    if step.has_code(NextStep::OTHER_REPLICAS) && !facts.space.attempts.contains_key(&Attempt::Repair(Repair::Elect)) {
+        return end_with(steps, Step::Repair(Repair::Elect));
+    }
+    end_with(steps, step)
+}

@@ -1,0 +1,253 @@
+//! Stage 3: makes room on the volumes that Kafka does not serve.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+
+use super::amount::{self, Amount, Size};
+use super::lasting::lossless_moves;
+use super::repairs::find_repair;
+use super::step::{Stage, end_with, need};
+use super::{Attempt, Cleanups, Outcome, ShortVolume, Space, Step, Unread, producers};
+use crate::check::step::{RestartCause, SpaceStep};
+use crate::log::FindingCode;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Also, Candidates, Choices, Marks, Remedy, RowName, Selection, VolumeGoal, VolumeList};
+use crate::terms::Order;
+
+/// No record is deleted while more than one part in this many of the need may be records that leaders have deleted.
+const DOUBTFUL_DIVISOR: u64 = 8;
+
+/// What a cleanup frees on one volume.
+#[derive(Debug, Clone)]
+pub(crate) struct VolumeCleanup {
+    pub(crate) dir: PathBuf,
+    pub(crate) target: u64,
+    pub(crate) choices: Choices,
+    pub(crate) selection: Selection,
+    pub(crate) budget: VolumeBudget,
+    /// The number of partitions that lose all their records.
+    pub(crate) emptied: usize,
+}
+
+impl VolumeCleanup {
+    pub(crate) fn new(dir: &Path, list: &Candidates<'_>, target: u64, choices: Choices) -> Self {
+        let selection = list.select(target, &choices, &list.marks(&choices.rows).unwrap_or_default());
+        let emptied = list.emptied(&selection).into_iter();
+        let emptied = emptied.filter(|log| log.segments.iter().any(|segment| !segment.past_retention)).count();
+        Self { dir: dir.to_owned(), target, choices, selection, budget: list.others.budget.clone(), emptied }
+    }
+
+    pub(super) fn loses_records(&self) -> bool {
+        !self.choices.is_lossless
+    }
+
+    fn is_short(&self) -> bool {
+        self.selection.plan.missing > 0
+    }
+
+    /// Checks whether a partition of a topic that fills the volume is moved away, so that the forecast no longer holds.
+    pub(super) fn moves_growth(&self) -> bool {
+        let mut moved = self.selection.marked().filter(|way| way.is_move()).filter_map(Remedy::topic);
+        moved.any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|it| it == topic))
+    }
+}
+
+/// Adds the steps that free the bytes of each goal. The broker cannot start, or a plan cannot run, without them.
+pub(super) fn add_steps(space: Space<'_>, goals: &[VolumeGoal], size: Size, steps: &mut Vec<Step>) -> Stage {
+    if let Some(step) = space.failed_listing() {
+        return end_with(steps, step.clone());
+    }
+    let cleanups = need(space.cleanups, || Unread::Cleanups(goals.to_vec()))?;
+    let mut rooms = cleanups.candidates.others.rooms.clone();
+    let mut planners = Vec::new();
+    let mut volumes = Vec::new();
+    for volume in cleanups.volumes {
+        let Some(goal) = goals.iter().find(|goal| volume.part.log_dirs.contains(&goal.dir)) else { continue };
+        let list = cleanups.candidates.on(&volume.part, &rooms);
+        let planner = VolumePlanner { space, cleanups, volume, list, needed: goal.bytes, size };
+        let cleanup = planner.cleanup(steps)?;
+        cleanup.selection.occupy(&mut rooms);
+        planners.push(planner);
+        volumes.push(cleanup);
+    }
+    // A limit deletes records on all volumes, so it waits until none has a question or a wait that may spare them.
+    for (planner, cleanup) in planners.iter().zip(&volumes) {
+        planner.add_steps_before(cleanup, steps)?;
+    }
+    let volumes = one_plan(volumes, space);
+    let Some(first) = volumes.first() else {
+        return ControlFlow::Continue(());
+    };
+    if let Some(Outcome::Blocked(step)) = space.attempts.get(&Attempt::Cleanup) {
+        return end_with(steps, step.clone());
+    }
+    if let Some(Outcome::FreesTooLittle(obstacle)) = space.attempts.get(&Attempt::Cleanup) {
+        let step = SpaceStep::EnlargeForStart {
+            dir: first.dir.clone(),
+            missing: first.target.max(first.budget.wanted()),
+            reserved: first.budget.reserved,
+            obstacle: obstacle.clone(),
+        };
+        return end_with(steps, step);
+    }
+    steps.push(Step::Cleanup(volumes));
+    ControlFlow::Continue(())
+}
+
+/// Works like [`add_steps`] for a broker that could start, but would run out of space before a new limit acts.
+pub(super) fn add_steps_to_run(space: Space<'_>, goals: &[VolumeGoal], steps: &mut Vec<Step>) -> Stage {
+    let has_failed = space.attempts.contains_key(&Attempt::Cleanup) || space.attempts.contains_key(&Attempt::Listing);
+    // The producers can be stopped in place of the cleanup. Nothing stops the writes of an idle broker.
+    let holds_idle_broker = space.budgets.iter().all(VolumeBudget::holds_idle_broker);
+    if has_failed && holds_idle_broker {
+        return ControlFlow::Continue(());
+    }
+    add_steps(space, goals, Size::WithHeadroom, steps)
+}
+
+/// Returns the volumes that one plan can free. The others get a plan of their own after it.
+fn one_plan(mut volumes: Vec<VolumeCleanup>, space: Space<'_>) -> Vec<VolumeCleanup> {
+    // The topic of the first volume applies to every other one that names none.
+    volumes.order_by_key(|volume| (!volume.is_short(), !volume.loses_records(), volume.choices.topic.is_some()));
+    // Moves that are not enough stay without a loss, so that the later deletion can have a backup.
+    let is_split =
+        volumes.first().is_some_and(VolumeCleanup::is_short) && volumes.iter().any(VolumeCleanup::loses_records);
+    if is_split || space.attempts.contains_key(&Attempt::JointCleanup) {
+        volumes.truncate(1);
+    }
+    volumes
+}
+
+/// Decides what to free on one volume.
+struct VolumePlanner<'a> {
+    space: Space<'a>,
+    cleanups: &'a Cleanups<'a>,
+    volume: &'a ShortVolume,
+    list: VolumeList<'a>,
+    needed: u64,
+    size: Size,
+}
+
+impl VolumePlanner<'_> {
+    /// Returns the cleanup of the volume, or ends the route with a question or a wait that may spare records.
+    fn cleanup(&self, steps: &mut Vec<Step>) -> Stage<VolumeCleanup> {
+        let dir = self.volume.part.goal.dir.clone();
+        let needed = self.needed;
+        let amount = self.amount(steps)?;
+        if let Some(files) = amount.files.first() {
+            return end_with(steps, Step::AskAboutFiles { dir, needed, files: files.clone(), choices: amount.choices });
+        }
+        let cleanup =
+            self.with_lasting_moves(VolumeCleanup::new(&dir, &self.list.list(), amount.target, amount.choices));
+        let is_enough = cleanup.selection.gain >= needed;
+        // A file that is still written would take the little that a lossless cleanup frees.
+        if let Some(file) = &self.volume.part.others.file_in_use
+            && file.bytes >= needed.max(cleanup.budget.headroom())
+            && (cleanup.loses_records() || cleanup.selection.gain < cleanup.budget.headroom())
+        {
+            return end_with(steps, SpaceStep::AskAboutFileInUse { file: file.clone(), dir, amount: needed });
+        }
+        if (cleanup.loses_records() || !is_enough)
+            && let Some(doubtful) = &cleanup.budget.doubtful
+            && doubtful.bytes > needed / DOUBTFUL_DIVISOR
+        {
+            return end_with(steps, Step::AwaitLeaders { dir, needed, partition: doubtful.partition.clone() });
+        }
+        if self.needs_active_segments(&cleanup) {
+            return end_with(steps, find_repair(FindingCode::NoSpace));
+        }
+        ControlFlow::Continue(cleanup)
+    }
+
+    /// Adds the limit, the quota or the decision that must come before `cleanup`.
+    fn add_steps_before(&self, cleanup: &VolumeCleanup, steps: &mut Vec<Step>) -> Stage {
+        let dir = cleanup.dir.clone();
+        let needed = self.needed;
+        if self.size == Size::WithHeadroom {
+            producers::before_cleanup(
+                self.space,
+                cleanup,
+                needed,
+                amount::is_filled_by_producers(&self.list.list()),
+                steps,
+            )?;
+        }
+        if !cleanup.loses_records() {
+            return ControlFlow::Continue(());
+        }
+        if let Some(topic) = self.unknown_topic() {
+            return end_with(steps, Step::NameTopic { dir, needed, topic });
+        }
+        if cleanup.selection.gain < needed
+            && let Some(held) = &self.cleanups.held
+        {
+            return end_with(steps, SpaceStep::ReleaseSpace { dir, missing: needed, held: held.clone() });
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Returns `cleanup`, or one with other moves if its own would take the room that a lossless lasting fix needs.
+    fn with_lasting_moves(&self, cleanup: VolumeCleanup) -> VolumeCleanup {
+        let keeps_records = |it: &VolumeCleanup| lossless_moves(self.space, &it.dir, it.selection.marked()).is_some();
+        // A plan for several volumes cannot name its rows.
+        if !cleanup.selection.marked().any(Remedy::is_move)
+            || self.cleanups.volumes.len() > 1
+            || keeps_records(&cleanup)
+        {
+            return cleanup;
+        }
+        let lasting = lossless_moves(self.space, &cleanup.dir, std::iter::empty()).unwrap_or_default();
+        let rows: Vec<RowName> = lasting.iter().map(|partition| RowName::Move(partition.to_string())).collect();
+        // The smallest comes last, and keeps the broker down for the shortest time.
+        let single = rows.iter().rev().map(|row| vec![row.clone()]);
+        for rows in single.chain([rows.clone()]).filter(|rows| !rows.is_empty() && self.list.list().marks(rows).is_ok())
+        {
+            let choices = Choices { rows, is_lossless: true, ..Choices::default() };
+            let other = VolumeCleanup::new(&cleanup.dir, &self.list.list(), self.needed, choices);
+            if !other.is_short() && keeps_records(&other) {
+                return other;
+            }
+        }
+        cleanup
+    }
+
+    /// Returns how much to free, and by which ways. A running broker must be stopped if only moves spare its records.
+    fn amount(&self, steps: &mut Vec<Step>) -> Stage<Amount> {
+        let amount = amount::choose(&self.list.list(), self.needed, self.size, &Choices::all(true));
+        if !self.space.broker.is_running || !amount.choices.also.contains(&Also::Moves) {
+            return ControlFlow::Continue(amount);
+        }
+        let in_place = Choices::all(true).without(Also::Moves);
+        if self.list.list().select(self.needed, &in_place, &Marks::default()).plan.missing > 0 {
+            let dir = self.volume.part.goal.dir.clone();
+            let stop = self.space.broker.hold.clone();
+            return end_with(steps, SpaceStep::Restart { dir, stop, cause: RestartCause::NeedsMoves });
+        }
+        ControlFlow::Continue(amount::choose(&self.list.list(), self.needed, self.size, &in_place))
+    }
+
+    /// Checks whether the choice depends on active segments. Only their batches show where they end.
+    fn needs_active_segments(&self, cleanup: &VolumeCleanup) -> bool {
+        if !cleanup.loses_records() {
+            return false;
+        }
+        let active = self.volume.unread_active_bytes;
+        let missing = self.needed.saturating_sub(cleanup.selection.gain);
+        active > cleanup.budget.used() / 2 || (1..=active).contains(&missing)
+    }
+
+    /// Returns the flooding topic if its settings are unknown, or the largest such topic if the others are not enough.
+    fn unknown_topic(&self) -> Option<String> {
+        let unknown = &self.volume.unknown_topics;
+        let (largest, _) = unknown.iter().max_by_key(|(_, bytes)| **bytes)?;
+        let of_known = self.list.list().select(self.needed, &Choices::all(false), &Marks::default()).gain;
+        let is_enough = of_known + unknown.values().sum::<u64>() >= self.needed;
+        if !is_enough || self.space.attempts.contains_key(&Attempt::NameTopic) {
+            return None;
+        }
+        match self.volume.part.others.budget.topic() {
+            Some(flood) => unknown.contains_key(flood).then(|| flood.to_owned()),
+            None => (of_known < self.needed).then(|| largest.clone()),
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! The route of a broker whose log dirs are in use.
+
+use std::ops::ControlFlow;
+use std::path::Path;
+
+use super::amount::Size;
+use super::lasting::{self, LastingFix};
+use super::repairs::end_with_manual;
+use super::step::{Stage, end_with, need};
+use super::stopped::find_lost_records;
+use super::{Attempt, Facts, Planned, Route, Space, Step, Unread, health, producers, room};
+use crate::check::health::HealthCause;
+use crate::check::step::{NextStep, RestartCause, SpaceStep};
+use crate::log::FindingCode;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::VolumeGoal;
+use crate::plan::preflight::ProblemKind;
+use crate::plan::volumes::Pressure;
+
+pub(super) fn route(facts: Facts<'_>) -> Route {
+    let health = facts.report.health.as_ref();
+    // Nothing is planned beside a startup or a shutdown.
+    let mut route = if health.is_some_and(health::is_busy) {
+        Route::default()
+    } else {
+        Route::build(|steps| add_steps(facts, steps))
+    };
+    if route.steps.is_empty() && route.unread.is_some() {
+        return route;
+    }
+    if route.steps.is_empty() && can_lift_quota(facts) {
+        route.steps.push(Step::LiftQuota);
+    }
+    route.planned = subject(facts, route.steps.first());
+    if let Some(step) = health.and_then(|health| health::health_first(health, route.planned)) {
+        route.steps.insert(0, step.into());
+        route.planned = Planned::Nothing;
+    }
+    route
+}
+
+/// Checks whether a quota that bought the time for a new limit is all that is left to settle.
+fn can_lift_quota(facts: Facts<'_>) -> bool {
+    let Facts { report, space, .. } = facts;
+    let is_settled = report.health.as_ref().is_some_and(|it| matches!(it.cause, HealthCause::EmergencySetting { .. }));
+    let has_both = report.pressure.iter().any(|pressure| pressure.has_quota && pressure.has_new_limit);
+    is_settled && has_both && !space.attempts.contains_key(&Attempt::LiftQuota)
+}
+
+fn subject(facts: Facts<'_>, first: Option<&Step>) -> Planned {
+    let is_tight = facts.report.pressure.iter().any(Pressure::is_tight);
+    match first {
+        None => Planned::Nothing,
+        Some(Step::Manual(step)) => match step.on_volume() {
+            Some(SpaceStep::Restart { .. }) => Planned::Restart,
+            Some(_) if !is_tight => Planned::Precaution,
+            _ => Planned::Advice,
+        },
+        Some(Step::Repair(_) | Step::AskAboutFiles { .. } | Step::NameTopic { .. } | Step::AwaitLeaders { .. }) => {
+            Planned::Advice
+        }
+        Some(_) if is_tight => Planned::FreesTightVolume,
+        Some(_) => Planned::Precaution,
+    }
+}
+
+fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    let Facts { report, space, .. } = facts;
+    let has_offline_dir = report.of_kind(ProblemKind::Offline).is_some();
+    let is_soon_full = |pressure: &Pressure| pressure.is_served && pressure.is_soon_full();
+    if has_offline_dir && report.pressure.iter().any(is_soon_full) {
+        // The restart may have to wait for a peer, and the broker must not lose another log dir meanwhile.
+        relieve_served_volumes(space, steps)?;
+        steps.retain(|step| match step {
+            Step::Relieve(change) => !change.remedy.is_move(),
+            _ => matches!(step, Step::SlowProducers { .. }),
+        });
+    }
+    let full = report.lack_of_space().and_then(|problem| problem.dir.as_deref());
+    if let Some(dir) = full
+        && !space.broker.served.iter().any(|served| served == dir)
+    {
+        free_offline_dir(space, dir, steps)?;
+        return restart(space, dir, steps);
+    }
+    if full.is_none() {
+        let offline = report.serious().find(|problem| problem.kind() == ProblemKind::Offline);
+        if let Some(dir) = offline.and_then(|problem| problem.dir.as_deref()) {
+            return restart(space, dir, steps);
+        }
+        // The lock is a reason not to start only if its holder is no broker.
+        if let Some(lock) = report.blocking().find(|problem| problem.finding.code == FindingCode::LockHeld) {
+            return end_with(steps, NextStep::fix(lock));
+        }
+    }
+    relieve_served_volumes(space, steps)?;
+    if steps.is_empty() {
+        steps.extend(lasting::keep_quota(space).map(Step::Manual));
+    }
+    match find_lost_records(report) {
+        Some(step) => end_with_manual(facts, steps, step),
+        None => ControlFlow::Continue(()),
+    }
+}
+
+/// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
+fn free_offline_dir(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stage {
+    let bytes = space.budget_of(dir).map_or(0, VolumeBudget::missing);
+    let goal = VolumeGoal { dir: dir.to_owned(), bytes, topic: None };
+    room::add_steps(space, &[goal], Size::WithHeadroom, steps)
+}
+
+fn restart(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stage {
+    let stop = space.broker.hold.clone();
+    end_with(steps, SpaceStep::Restart { dir: dir.to_owned(), stop, cause: RestartCause::HasRoom })
+}
+
+/// Adds the lasting fix of the served volumes. A quota comes first if the fix would be too late.
+fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage {
+    let mut dirs = Vec::new();
+    for budget in lasting::volumes_to_fix(space) {
+        dirs.extend(space.broker.served.iter().find(|dir| budget.holds(dir)).cloned());
+    }
+    if dirs.is_empty() {
+        return ControlFlow::Continue(());
+    }
+    if let Some(step) = space.failed_listing() {
+        return end_with(steps, step.clone());
+    }
+    let lists = need(space.lists, || Unread::Lists(dirs))?;
+    need(space.cluster, || Unread::Cluster)?;
+    let mut fix = LastingFix::while_served(space, lists).into_steps();
+    // Deleting a file is faster than setting a quota.
+    let deletes_file = |step: &Step| matches!(step, Step::Relieve(change) if change.remedy.is_outside_kafka() && change.remedy.is_harmless());
+    if !fix.first().is_some_and(deletes_file) {
+        let mut served = space.budgets.iter().filter(|budget| lists.iter().any(|list| budget.holds(&list.dir)));
+        let quota = served.find_map(|budget| {
+            // The space is free when the slowest of the changes has had its effect.
+            let changes = fix.iter().filter(|step| matches!(step, Step::Relieve(_)));
+            producers::while_served(space, budget, changes.max_by_key(|step| step.seconds()))
+        });
+        steps.extend(quota);
+    }
+    steps.append(&mut fix);
+    ControlFlow::Continue(())
+}

@@ -1,0 +1,137 @@
+//! A route and its steps.
+
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+
+use super::{Attempt, Planned, Repair, Unread, VolumeCleanup};
+use crate::check::step::NextStep;
+use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
+use crate::terms::TopicPartition;
+
+/// The assumed rate of a copy between two volumes, in bytes per second.
+const COPY_RATE: u64 = 100 << 20;
+
+/// The steps back to a broker that serves, in their order.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Route {
+    pub(crate) steps: Vec<Step>,
+    /// The fact that the later steps depend on.
+    pub(crate) unread: Option<Unread>,
+    /// What the first step is about, unless it is that of the broker's health.
+    pub(crate) planned: Planned,
+}
+
+/// One step of a route.
+#[derive(Debug, Clone)]
+pub(crate) enum Step {
+    /// A plan for the files of a stopped broker, or an election that spares it one.
+    Repair(Repair),
+    /// One plan that frees volumes which Kafka does not serve.
+    Cleanup(Vec<VolumeCleanup>),
+    /// A change to a served volume, or to a topic on the running cluster.
+    Relieve(ClusterChange),
+    /// A quota for all producers, which buys the volume of `dir` time.
+    SlowProducers { dir: PathBuf, bytes_per_s: u64 },
+    /// Restores the quota from before, because the new limits hold without it.
+    LiftQuota,
+    /// Asks whether `files` are still needed, before a cleanup of `needed` bytes deletes any record.
+    AskAboutFiles { dir: PathBuf, needed: u64, files: Remedy, choices: Choices },
+    /// Asks whether a topic with unknown settings may lose records.
+    NameTopic { dir: PathBuf, needed: u64, topic: String },
+    /// Waits until the leader of `partition` has removed what it has deleted, which lowers the `needed` bytes.
+    AwaitLeaders { dir: PathBuf, needed: u64, partition: TopicPartition },
+    /// Something that needs no plan.
+    Manual(NextStep),
+}
+
+/// A remedy that needs a running broker, and the volume that it is for.
+#[derive(Debug, Clone)]
+pub(crate) struct ClusterChange {
+    pub(crate) dir: PathBuf,
+    pub(crate) remedy: Remedy,
+    /// Whether there is still time, so that it is taken only if it deletes no record yet on any broker.
+    pub(crate) can_wait: bool,
+}
+
+/// Why a route has no more steps before its last stage.
+pub(super) enum End {
+    /// What follows depends on the result of the last step.
+    Open,
+    Unread(Unread),
+}
+
+/// The result of a stage: the route goes on with the next one, or ends.
+pub(super) type Stage<T = ()> = ControlFlow<End, T>;
+
+/// Adds a `step` after which the broker must be checked again.
+pub(super) fn end_with<T>(steps: &mut Vec<Step>, step: impl Into<Step>) -> Stage<T> {
+    steps.push(step.into());
+    ControlFlow::Break(End::Open)
+}
+
+/// Returns a `fact`, or ends the route until the driver has read it.
+pub(super) fn need<T>(fact: Option<T>, unread: impl FnOnce() -> Unread) -> Stage<T> {
+    fact.map_or_else(|| ControlFlow::Break(End::Unread(unread())), ControlFlow::Continue)
+}
+
+impl Route {
+    pub(super) fn build(stages: impl FnOnce(&mut Vec<Step>) -> Stage) -> Self {
+        let mut route = Self::default();
+        if let ControlFlow::Break(End::Unread(fact)) = stages(&mut route.steps) {
+            route.unread = Some(fact);
+        }
+        route
+    }
+}
+
+impl<T: Into<NextStep>> From<T> for Step {
+    fn from(step: T) -> Self {
+        Self::Manual(step.into())
+    }
+}
+
+impl Step {
+    /// Returns the name under which the failure of its plan is remembered.
+    pub(crate) fn attempt(&self) -> Option<Attempt> {
+        Some(match self {
+            Self::Repair(repair) => Attempt::Repair(*repair),
+            Self::Cleanup(volumes) if volumes.len() > 1 => Attempt::JointCleanup,
+            Self::Cleanup(_) => Attempt::Cleanup,
+            Self::Relieve(change) => match change.remedy.action {
+                RemedyAction::Fit(_) => Attempt::Fit,
+                RemedyAction::Retention(_) => Attempt::SizeLimit,
+                _ => Attempt::Remedy,
+            },
+            Self::SlowProducers { .. } => Attempt::Quota,
+            Self::LiftQuota => Attempt::LiftQuota,
+            Self::NameTopic { .. } => Attempt::NameTopic,
+            Self::AskAboutFiles { .. } | Self::AwaitLeaders { .. } | Self::Manual(_) => return None,
+        })
+    }
+
+    /// Returns the bytes of valid records that it is expected to delete for space on this broker.
+    pub(crate) fn lost_bytes(&self) -> u64 {
+        match self {
+            Self::Cleanup(volumes) => volumes.iter().map(|volume| volume.selection.lost_bytes()).sum(),
+            Self::Relieve(change) if change.remedy.loses_records() => change.remedy.freed,
+            _ => 0,
+        }
+    }
+
+    /// Returns the seconds that it is expected to take until its space is free.
+    pub(crate) fn seconds(&self) -> u64 {
+        let of_remedy = |remedy: &Remedy| {
+            let copy = if remedy.is_move() { copy_seconds(remedy.freed) } else { 0 };
+            remedy.within_ms.unwrap_or(0) / 1000 + copy
+        };
+        match self {
+            Self::Cleanup(volumes) => volumes.iter().flat_map(|it| it.selection.marked()).map(of_remedy).sum(),
+            Self::Relieve(change) => of_remedy(&change.remedy),
+            _ => 0,
+        }
+    }
+}
+
+pub(super) fn copy_seconds(bytes: u64) -> u64 {
+    bytes / COPY_RATE
+}

@@ -1,0 +1,203 @@
+//! The route of a stopped broker.
+
+use std::ops::ControlFlow;
+
+use super::amount::Size;
+use super::cure::Cure;
+use super::problems::is_unreadable_file;
+use super::repairs::{self, check_batches, end_with_manual, find_repair, try_plan};
+use super::step::{End, Stage, end_with, need};
+use super::{Attempt, Broker, Facts, Outcome, Repair, Step, Unread, lasting, producers, room};
+use crate::check::report::HostReport;
+use crate::check::step::{HostStep, NextStep, StepKind};
+use crate::check::verdict::{StartVerdict, is_unreadable};
+use crate::log::FindingCode;
+use crate::plan::cleanup::VolumeGoal;
+use crate::plan::preflight::{Problem, ProblemKind};
+
+pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    steps.extend(end_crash_loop(facts.report, facts.space.broker).map(Step::Manual));
+    make_files_usable(facts, steps)?;
+    make_room(facts, steps)?;
+    let unrepaired = repairs::add_steps(facts, steps)?;
+    start(facts, unrepaired, steps)?;
+    lasting::add_steps_after_start(facts.space, steps)
+}
+
+/// Returns the step that comes before any repair, if a supervisor is about to begin a startup that must not run.
+pub(crate) fn end_crash_loop(report: &HostReport, broker: &Broker) -> Option<NextStep> {
+    let stop = report.last_stop.as_ref()?;
+    if !stop.series.is_restarting {
+        return None;
+    }
+    // Docker and Kubernetes never give up on a startup that fails.
+    let is_endless = stop.next.is_some() && broker.is_in_container;
+    let is_futile = stop.series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
+    (is_endless || is_futile).then(|| StepKind::EndCrashLoop(broker.stop.clone()).into())
+}
+
+/// Checks whether the first step is needed whatever a scan will find.
+pub(crate) fn is_certain_before_scan(report: &HostReport, broker: &Broker) -> bool {
+    if end_crash_loop(report, broker).is_some() {
+        return true;
+    }
+    let sees_wrong_files = report.blocking().any(|problem| Cure::of(problem) == Cure::Host);
+    (sees_wrong_files || report.lack_of_space().is_some()) && !report.blocking().any(is_unreadable)
+}
+
+/// Stage 2. Until krescue sees the right files and can read them, any other change could destroy data.
+fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    let report = facts.report;
+    if let Some(step) = &facts.space.broker.doubt {
+        return end_with(steps, step.clone());
+    }
+    let has_failing_disk = report.evacuation().is_some() || report.read_only_volume().is_some();
+    if has_failing_disk && try_plan(facts, steps, Repair::Evacuate)? {
+        return ControlFlow::Break(End::Open);
+    }
+    if let Some(problem) = report.blocking().find(|it| Cure::of(it) == Cure::Host && !is_unreadable_file(it)) {
+        return end_with(steps, NextStep::fix(problem));
+    }
+    // Any other change would keep the interrupted job from being resumed.
+    if let Some(split) = report.problems.iter().find(|problem| problem.kind() == ProblemKind::HalfSplit) {
+        return end_with(steps, follow_advice(split).about(split.finding.code));
+    }
+    if report.unreadable_files().next().is_some() {
+        if !facts.is_scanned {
+            return end_with(steps, find_repair(FindingCode::Unreadable));
+        }
+        if outcome(facts, Repair::UnreadableFiles) != Some(&Outcome::LacksSpace) {
+            try_plan(facts, steps, Repair::UnreadableFiles)?;
+        }
+    }
+    // A broken small file keeps its log dir from taking part in a move, so a fix can spare records.
+    let is_fix_untried = report.fixable().is_some() && outcome(facts, Repair::Fix).is_none();
+    let lacks_space = facts.space.budgets.iter().any(|budget| budget.missing() > 0);
+    if is_fix_untried && lacks_space && report.of_kind(ProblemKind::CopyBack).is_none() {
+        steps.push(Step::Repair(Repair::Fix));
+    }
+    ControlFlow::Continue(())
+}
+
+/// Stage 3. One cleanup makes room for every repair, for the startup, and for the minutes until a new limit acts.
+fn make_room(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    let Facts { report, space, .. } = facts;
+    let is_start_blocked = report.lack_of_space().is_some() || space.budgets.iter().any(|budget| budget.repairs > 0);
+    if is_start_blocked {
+        need(facts.has_repair_needs.then_some(()), || Unread::RepairNeeds(repairs::wanted(facts)))?;
+    }
+    let mut goals = Vec::new();
+    for budget in space.budgets {
+        let bytes = budget.missing();
+        if let Some(dir) = budget.dirs.first()
+            && bytes > 0
+        {
+            goals.push(VolumeGoal { dir: dir.clone(), bytes, topic: None });
+        }
+    }
+    if let Some(full) = report.lack_of_space()
+        && goals.is_empty()
+    {
+        return end_with(steps, NextStep::fix(full));
+    }
+    if is_start_blocked {
+        room::add_steps(space, &goals, size_of_cleanup(facts), steps)?;
+    } else if !goals.is_empty() {
+        room::add_steps_to_run(space, &goals, steps)?;
+    }
+    if report.lack_of_inodes().is_some() {
+        try_plan(facts, steps, Repair::FreeInodes)?;
+    }
+    if let Some(saved) = report.of_kind(ProblemKind::CopyBack) {
+        return end_with(steps, NextStep::fix(saved));
+    }
+    ControlFlow::Continue(())
+}
+
+/// A fix that lacks space may be all that stands between the broker and a move. It then gets only what it needs.
+fn size_of_cleanup(facts: Facts<'_>) -> Size {
+    let is_fix_waiting = outcome(facts, Repair::Fix) == Some(&Outcome::LacksSpace);
+    let has_roomy_volume = facts.space.budgets.iter().any(|budget| budget.move_room() > 0);
+    if is_fix_waiting && has_roomy_volume { Size::ForRepair } else { Size::WithHeadroom }
+}
+
+/// Stage 5. `unrepaired` is the step for damage that stays.
+fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) -> Stage {
+    let report = facts.report;
+    let is_recovery_killed = report.last_stop.as_ref().is_some_and(|stop| stop.series.is_recovery_killed);
+    if is_recovery_killed && facts.is_scanned {
+        try_plan(facts, steps, Repair::SkipRecovery)?;
+    }
+    if let Some(step) = unrepaired {
+        return end_with_manual(facts, steps, step);
+    }
+    // These steps need the files as they are.
+    let keeps_files = report.of_kind(ProblemKind::UnfinishedJob).is_some()
+        || report.unsafe_first_start().is_some()
+        || report.lack_of_records().is_some();
+    if facts.is_scanned && !keeps_files {
+        try_plan(facts, steps, Repair::RecoverFaster)?;
+    }
+    let last = last_step(facts, steps)?;
+    let is_start = matches!(last.kind, StepKind::Start(_));
+    let last = producers::before_start(facts, last, steps)?;
+    if !is_start {
+        return end_with_manual(facts, steps, last);
+    }
+    steps.push(last.into());
+    ControlFlow::Continue(())
+}
+
+/// Returns the start, or what the operator must do in its place.
+fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
+    let report = facts.report;
+    let start = facts.space.broker.start.clone();
+    if let Some(unit) = report.of_kind(ProblemKind::Unit) {
+        return ControlFlow::Continue(NextStep::fix(unit));
+    }
+    if let Some(failure) = report.serious().find(|problem| problem.kind() == ProblemKind::LastStop) {
+        let step = if report.has_unread_batches() {
+            HostStep::CureThenCheck(failure.clone())
+        } else {
+            HostStep::CureThenStart { failure: failure.clone(), start }
+        };
+        return ControlFlow::Continue(NextStep::from(step).about(failure.finding.code));
+    }
+    if report.has_unread_batches() {
+        return ControlFlow::Continue(check_batches());
+    }
+    if report.of_kind(ProblemKind::TxnIndexesUnread).is_some() {
+        try_plan(facts, steps, Repair::VerifyTransactionIndexes)?;
+    }
+    ControlFlow::Continue(risk_of_start(report).unwrap_or_else(|| StepKind::Start(start).into()))
+}
+
+/// Returns the step for a start that is allowed, but may cost records.
+fn risk_of_start(report: &HostReport) -> Option<NextStep> {
+    if let Some(step) = find_lost_records(report) {
+        return Some(step);
+    }
+    if let Some(job) = report.of_kind(ProblemKind::UnfinishedJob) {
+        return Some(follow_advice(job).about(job.finding.code));
+    }
+    if let Some(problem) = report.of_kind(ProblemKind::FirstLeader) {
+        return Some(NextStep::fix(problem));
+    }
+    let problem = report.of_kind(ProblemKind::LastCopy).or_else(|| report.unsafe_first_start())?;
+    Some(follow_advice(problem).with_code(problem.kind().name()))
+}
+
+/// Returns what the operator should try about a replica that lacks records.
+pub(super) fn find_lost_records(report: &HostReport) -> Option<NextStep> {
+    let problem = report.lack_of_records()?;
+    let is_old_disk = problem.kind() == ProblemKind::OldDisk;
+    Some(NextStep::fix(problem).with_code(if is_old_disk { problem.kind().name() } else { NextStep::OTHER_REPLICAS }))
+}
+
+fn follow_advice(problem: &Problem) -> NextStep {
+    HostStep::FollowAdvice(problem.clone()).into()
+}
+
+fn outcome(facts: Facts<'_>, repair: Repair) -> Option<&Outcome> {
+    facts.space.attempts.get(&Attempt::Repair(repair))
+}
