@@ -6,9 +6,9 @@ use std::f64::consts::TAU;
 pub(super) const HOUR: f64 = 3_600.0;
 pub(super) const DAY: f64 = 24.0 * HOUR;
 pub(super) const GIB: f64 = 1_073_741_824.0;
-const SEGMENT_SECONDS: f64 = 7.0 * DAY;
+pub(super) const SEGMENT_SECONDS: f64 = 7.0 * DAY;
 pub(super) const CHECK_SECONDS: f64 = 300.0;
-const DELETE_DELAY: f64 = 60.0;
+pub(super) const DELETE_DELAY: f64 = 60.0;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Shape {
@@ -17,6 +17,17 @@ pub(super) enum Shape {
     Daily(f64),
     /// Everything is written in the first fifth of each period of this many seconds.
     Bursty(f64),
+}
+
+impl Shape {
+    /// Returns the bytes written until `time` at an average of one byte a second.
+    pub(super) fn seconds(self, time: f64) -> f64 {
+        match self {
+            Self::Steady => time,
+            Self::Daily(swing) => time - swing * DAY / TAU * (time * TAU / DAY).cos(),
+            Self::Bursty(period) => time - time % period + (time % period * 5.0).min(period),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -81,12 +92,7 @@ impl Topic {
     }
 
     fn total(&self, time: f64) -> f64 {
-        let seconds = match self.shape {
-            Shape::Steady => time,
-            Shape::Daily(swing) => time - swing * DAY / TAU * (time * TAU / DAY).cos(),
-            Shape::Bursty(period) => time - time % period + (time % period * 5.0).min(period),
-        };
-        self.rate * seconds + self.extra * time
+        self.rate * self.shape.seconds(time) + self.extra * time
     }
 
     /// Empties the replicas, and fetches them again in about `seconds`.

@@ -10,6 +10,7 @@
 
 use super::host::{CHECK_SECONDS, DAY, GIB, HOUR, Host, Policy, Shape, Topic};
 use super::observer::{FILE, Observer};
+use super::random::Random;
 use crate::plan::volumes::{Cause, Outlook, Pressure};
 
 const HOSTS: u64 = 1_000;
@@ -35,24 +36,7 @@ use Event::{Burst, DeadCleaner, Flood, Growth, GrowthThatFits, LargeMove, Move, 
 const EVENTS: [Event; 10] =
     [Nothing, Burst, ReplacedDisk, Move, GrowthThatFits, Growth, Flood, OtherFile, DeadCleaner, LargeMove];
 
-struct Random(u64);
-
 impl Random {
-    fn between(&mut self, low: f64, high: f64) -> f64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        let mixed = (self.0 ^ (self.0 >> 29)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        low + (high - low) * (mixed >> 11) as f64 / (1_u64 << 53) as f64
-    }
-
-    /// Returns a number whose logarithm is evenly distributed.
-    fn scale(&mut self, low: f64, high: f64) -> f64 {
-        self.between(low.ln(), high.ln()).exp()
-    }
-
-    fn pick<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.between(0.0, all.len() as f64) as usize]
-    }
-
     /// Returns a topic of about `bytes`, which keeps one of these numbers of `days`.
     fn topic(&mut self, bytes: f64, is_steady: bool, days: &[f64]) -> Topic {
         let count = self.between(1.0, (bytes / GIB / 2.0).clamp(1.5, 5.0)) as usize;

@@ -1,0 +1,402 @@
+//! Asks `route::choose` for the first step of a broker in the model, as the driver does, and turns it into an action.
+
+use std::collections::BTreeSet;
+
+use super::actions::{Action, Adviser, LimitChange, OldestSegments, ReplicaMove};
+use super::cluster::{Cluster, Damage, State};
+use super::judge::MAX_WAIT;
+use super::view::{Memory, View, dir, replica_of, size_limits, time, topic_name, topic_of, volume_of};
+use crate::check::health::cluster::{ClusterHealth, Membership};
+use crate::check::health::{ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthFacts};
+use crate::check::last_stop::{FailureSeries, LastStop};
+use crate::check::report::{BrokerState, HostReport, Stage};
+use crate::check::step::{CleanupObstacle, NextStep, SpaceStep, StepKind};
+use crate::check::verdict::START_SOURCES;
+use crate::check::{CheckFacts, judge};
+use crate::log::{FindingCode, Severity};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{
+    Candidates, FreeableLog, GroupCommits, MoveDestination, Remedy, RemedyAction, RemedyList, StaleFiles, VolumeGoal,
+    VolumePart,
+};
+use crate::plan::preflight::{CheckSources, Fix, Problem, ProblemKind, StartupEffect, freed_threshold};
+use crate::plan::volumes::{Change, DirState, Pressure, Quota, VolumeSamples};
+use crate::route::{
+    self, Attempts, Broker, Cleanups, ClusterChange, ClusterState, Facts, Outcome, Repair, Route, ShortVolume, Space,
+    Step, Unread, VolumeCleanup,
+};
+use crate::terms::Order;
+
+/// A command watches a served volume for this many seconds.
+const WATCH_SECONDS: f64 = 3.0;
+
+/// krescue on one host.
+#[derive(Default)]
+pub(super) struct Planner {
+    memory: Memory,
+}
+
+impl Adviser for Planner {
+    fn advise(&mut self, cluster: &Cluster, broker: usize) -> Action {
+        let action = self.follow(cluster, broker);
+        self.remember(cluster, &action);
+        action
+    }
+}
+
+impl Planner {
+    /// Returns the action of the first step that is possible.
+    fn follow(&mut self, cluster: &Cluster, broker: usize) -> Action {
+        if cluster.brokers[broker].is_running() || self.memory.limits.is_empty() {
+            self.memory.limits = cluster.topics.iter().map(|topic| topic.limits).collect();
+        }
+        let view = View { cluster, broker: &cluster.brokers[broker], memory: &self.memory };
+        let mut driver = Driver::new(view, pressures(view, broker));
+        loop {
+            let route = driver.choose();
+            match (route.steps.first(), &route.unread) {
+                (Some(step), _) => match driver.action(step) {
+                    Ok(action) => return action,
+                    Err(outcome) => assert!(driver.attempts.insert(step.attempt().unwrap(), outcome).is_none()),
+                },
+                (None, Some(fact)) => driver.read(fact),
+                (None, None) => return Action::Nothing,
+            }
+        }
+    }
+
+    /// Notes what the audit log would have of an action.
+    fn remember(&mut self, cluster: &Cluster, action: &Action) {
+        match action {
+            Action::SetQuota(rate) => {
+                self.memory.quota = Some(Quota { bytes_per_s: *rate as u64, since: time(cluster.now + 10.0) });
+            }
+            Action::LiftQuota => self.memory.quota = None,
+            Action::Cleanup { segments, .. } => {
+                self.memory.cleaned_up.extend(segments.iter().map(|oldest| topic_name(oldest.replica.topic)));
+            }
+            Action::SetLimits(changes) => {
+                let topics = changes.iter().map(|change| topic_name(change.topic));
+                self.memory.limited.extend(topics.clone());
+                if deletes_now(cluster, changes) {
+                    self.memory.cleaned_up.extend(topics);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Projects the volumes of the broker with this `index`, worst first.
+fn pressures(view: View<'_>, index: usize) -> Vec<Pressure> {
+    let mut later = view.cluster.clone();
+    later.run(WATCH_SECONDS);
+    let watched = View { cluster: &later, broker: &later.brokers[index], ..view };
+    let pressure = |volume| {
+        if !view.broker.serves(volume) || !watched.broker.serves(volume) {
+            return view.pressure(view.load(volume));
+        }
+        let mut samples = VolumeSamples::default();
+        view.sample(volume, &mut samples);
+        watched.pressure(watched.sample(volume, &mut samples))
+    };
+    let mut all: Vec<_> = (0..view.broker.volumes.len()).map(pressure).collect();
+    all.order_by_key(Pressure::rank);
+    all
+}
+
+fn budget(view: View<'_>, pressure: &Pressure) -> VolumeBudget {
+    let volume = volume_of(&pressure.dirs[0]);
+    if pressure.is_served {
+        return VolumeBudget::of(pressure);
+    }
+    let catch_up: f64 = view.replicas(volume).map(|replica| view.cluster.backlog(replica)).sum();
+    let mut startup = (view.broker.startup_bytes(volume) + catch_up) as u64;
+    if view.broker.volumes[volume].offline_since.is_some() {
+        startup = startup.max(freed_threshold(pressure.space.total));
+    }
+    VolumeBudget { startup, ..VolumeBudget::of(pressure) }
+}
+
+fn problems(view: View<'_>, budgets: &[VolumeBudget]) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for budget in budgets.iter().filter(|budget| budget.startup > 0) {
+        let warning = |kind: ProblemKind, code| Problem {
+            rule: kind.name(),
+            ..Problem::new(code, StartupEffect::Nothing, "").severity(Severity::Warning).dir(&budget.dirs[0])
+        };
+        if budget.free < budget.startup {
+            problems.push(Problem::new(FindingCode::NoSpace, StartupEffect::Exits, "").dir(&budget.dirs[0]));
+        } else if !view.broker.is_running() && budget.pressure.as_ref().unwrap().fastest().is_some() {
+            problems.push(warning(ProblemKind::Refills, FindingCode::SpaceStillMissing));
+        }
+        if view.broker.is_running() {
+            problems.push(warning(ProblemKind::Offline, FindingCode::LogDir));
+        }
+    }
+    for damage in &view.broker.damage {
+        problems.push(match damage {
+            Damage::TornTail => Problem::new(FindingCode::TornTail, StartupEffect::TakesLonger, "").partition("t0-0"),
+            Damage::BrokenCheckpoint => {
+                let (file, text, reason) = Default::default();
+                let fix = Fix::Dir(crate::plan::Repair::Write { file, text, replaces: None, reason });
+                Problem::new(FindingCode::CheckpointMalformed, StartupEffect::Exits, "").fix([fix])
+            }
+        });
+    }
+    problems
+}
+
+fn report(view: View<'_>, pressures: Vec<Pressure>, budgets: &[VolumeBudget]) -> HostReport {
+    let View { cluster, broker, memory } = view;
+    let series = FailureSeries { is_restarting: broker.state == State::CrashLoop, ..FailureSeries::default() };
+    let facts = CheckFacts {
+        stage: Stage::Scanned,
+        broker: if broker.is_running() { BrokerState::Running } else { BrokerState::Stopped },
+        by_rules: problems(view, budgets),
+        sources: CheckSources::read(START_SOURCES),
+        last_stop: Some(LastStop { series, ..LastStop::default() }),
+        pressure: pressures,
+        ..CheckFacts::default()
+    };
+    if !broker.is_running() {
+        return judge(&facts, None);
+    }
+    let behind_here = broker.replicas.iter().filter(|replica| view.is_catching_up(replica)).count() as u64;
+    let dead_peer = cluster.brokers.iter().position(|peer| !peer.is_running()).map(|id| i32::try_from(id).unwrap());
+    let answer = ClusterHealth {
+        node_id: Some(-1),
+        membership: Membership::Active,
+        under_replicated: behind_here + u64::from(dead_peer.is_some()),
+        behind_here,
+        dead_peer,
+        ..ClusterHealth::default()
+    };
+    let sample = |pressure: &Pressure| DirSample {
+        path: pressure.dirs[0].clone(),
+        name: String::new(),
+        state: if pressure.is_served { DirState::Online } else { DirState::Offline },
+        free: Some(pressure.space.free),
+        pressure: Some(pressure.clone()),
+    };
+    let setting = |Quota { since, .. }| EmergencySetting {
+        plan: String::new(),
+        since,
+        seen_at: since,
+        description: String::new(),
+    };
+    let process = HealthFacts {
+        dirs: facts.pressure.iter().map(sample).collect(),
+        cluster: ClusterAnswer::Current(&answer),
+        sources: Some(CheckSources::read(HEALTH_SOURCES)),
+        emergency_settings: memory.quota.filter(|_| cluster.quota.is_some()).map(setting).into_iter().collect(),
+        ..HealthFacts::default()
+    };
+    judge(&facts, Some(&process))
+}
+
+/// What a cleanup can delete or move.
+struct Inspection {
+    stale: Vec<StaleFiles>,
+    logs: Vec<FreeableLog>,
+    volumes: Vec<ShortVolume>,
+}
+
+/// The facts of one route.
+struct Driver<'a> {
+    view: View<'a>,
+    report: HostReport,
+    budgets: Vec<VolumeBudget>,
+    inspection: Option<Inspection>,
+    lists: Option<Vec<RemedyList>>,
+    attempts: Attempts,
+}
+
+impl<'a> Driver<'a> {
+    fn new(view: View<'a>, pressures: Vec<Pressure>) -> Self {
+        let budgets: Vec<_> = pressures.iter().map(|pressure| budget(view, pressure)).collect();
+        let report = report(view, pressures, &budgets);
+        Self { view, report, budgets, inspection: None, lists: None, attempts: Attempts::new() }
+    }
+
+    fn choose(&self) -> Route {
+        let View { cluster, broker, .. } = self.view;
+        let served = (0..broker.volumes.len()).filter(|volume| broker.serves(*volume)).map(dir).collect();
+        let floods = self.budgets.iter().filter_map(VolumeBudget::topic).filter(|_| self.view.answers());
+        let state = ClusterState {
+            answers: self.view.answers(),
+            quota: cluster.quota.filter(|_| self.view.answers()).map(|rate| rate as u64),
+            limits: floods
+                .map(|topic| (topic.to_owned(), size_limits(cluster.topics[topic_of(topic)].limits)))
+                .collect(),
+        };
+        let (uploaded, groups) = (BTreeSet::new(), GroupCommits::default());
+        let cleanups = self.inspection.as_ref().map(|Inspection { stale, logs, volumes }| Cleanups {
+            candidates: Candidates {
+                stale,
+                logs,
+                uploaded: &uploaded,
+                groups: &groups,
+                others: &volumes[0].part.others,
+            },
+            volumes,
+            held: None,
+        });
+        let space = Space {
+            broker: &Broker { is_running: broker.is_running(), served, ..Broker::default() },
+            budgets: &self.budgets,
+            cleanups: cleanups.as_ref(),
+            lists: self.lists.as_deref(),
+            cluster: Some(&state),
+            attempts: &self.attempts,
+        };
+        route::choose(Facts { report: &self.report, is_scanned: true, has_repair_needs: true, space })
+    }
+
+    fn read(&mut self, fact: &Unread) {
+        match fact {
+            Unread::Cleanups(goals) => self.inspection = Some(self.inspect(goals)),
+            Unread::Lists(dirs) => {
+                let pressures = self.report.pressure.iter().filter(|pressure| dirs.contains(&pressure.dirs[0]));
+                self.lists = Some(pressures.map(|pressure| self.view.remedy_list(pressure)).collect());
+            }
+            Unread::RepairNeeds(_) | Unread::Cluster => panic!("{fact:?} is known"),
+        }
+    }
+
+    fn inspect(&self, goals: &[VolumeGoal]) -> Inspection {
+        let view = self.view;
+        let is_short = |budget: &&VolumeBudget| goals.iter().any(|goal| budget.holds(&goal.dir));
+        let can_move = !view.broker.damage.contains(&Damage::BrokenCheckpoint);
+        let others = self.budgets.iter().filter(|budget| can_move && !is_short(budget));
+        let rooms: Vec<_> =
+            others.map(|it| MoveDestination { dir: it.dirs[0].clone(), bytes: it.move_room() }).collect();
+        let mut inspection = Inspection { stale: Vec::new(), logs: Vec::new(), volumes: Vec::new() };
+        for goal in goals {
+            let budget = self.budgets.iter().find(|budget| budget.holds(&goal.dir)).unwrap();
+            inspection.stale.extend(view.stale_files(volume_of(&goal.dir)));
+            inspection.logs.extend(view.freeable_logs(volume_of(&goal.dir)));
+            let others = view.volume_remedies(budget, &rooms);
+            let part = VolumePart { goal: goal.clone(), log_dirs: budget.dirs.clone(), others };
+            inspection.volumes.push(ShortVolume { part, unread_active_bytes: 0, unknown_topics: [].into() });
+        }
+        inspection
+    }
+
+    /// Returns the action of a step, or the outcome of its trial plan if that would fail.
+    fn action(&self, step: &Step) -> Result<Action, Outcome> {
+        match step {
+            Step::Repair(Repair::Fix) => Ok(Action::Fix),
+            Step::Repair(Repair::Recover) => Ok(Action::Recover),
+            Step::Repair(_) => Err(Outcome::Unavailable),
+            Step::Cleanup(volumes) => self.cleanup(volumes),
+            Step::Relieve(change) => self.change(change),
+            Step::SlowProducers { bytes_per_s, .. } => Ok(Action::SetQuota(*bytes_per_s as f64)),
+            Step::LiftQuota => Ok(Action::LiftQuota),
+            Step::AskAboutFiles { dir, .. } => Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
+            Step::Manual(step) => Ok(self.manual(step)),
+            Step::NameTopic { .. } | Step::AwaitLeaders { .. } => panic!("the model has no cause for {step:?}"),
+        }
+    }
+
+    fn cleanup(&self, volumes: &[VolumeCleanup]) -> Result<Action, Outcome> {
+        let (mut moves, mut segments) = (Vec::new(), Vec::new());
+        for VolumeCleanup { dir, selection, choices, .. } in volumes {
+            if selection.is_empty() || selection.plan.missing > 0 && !choices.is_lossless {
+                return Err(Outcome::FreesTooLittle(CleanupObstacle::NothingToDelete));
+            }
+            let logs = self.inspection.iter().flat_map(|inspection| &inspection.logs);
+            let logs: Vec<_> = logs.filter(|log| log.log_dir == *dir).collect();
+            for (log, (count, _)) in selection.plan.segments() {
+                segments.push(OldestSegments { replica: replica_of(&logs[log].topic_partition), count });
+            }
+            moves.extend(selection.marked().filter_map(replica_move));
+        }
+        Ok(Action::Cleanup { moves, segments })
+    }
+
+    fn change(&self, change: &ClusterChange) -> Result<Action, Outcome> {
+        let limits = match &change.remedy.action {
+            RemedyAction::Files { dir, .. } => return Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
+            RemedyAction::Move { .. } => return Ok(Action::Move(replica_move(&change.remedy).into_iter().collect())),
+            RemedyAction::Fit(fit) => self.limit_changes(&fit.change()),
+            RemedyAction::Retention(limit) => self.limit_changes(&limit.change()),
+            other => panic!("the list has no row like {other:?}"),
+        };
+        if limits.is_empty() || !self.view.answers() || change.can_wait && deletes_now(self.view.cluster, &limits) {
+            return Err(Outcome::Unavailable);
+        }
+        Ok(Action::SetLimits(limits))
+    }
+
+    fn limit_changes(&self, change: &Change) -> Vec<LimitChange> {
+        let limits = change.limits.iter().map(|(name, limit)| {
+            let topic = topic_of(name);
+            let segment_bytes = change.segment_bytes.map(|bytes| bytes as f64);
+            LimitChange {
+                topic,
+                seconds: limit.retention_ms.map(|ms| ms as f64 / 1000.0),
+                bytes: limit.retention_bytes.map(|bytes| bytes as f64),
+                segment_bytes: segment_bytes
+                    .filter(|bytes| *bytes < self.view.cluster.topics[topic].limits.segment_bytes),
+            }
+        });
+        limits.collect()
+    }
+
+    fn manual(&self, step: &NextStep) -> Action {
+        match &step.kind {
+            StepKind::Start(_) => Action::Start,
+            StepKind::EndCrashLoop(_) => Action::Stop,
+            // The step is to restore or keep the setting, and the route has named no reason to keep it.
+            StepKind::SettleSetting => Action::LiftQuota,
+            StepKind::Nothing | StepKind::Healthy { .. } => Action::Nothing,
+            StepKind::SeeReplicas(_) | StepKind::FreeSpace { .. } => Action::Wait,
+            StepKind::Space(step) => self.on_volume(step),
+            other => panic!("the model has no cause for {other:?}"),
+        }
+    }
+
+    fn on_volume(&self, step: &SpaceStep) -> Action {
+        let volumes = &self.view.broker.volumes;
+        match step {
+            SpaceStep::EnlargeVolume { dir, size, .. } => {
+                Action::Enlarge { volume: volume_of(dir), size: *size as f64 }
+            }
+            SpaceStep::EnlargeForStart { dir, missing, .. } => {
+                Action::Enlarge { volume: volume_of(dir), size: volumes[volume_of(dir)].capacity + *missing as f64 }
+            }
+            SpaceStep::StopWriter { dir, .. } => Action::StopWriter { volume: volume_of(dir) },
+            SpaceStep::AskAboutFileInUse { dir, .. } if volumes[volume_of(dir)].files[0].rate > 0.0 => {
+                Action::StopWriter { volume: volume_of(dir) }
+            }
+            SpaceStep::AskAboutFileInUse { dir, .. } => Action::DeleteFile { volume: volume_of(dir), file: 0 },
+            SpaceStep::StopProducers { then, .. } if self.view.cluster.is_paused => self.manual(then),
+            SpaceStep::StopProducers { .. } => Action::PauseProducers,
+            SpaceStep::KeepQuota { .. } => Action::KeepQuota,
+            SpaceStep::Restart { .. } => Action::Stop,
+            // The operator does not stay for what the step says will take most of a day.
+            SpaceStep::AwaitFreeing { within_ms, .. } if *within_ms as f64 > MAX_WAIT * 1000.0 => Action::Nothing,
+            _ if step.is_wait() => Action::Wait,
+            other => panic!("the model has no cause for {other:?}"),
+        }
+    }
+}
+
+fn replica_move(remedy: &Remedy) -> Option<ReplicaMove> {
+    let RemedyAction::Move { partition, to, .. } = &remedy.action else { return None };
+    Some(ReplicaMove { replica: replica_of(partition), volume: volume_of(to) })
+}
+
+/// Checks whether the next retention check of any broker deletes more under the new limits.
+fn deletes_now(cluster: &Cluster, changes: &[LimitChange]) -> bool {
+    let mut replicas = cluster.brokers.iter().flat_map(|broker| &broker.replicas);
+    replicas.any(|replica| {
+        let Some(change) = changes.iter().find(|change| change.topic == replica.id.topic) else { return false };
+        let mut limits = cluster.topics[change.topic].limits;
+        let mut log = replica.log.clone();
+        log.clean(&limits, 0.0, cluster.now);
+        (limits.seconds, limits.bytes) = (change.seconds.or(limits.seconds), change.bytes.or(limits.bytes));
+        log.clean(&limits, 0.0, cluster.now) > 0.0
+    })
+}

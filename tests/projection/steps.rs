@@ -1,0 +1,166 @@
+//! The routes of single brokers in the model. All sizes are in GiB.
+
+use super::actions::{Action, Adviser as _, LimitChange};
+use super::adviser::Planner;
+use super::cluster::{
+    Broker, Cluster, Damage, FileKind, MIB, OtherFile, Partition, Placement, Replica, ReplicaId, State, Surge, Topic,
+    Volume,
+};
+use super::host::{DAY, GIB, HOUR, Shape};
+use super::log::{KIB, Limits, Log};
+
+/// The only broker of a cluster, and its krescue.
+struct Scene {
+    cluster: Cluster,
+    planner: Planner,
+}
+
+impl Scene {
+    /// Takes the size of each volume, and the sizes of its topics. Each has one partition, and keeps 7 days.
+    fn new(volumes: &[(f64, &[f64])]) -> Self {
+        let mut cluster = Cluster { now: 100.0 * DAY, brokers: vec![Broker::default()], ..Cluster::default() };
+        for (volume, (capacity, sizes)) in volumes.iter().enumerate() {
+            cluster.brokers[0].volumes.push(Volume { capacity: capacity * GIB, ..Volume::default() });
+            sizes.iter().for_each(|size| add_topic(&mut cluster, volume, *size));
+        }
+        cluster.elect();
+        cluster.leap_until(cluster.now + 9.0 * DAY, 2.0 * HOUR);
+        cluster.brokers[0].timer = cluster.now + 300.0;
+        Self { cluster, planner: Planner::default() }
+    }
+
+    /// Lets topic 0 get `mib_per_s` more from now on, and lets `seconds` pass.
+    fn surge(mut self, mib_per_s: f64, seconds: f64) -> Self {
+        self.cluster.topics[0].surge = Surge { rate: mib_per_s * MIB, from: self.cluster.now, until: f64::MAX };
+        self.cluster.run(seconds);
+        self
+    }
+
+    /// Leaves the first volume `free_kib`, and the broker in `state`.
+    fn full(mut self, free_kib: f64, state: State, damage: &[Damage]) -> Self {
+        let broker = &mut self.cluster.brokers[0];
+        broker.volumes[0].capacity = broker.used()[0] + free_kib * KIB;
+        broker.state = state;
+        broker.damage = damage.to_vec();
+        broker.timer = f64::MAX;
+        self.cluster.elect();
+        self
+    }
+
+    fn with_file(mut self, kind: FileKind, size: f64, mib_per_s: f64) -> Self {
+        let now = self.cluster.now;
+        let file = OtherFile { kind, bytes: size * GIB, rate: mib_per_s * MIB, created: now - DAY, modified: now };
+        self.cluster.brokers[0].volumes[0].files.push(file);
+        self
+    }
+
+    /// Takes the next step, and lets 20 seconds pass.
+    fn step(&mut self) -> Action {
+        let action = self.planner.advise(&self.cluster, 0);
+        self.cluster.apply(0, &action).unwrap();
+        self.cluster.run(20.0);
+        action
+    }
+
+    /// Follows the advice to its end, and returns the names of the steps without the waits.
+    fn follow(&mut self) -> String {
+        let steps = std::iter::repeat_with(|| self.step()).take(500).take_while(|action| *action != Action::Nothing);
+        let names = steps.filter(|action| *action != Action::Wait).map(|action| format!("{action:?}"));
+        names.map(|name| name.split([' ', '(']).next().unwrap().to_owned()).collect::<Vec<_>>().join(" ")
+    }
+
+    fn percent(&self, volume: usize) -> f64 {
+        let broker = &self.cluster.brokers[0];
+        100.0 * broker.used()[volume] / broker.volumes[volume].capacity
+    }
+}
+
+fn add_topic(cluster: &mut Cluster, volume: usize, size: f64) {
+    let limits = Limits { seconds: Some(7.0 * DAY), bytes: None, segment_bytes: GIB, keys: None };
+    let rate = size * GIB / (7.0 * DAY);
+    let index = cluster.topics.len();
+    let id = ReplicaId { topic: index, partition: 0 };
+    let placements = vec![Placement { broker: 0, replica: index }];
+    let surge = Surge::default();
+    cluster.topics.push(Topic {
+        rate,
+        shape: Shape::Steady,
+        growth: 1.0,
+        grown_at: 0.0,
+        surge,
+        limits,
+        original_limits: limits,
+    });
+    cluster.partitions.push(Partition { id, share: 1.0, placements, leader: None, original: Log::default() });
+    cluster.brokers[0].replicas.push(Replica { id, partition: index, volume, log: Log::default(), future: None });
+}
+
+fn limits(action: Action) -> Vec<LimitChange> {
+    let Action::SetLimits(limits) = action else { panic!("{action:?} sets no limits") };
+    limits
+}
+
+#[test]
+fn a_volume_with_room_needs_no_step() {
+    assert_eq!(Scene::new(&[(1000.0, &[400.0, 300.0])]).follow(), "");
+}
+
+#[test]
+fn a_broker_that_could_start_but_not_run_gets_room_first() {
+    let mut scene = Scene::new(&[(1000.0, &[400.0, 300.0])]).full(108.0, State::Stopped, &[]);
+    assert_eq!(scene.follow(), "Cleanup Start SetLimits");
+}
+
+#[test]
+fn a_small_fix_comes_first_and_makes_a_move_possible() {
+    let scene = Scene::new(&[(1000.0, &[400.0, 300.0]), (1000.0, &[100.0])]);
+    let mut scene = scene.full(0.0, State::CrashLoop, &[Damage::BrokenCheckpoint, Damage::TornTail]);
+    assert_eq!(scene.follow(), "Stop Fix Cleanup Recover Start");
+    assert_eq!(scene.cluster.first_loss, None);
+}
+
+#[test]
+fn no_move_fills_its_destination() {
+    let mut scene = Scene::new(&[(750.0, &[400.0, 300.0]), (1000.0, &[670.0])]);
+    assert_eq!(scene.follow(), "SetLimits");
+    let mut scene = Scene::new(&[(750.0, &[400.0, 300.0]), (1000.0, &[500.0])]);
+    assert_eq!(scene.follow(), "Move");
+    assert!((79.0..81.0).contains(&scene.percent(1)));
+}
+
+#[test]
+fn large_topics_lose_the_same_share_and_the_cut_is_not_repeated() {
+    let mut scene = Scene::new(&[(750.0, &[400.0, 300.0])]);
+    // 600 of the 700 GiB are 80% of the volume, and 6 of the 7 days.
+    let hours: Vec<_> = limits(scene.step()).iter().map(|limit| limit.seconds.unwrap() / HOUR).collect();
+    assert!(hours.len() == 2 && hours.iter().all(|hours| (132.0..=144.0).contains(hours)), "{hours:?}");
+    assert_eq!(scene.step(), Action::Wait);
+    assert_eq!(scene.follow(), "");
+}
+
+#[test]
+fn a_burst_does_not_change_the_cut() {
+    let calm = limits(Scene::new(&[(750.0, &[400.0, 300.0])]).step());
+    assert_eq!(limits(Scene::new(&[(750.0, &[400.0, 300.0])]).surge(10.0, 30.0).step()), calm);
+}
+
+#[test]
+fn a_flood_pays_alone_and_gets_a_quota_only_if_its_limit_would_be_late() {
+    let flooded = |seconds| Scene::new(&[(1000.0, &[100.0, 300.0])]).surge(100.0, seconds);
+    let mut early = flooded(3_000.0);
+    assert_eq!(early.follow(), "SetLimits");
+    assert_eq!(early.cluster.topics[1].limits, early.cluster.topics[1].original_limits);
+    assert_eq!(flooded(5_700.0).follow(), "SetQuota SetLimits LiftQuota");
+}
+
+#[test]
+fn other_files_go_before_any_record() {
+    for (kind, mib_per_s, steps) in [
+        (FileKind::HeapDump, 0.0, "DeleteFile Start"),
+        (FileKind::Unknown, 0.0, "DeleteFile Start"),
+        (FileKind::Log, 5.0, "StopWriter DeleteFile Start"),
+    ] {
+        let scene = Scene::new(&[(1000.0, &[400.0, 300.0])]).with_file(kind, 250.0, mib_per_s);
+        assert_eq!(scene.full(0.0, State::Stopped, &[]).follow(), steps);
+    }
+}
