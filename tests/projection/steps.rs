@@ -154,6 +154,15 @@ fn a_flood_pays_alone_and_gets_a_quota_only_if_its_limit_would_be_late() {
 }
 
 #[test]
+fn a_quota_stays_until_the_new_limit_has_freed_space() {
+    let mut scene = Scene::new(&[(200.0, &[20.0, 60.0])]).surge(200.0, 420.0);
+    scene.cluster.brokers[0].timer = scene.cluster.now + 300.0;
+    assert_eq!(scene.follow(), "SetQuota SetLimits LiftQuota");
+    scene.cluster.run(HOUR);
+    assert_eq!(scene.cluster.brokers[0].failures, 0);
+}
+
+#[test]
 fn other_files_go_before_any_record() {
     for (kind, mib_per_s, steps) in [
         (FileKind::HeapDump, 0.0, "DeleteFile Start"),

@@ -207,6 +207,13 @@ impl Layout {
         (0..self.volumes.len()).map(|volume| whole(self.peak_of(&usage, volume))).collect()
     }
 
+    /// Returns the bytes that `volume` gets before the next retention check has freed anything.
+    pub(crate) fn written_until_check(&self, volume: usize) -> u64 {
+        let Some(volume) = self.volumes.get(volume) else { return 0 };
+        let topics = volume.sources.iter().filter(|source| source.cause.topic().is_some());
+        whole(topics.map(|source| self.rate_of(source).written(volume.first_check(), Reach::Sustained)).sum())
+    }
+
     /// Returns the seconds after which `volume` stays below `bytes`, or `None` if it does not.
     pub(crate) fn seconds_until_below(&self, volume: usize, bytes: u64) -> Option<u64> {
         let (times, _) = self.times(&Change::default());

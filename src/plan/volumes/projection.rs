@@ -211,6 +211,11 @@ impl Projection {
         whole(deleted(change) - deleted(&Change::default()))
     }
 
+    /// Returns the bytes that the next retention check frees under the present limits.
+    pub(crate) fn deleted_at_check(&self) -> u64 {
+        whole(self.curve(&Change::default(), Reach::Proved).at(self.first_check()).deleted)
+    }
+
     /// Returns a time by which a curve shows the effect of new limits.
     pub(super) fn first_check(&self) -> f64 {
         (float(self.delay_s()) * 1.1).max(5.0)

@@ -169,8 +169,15 @@ pub(super) fn keep_quota(space: Space<'_>) -> Option<NextStep> {
     topics.first()?;
     let peaks = layout.peaks();
     let fills = |volume: &&Volume<'_>| peaks.get(volume.index) > Some(&layout.part(volume.index, FILLS_PERCENT));
-    let dir = volumes.iter().find(fills)?.budget.dirs.first()?.clone();
-    Some(SpaceStep::KeepQuota { topics, dir }.into())
+    if let Some(volume) = volumes.iter().find(fills) {
+        return Some(SpaceStep::KeepQuota { topics, dir: volume.budget.dirs.first()?.clone() }.into());
+    }
+    // A new limit has freed nothing before the next retention check.
+    let is_too_early = |volume: &&Volume<'_>| layout.written_until_check(volume.index) >= volume.budget.free;
+    let budget = volumes.iter().find(is_too_early)?.budget;
+    let seconds = budget.retention_delay_s();
+    let bytes = budget.pressure.as_ref()?.projection.deleted_at_check();
+    Some(SpaceStep::AwaitFreeing { dir: budget.dirs.first()?.clone(), bytes, within_ms: seconds * 1000 }.into())
 }
 
 /// A volume of the layout.
