@@ -119,7 +119,7 @@ impl VolumeBudget {
         if self.repairs == 0 && lack(self.curve.need(SHORT_SECONDS).min(self.headroom())) == 0 {
             return 0;
         }
-        // The cleanup deletes what retention would, and the leaders go on meanwhile. With room for both, one is enough.
+        // The cleanup deletes what retention would, and the leaders keep growing. Room for both avoids a second one.
         let rate = self.pressure.as_ref().map_or(self.bytes_per_second, |it| it.projection.peak_bytes_per_s());
         let writes = rate.saturating_mul(SHORT_SECONDS).max(self.curve.need(SHORT_SECONDS));
         let backlog = rate.saturating_mul(REPAIR_SECONDS);
@@ -161,7 +161,7 @@ impl VolumeBudget {
 
     /// Returns the bytes to free so that the volume has room for an hour.
     pub(crate) fn wanted(&self) -> u64 {
-        // The leaders go on while the broker is repaired, and no limit shortens what it then has to fetch.
+        // The leaders grow while the broker is repaired, and no limit shortens what it then has to fetch.
         let backlog = self.startup.saturating_add(self.bytes_per_second.saturating_mul(REPAIR_SECONDS));
         let least = if self.startup > 0 { backlog.saturating_sub(self.free) } else { 0 };
         self.curve.shortage(self.free, self.startup, GOAL_SECONDS).max(least).min(self.used())

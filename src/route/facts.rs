@@ -123,7 +123,7 @@ pub(crate) enum Attempt {
 /// Why an attempt gave no plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// The plan would do nothing, or cannot be made. The route goes on without it.
+    /// The plan would do nothing, or cannot be made. The route continues without it.
     Unavailable,
     /// The plan lacks space. The budget of its volume has the amount.
     LacksSpace,

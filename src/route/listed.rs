@@ -1,15 +1,12 @@
 //! The choice among remedies that the operator has asked to see.
 
-use super::lasting::LastingFix;
+use super::lasting::{LastingFix, QUESTION_DIVISOR};
 use super::{Attempts, Broker, ClusterChange, Space, Step};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::balance::is_uneven;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyList};
 use crate::plan::volumes::VolumeReport;
-
-/// A file that may be needed is worth a question if it frees enough, or one part in this many of the volume.
-const QUESTION_DIVISOR: u64 = 5;
 
 /// Returns the first remedy of the lasting fix for the volume of `list`, among the `budgets` of its broker.
 pub(crate) fn best_for_volume(list: &RemedyList, budgets: &[VolumeBudget]) -> Option<Remedy> {

@@ -60,7 +60,7 @@ pub(super) enum End {
     Unread(Unread),
 }
 
-/// The result of a stage: the route goes on with the next one, or ends.
+/// The result of a stage: the route continues with the next one, or ends.
 pub(super) type Stage<T = ()> = ControlFlow<End, T>;
 
 /// Adds a `step` after which the broker must be checked again.

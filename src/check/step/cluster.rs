@@ -9,7 +9,7 @@ use crate::terms::{CommandLine, TopicPartition};
 /// Something that the operator does about other brokers or clients.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ClusterStep {
-    /// Starts brokers that may have the records which these partitions would lose. `give_up` goes on without them.
+    /// Starts brokers that may have the records which these partitions would lose. `give_up` proceeds without them.
     StartOthers {
         brokers: Vec<i32>,
         partitions: Vec<String>,
@@ -21,7 +21,7 @@ pub(crate) enum ClusterStep {
         partitions: Vec<String>,
         give_up: CommandLine,
     },
-    /// Brings back replicas that may have more than the running ones. `elect` goes on without them.
+    /// Brings back replicas that may have more than the running ones. `elect` proceeds without them.
     BringBack {
         brokers: BTreeSet<i32>,
         elect: String,

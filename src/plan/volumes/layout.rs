@@ -53,7 +53,7 @@ pub(crate) struct Relief {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Layout {
     pub(super) volumes: Vec<Projection>,
-    /// The topics that flood a volume. If their rate has jumped, it is taken to go on, however young it is.
+    /// The topics that flood a volume. If their rate has jumped, it is assumed to continue, however new it is.
     pub(super) floods: BTreeSet<String>,
     /// The replicas that may be moved, and the volumes that may take them.
     movable: BTreeSet<TopicPartition>,

@@ -218,7 +218,7 @@ impl Source {
         }
     }
 
-    /// Returns the future of each replica at the `times`, if `rate` goes on. Another source has one, without a path.
+    /// Returns the future of each replica at the `times`, if `rate` continues. Other sources have one, without a path.
     pub(super) fn futures(&self, times: &[f64], rate: &Rate, limits: SizeLimits) -> Vec<Future<'_>> {
         let written: Vec<f64> = times.iter().map(|time| rate.written(*time, Reach::Sustained).min(self.end)).collect();
         if self.logs.is_empty() {

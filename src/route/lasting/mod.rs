@@ -32,7 +32,7 @@ const ENOUGH_PERCENT: u64 = NEARLY_FULL - 2;
 /// A volume that peaks at this usage is taken to fill. Only that is a reason for a loss before the alarm.
 const FILLS_PERCENT: u64 = 95;
 /// A file that may be needed is worth a question if it is enough, or has one part in this many of the volume.
-const QUESTION_DIVISOR: u64 = 5;
+pub(super) const QUESTION_DIVISOR: u64 = 5;
 
 /// Checks whether a volume needs a look: it raises the alarm, or its history shows that it will within a week.
 pub(crate) fn is_at_risk(pressure: &Pressure) -> bool {
@@ -50,7 +50,7 @@ pub(super) fn volumes_to_fix(space: Space<'_>) -> Vec<&VolumeBudget> {
     volumes.into_iter().zip(layout.peaks()).filter(needs_fix).map(|(volume, _)| volume.budget).collect()
 }
 
-/// A flood is taken to go on, because its size limit deletes nothing if it ends.
+/// Checks whether a volume reaches `percent` within a week. A flood whose rate has jumped is assumed to continue.
 fn reaches(pressure: &Pressure, percent: u64) -> bool {
     let forecast = &pressure.forecast;
     let is_flooded = pressure.flood().is_some_and(|(_, share)| share.has_jumped);
