@@ -33,6 +33,7 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
         recovered_dirs: facts.recovered_dirs.clone(),
         saved_scan: facts.saved_scan.clone(),
         next: None,
+        outline: None,
     }
 }
 

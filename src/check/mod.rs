@@ -11,6 +11,7 @@ pub(crate) mod health;
 mod judge;
 pub(crate) mod label;
 pub(crate) mod last_stop;
+pub(crate) mod outline;
 pub(crate) mod problems;
 pub(crate) mod report;
 pub(crate) mod step;

@@ -1,11 +1,13 @@
 //! The result of checking a broker. The commands, the metrics and the dashboard show it, and judge nothing themselves.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::check::health::Health;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::label::Label;
 use crate::check::last_stop::LastStop;
+use crate::check::outline::Outline;
 use crate::check::step::NextStep;
 use crate::check::verdict::{Assessment, Impact, StartVerdict};
 use crate::log::{FindingCode, Severity};
@@ -69,12 +71,18 @@ pub(crate) struct HostReport {
     pub(crate) saved_scan: SavedScanUse,
     /// Before [`Stage::Complete`], this is set only to a step that is needed whatever the scan finds.
     pub(crate) next: Option<NextStep>,
+    /// The route that begins with the next step, if the caller has asked for it.
+    pub(crate) outline: Option<Arc<Outline>>,
 }
 
 impl HostReport {
     /// Returns the report with the step that was chosen from it.
     pub(crate) fn with_next(self, next: Option<NextStep>) -> Self {
         Self { next, ..self }
+    }
+
+    pub(crate) fn with_outline(self, outline: Option<Arc<Outline>>) -> Self {
+        Self { outline, ..self }
     }
 
     /// Returns the problems, followed by the checks that were skipped.

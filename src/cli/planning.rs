@@ -1,5 +1,6 @@
 //! Makes a plan while showing its progress, and describes the run that it belongs to.
 
+use std::collections::BTreeSet;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
@@ -79,8 +80,11 @@ pub(super) fn follow(
 const TICK: Duration = Duration::from_millis(50);
 
 /// Shows only the progress of a check.
-pub(super) struct CheckProgress {
-    pub(super) wants_step: bool,
+pub(super) enum CheckProgress {
+    /// The caller wants no trial plan.
+    Verdict,
+    Step,
+    Route,
 }
 
 impl Observer for CheckProgress {
@@ -91,6 +95,10 @@ impl Observer for CheckProgress {
 
 impl CheckObserver for CheckProgress {
     fn wants_step(&self) -> bool {
-        self.wants_step
+        !matches!(self, Self::Verdict)
+    }
+
+    fn wants_outline(&self) -> Option<BTreeSet<String>> {
+        matches!(self, Self::Route).then(BTreeSet::new)
     }
 }

@@ -289,7 +289,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Replicas { args, reassignment } => command::replicas(&plain()?, (args, reassignment), out),
         Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
         Command::Replay(args) => command::replay(args, global, out),
-        Command::Retention { args, more } => command::retention(&plain()?, args, &more.more_topics, more.keep, out),
+        Command::Retention { args, more } => command::retention(&plain()?, args, more, out),
         Command::DeleteRecords(args) => command::delete_records(&plain()?, args, out),
         Command::Quota { args, more } => command::quota(&plain()?, args, more.keep, out),
         Command::Move(args) => command::move_replica(&plain()?, args, out),

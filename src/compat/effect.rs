@@ -109,8 +109,10 @@ pub enum Effect {
 }
 
 /// An effect without a released variant of its own becomes a [`FormRequest`].
-pub(crate) fn released(effect: AppEffect) -> Effect {
-    match effect {
+pub(crate) fn released(effect: AppEffect) -> Option<Effect> {
+    Some(match effect {
+        // A route comes from the check, which the event loop of another program does not run.
+        AppEffect::Route(_) => return None,
         AppEffect::OpenBroker(index) => Effect::OpenBroker(index),
         AppEffect::List => Effect::List,
         AppEffect::ReadRetention => Effect::ReadRetention,
@@ -146,5 +148,5 @@ pub(crate) fn released(effect: AppEffect) -> Effect {
         AppEffect::Ask(question) => Effect::ReadForm(FormRequest::Query(Query(question))),
         AppEffect::Submit(submission) => Effect::ReadForm(FormRequest::of(submission)),
         AppEffect::CancelSubmission => Effect::ReadForm(FormRequest::Cancel),
-    }
+    })
 }

@@ -47,7 +47,7 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
     let Some(event) = convert(event, scan) else {
         return Vec::new();
     };
-    handle(state, event).into_iter().map(released).collect()
+    handle(state, event).into_iter().filter_map(released).collect()
 }
 
 /// Something that happened outside of the state.

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::query::Question;
 use crate::dashboard::state::logs::row::LogId;
@@ -116,6 +117,7 @@ pub(crate) enum AppEffect {
     /// Works out what a form has submitted. It cancels the previous submission.
     Submit(Submission),
     CancelSubmission,
+    Route(RouteTask),
 }
 
 /// The effects of one event, in the order in which they run.

@@ -10,6 +10,7 @@ use crate::check::report::HostReport;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::forms::free_space::state::FreeFacts;
 use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
+use crate::dashboard::forms::route::state::RouteEvent;
 use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::panes::recovery::state::detail::BytesView;
@@ -205,6 +206,7 @@ pub(crate) enum AppEvent {
     Checklist(ChecklistRequest, Vec<String>),
     Answered(Answer),
     Service(ServiceEvent),
+    Route(RouteEvent),
     CleanupCandidates(Arc<CleanupCandidates>),
     CleanupAlternatives(Box<FreeOffer>),
     FreeFacts(Box<FreeFacts>),

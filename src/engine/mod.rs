@@ -80,6 +80,7 @@ pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
 pub(crate) use store::damage_store::damaged_partitions;
 pub(crate) use store::live_store::{audit_change, audit_confirmed};
 pub(crate) use store::prune::prune_history;
+pub(crate) use store::route_store::RouteStore;
 pub(crate) use store::scans::{SavedFolders, SavedScans, ScanLedger, ScanStore, StoredScan, release_scan_space};
 pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
 

@@ -75,6 +75,8 @@ pub(crate) struct Host {
     /// One error for each log dir that cannot be used.
     pub(crate) broken: Arc<Vec<SettingsError>>,
     pub(crate) presence: Presence,
+    /// Whether the broker is only taken to be stopped, for the preview of the steps after a stop. No job may follow.
+    pub(crate) assumes_stop: bool,
     /// The Kafka version whose startup is predicted.
     pub(crate) version: VersionChoice,
     /// What shows that version, if neither the operator nor the jars do.
@@ -165,6 +167,7 @@ impl Host {
             guarded,
             broken: Arc::new(checked.broken),
             presence,
+            assumes_stop: false,
             version,
             context: Arc::new(context.clone()),
             access,
@@ -197,6 +200,12 @@ impl Host {
     /// Returns this host after its files may have changed. It reads them again, and keeps the cluster's answer.
     pub(crate) fn refreshed(&self) -> Self {
         self.reading_through(DiskReads::remembering())
+    }
+
+    /// Returns this host as if its broker had been stopped for good.
+    pub(crate) fn as_stopped(&self) -> Self {
+        let host = if self.presence.is_down() { self.clone() } else { self.refreshed().with_access(self.access) };
+        Self { presence: Presence::Down, assumes_stop: true, ..host }
     }
 
     /// Returns this host for code that waits for a change. Each listing and each small file is read from the disk.

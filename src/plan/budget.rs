@@ -10,6 +10,10 @@ use crate::terms::TopicPartition;
 
 /// A cleanup makes room for this many seconds of growth, and a move leaves its destination that room.
 const GOAL_SECONDS: u64 = 3600;
+/// The moves of a stopped broker make room for this many seconds. Each byte more keeps it down for longer.
+const MOVE_GOAL_SECONDS: u64 = 2 * GOAL_SECONDS;
+/// A reserve for root below this many bytes may be the file system's own.
+pub(crate) const MIN_ROOT_RESERVE: u64 = 32 << 20;
 /// Room for fewer seconds than this leaves no time to remove the cause.
 const SHORT_SECONDS: u64 = 900;
 /// A stopped broker is expected to run this many seconds after its cleanup was planned.
@@ -165,6 +169,16 @@ impl VolumeBudget {
         let backlog = self.startup.saturating_add(self.bytes_per_second.saturating_mul(REPAIR_SECONDS));
         let least = if self.startup > 0 { backlog.saturating_sub(self.free) } else { 0 };
         self.curve.shortage(self.free, self.startup, GOAL_SECONDS).max(least).min(self.used())
+    }
+
+    /// Returns the bytes to move so that the broker starts and runs for some hours. Kafka can move the rest meanwhile.
+    pub(crate) fn wanted_by_moves(&self) -> u64 {
+        self.curve.shortage(self.free, self.startup, MOVE_GOAL_SECONDS).max(self.wanted()).min(self.used())
+    }
+
+    /// Returns the usage in percent once `bytes` were added.
+    pub(crate) fn percent_with(&self, bytes: u64) -> u64 {
+        self.used().saturating_add(bytes).div_ceil((self.total / 100).max(1))
     }
 
     /// Returns how much to free if `most` is possible. If even that is short, the hour is one of slowed producers.

@@ -36,6 +36,7 @@ mod repair;
 mod replicas;
 #[doc(hidden)]
 pub mod retention;
+mod run_record;
 #[doc(hidden)]
 pub mod salvage;
 pub(crate) mod sample;
@@ -55,12 +56,13 @@ pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, par
 pub(crate) use crate::format::quantity::duration_text;
 pub(crate) use admin::{
     AdminChange, AdminPlan, BrokerResult, BytesByAge, ChangeRequest, ClusterAction, ClusterPlan, ClusterRequest,
-    Combination, CombinedPlan, DeletionTimes, Election, MOVE_THROTTLE, NothingFreed, Pace, PlanFormat, ProducerQuotas,
-    QuotaChange, QuotaLevel, Reassignment, ReplicaOrder, Retained, TimeKept, TopicLimits, abort_command,
-    kafka_abort_command, share_of,
+    Combination, CombinedPlan, DeletionTimes, Election, MOVE_THROTTLE, NothingFreed, Pace, PendingLimit, PlanFormat,
+    ProducerQuotas, QuotaChange, QuotaLevel, Reassignment, ReplicaOrder, Retained, TimeKept, TopicLimits,
+    abort_command, kafka_abort_command, share_of,
 };
 pub(crate) use backup::{BackupFit, Headroom, SpaceLimit, WayBack};
 pub(crate) use content::{hex, sha256};
+pub(crate) use run_record::{RunRecord, TakenStep};
 
 #[doc(hidden)]
 pub use crate::compat::plan::*;

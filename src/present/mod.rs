@@ -35,6 +35,7 @@ pub mod replicas;
 pub(crate) mod replication;
 pub mod retention;
 pub(crate) mod review;
+pub(crate) mod route;
 pub(crate) mod scan;
 pub(crate) mod service;
 pub mod start_verdict;

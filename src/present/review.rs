@@ -8,7 +8,7 @@ use super::facts::Supervisor;
 use super::plan_line::{PlanLine, Tone, line};
 use super::{account, admin, offline};
 use crate::plan::loss::LossAccount;
-use crate::plan::{AdminPlan, BackupFit, Class, RecoveryPlan};
+use crate::plan::{AdminPlan, BackupFit, Class, PendingLimit, RecoveryPlan};
 
 /// A plan with its loss account and its risk.
 pub(crate) struct PlanReview<'a> {
@@ -64,6 +64,8 @@ pub(crate) struct ReviewContext<'a> {
     pub(crate) undone_title: Option<&'a str>,
     /// Whether a cleanup deletes by other limits than the topics have.
     pub(crate) tries_limits: bool,
+    /// Those limits, if they are sent once the broker answers.
+    pub(crate) later_limits: &'a [PendingLimit],
     /// Whether a change to the running cluster is meant to stay.
     pub(crate) is_lasting: bool,
 }

@@ -1,6 +1,7 @@
 //! Chooses how much a cleanup frees on a volume that Kafka does not serve, and by which ways.
 //!
-//! As far as it loses nothing, a cleanup makes room for an hour of new records. While topics flood the volume, only they
+//! As far as it loses nothing, a cleanup makes room for an hour of new records. Moves keep the broker
+//! down, so they make room only for its first hours. While topics flood the volume, only they
 //! lose records. If they are compacted or internal, no topic does. If the active segments of one topic are most of the
 //! volume, or nothing else is enough, only that topic loses records. Otherwise the cleanup deletes at most the headroom
 //! beyond what is needed. After ordinary growth, the large topics with a time limit lose the same share of their time.
@@ -28,7 +29,7 @@ pub(crate) struct Amount {
 
 /// Returns the way to gain `needed` bytes that loses the least, with the `allowed` kinds.
 pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> Amount {
-    let chooser = Chooser { list, needed, allowed, culprit: culprit(list, needed, allowed) };
+    let chooser = Chooser { list, needed, allowed, culprit: paying_topic(list, needed, allowed) };
     if size == Size::Exact {
         return chooser.exact();
     }
@@ -80,7 +81,7 @@ impl Chooser<'_> {
         if has_move(&selection) {
             // A move takes the growth with it, so it should leave half of the room at its destination.
             let spare: u64 = self.list.others.rooms.iter().map(|room| room.bytes / 2).sum();
-            wanted = hour.min(spare).max(roomy);
+            wanted = budget.wanted_by_moves().min(spare).max(self.needed);
             let is_tight = self.select(wanted, &choices).gain > spare;
             let files = files_for(self.list, if is_tight { self.needed } else { u64::MAX });
             if (is_tight || hour > wanted) && files.iter().map(Remedy::gain).sum::<u64>() >= self.needed {
@@ -116,7 +117,8 @@ impl Chooser<'_> {
     fn without_moves(&self) -> Option<Amount> {
         self.culprit?;
         let allowed = &self.allowed.clone().without(Also::Moves);
-        let amount = Chooser { allowed, culprit: culprit(self.list, self.needed, allowed), ..*self }.with_headroom();
+        let amount =
+            Chooser { allowed, culprit: paying_topic(self.list, self.needed, allowed), ..*self }.with_headroom();
         (self.select(amount.target, &amount.choices).gain >= self.needed).then_some(amount)
     }
 
@@ -149,7 +151,12 @@ fn has_move(selection: &Selection) -> bool {
     selection.marked().any(Remedy::is_move)
 }
 
-/// Returns the one topic that pays for the space, if any has caused the shortage.
+/// Returns the one topic that pays for the space. If the operator spares the culprit, the others share the cost.
+fn paying_topic<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<&'a str> {
+    culprit(list, needed, allowed).filter(|topic| allowed.topics.get(*topic) != Some(&false))
+}
+
+/// Returns the topic that has caused the shortage, if any has.
 fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<&'a str> {
     let budget = &list.others.budget;
     if let Some(flood) = budget.topic() {

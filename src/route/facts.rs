@@ -1,14 +1,15 @@
 //! What a route is chosen from.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::Repair;
 use crate::check::report::HostReport;
 use crate::check::step::{CleanupObstacle, NextStep};
+use crate::plan::PendingLimit;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Candidates, RemedyList, VolumeGoal, VolumePart};
-use crate::plan::volumes::SizeLimits;
+use crate::plan::volumes::{BrokerSpace, SizeLimits, TopicChoices};
 
 /// Everything that is known about a broker.
 #[derive(Debug, Clone, Copy)]
@@ -33,6 +34,27 @@ pub(crate) struct Space<'a> {
     pub(crate) lists: Option<&'a [RemedyList]>,
     pub(crate) cluster: Option<&'a ClusterState>,
     pub(crate) attempts: &'a Attempts,
+    pub(crate) choices: &'a RouteChoices,
+}
+
+/// What the operator has decided already.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RouteChoices {
+    /// The topics that lose no record for space.
+    pub(crate) spared: BTreeSet<String>,
+    /// The limits that wait for a broker.
+    pub(crate) pending: Vec<PendingLimit>,
+}
+
+impl RouteChoices {
+    /// Returns the spared topics as a cleanup and a shorter retention take them.
+    pub(super) fn topics(&self) -> TopicChoices {
+        self.spared.iter().map(|topic| (topic.clone(), false)).collect()
+    }
+
+    pub(super) fn is_pending(&self, topic: &str) -> bool {
+        self.pending.iter().any(|limit| limit.topic == topic)
+    }
 }
 
 impl<'a> Space<'a> {
@@ -52,6 +74,10 @@ impl<'a> Space<'a> {
 pub(crate) struct Broker {
     pub(crate) is_running: bool,
     pub(crate) is_in_container: bool,
+    /// Whether it is one of several voters, and another one does not answer.
+    pub(crate) lacks_voters: bool,
+    /// Whether its supervisor keeps starting it, and the facts were read as if it had been stopped.
+    pub(crate) must_stop: bool,
     /// The step that must come first, because it is not certain that no broker uses the log dirs.
     pub(crate) doubt: Option<NextStep>,
     /// The commands of its service, if that is known. A hold is a stop that no supervisor undoes.
@@ -89,6 +115,8 @@ pub(crate) struct ClusterState {
     pub(crate) quota: Option<u64>,
     /// The settings of the flooding topics, which may be newer than this host's.
     pub(crate) limits: BTreeMap<String, SizeLimits>,
+    /// The brokers that report their volumes. It is empty unless another one than this does.
+    pub(crate) brokers: Vec<BrokerSpace>,
 }
 
 /// A fact that is read only when a route needs it.
@@ -116,6 +144,7 @@ pub(crate) enum Attempt {
     LiftQuota,
     SizeLimit,
     Fit,
+    SendLimits,
     /// Any other remedy for a served volume. Only a deletion of files fails this way: the refusal of a move is a step.
     Remedy,
 }

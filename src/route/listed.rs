@@ -1,20 +1,26 @@
 //! The choice among remedies that the operator has asked to see.
 
 use super::lasting::{LastingFix, QUESTION_DIVISOR};
-use super::{Attempts, Broker, ClusterChange, Space, Step};
+use super::{Attempts, Broker, ClusterChange, ClusterState, RouteChoices, Space, Step};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::balance::is_uneven;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyList};
-use crate::plan::volumes::VolumeReport;
+use crate::plan::volumes::{BrokerSpace, VolumeReport};
 
-/// Returns the first remedy of the lasting fix for the volume of `list`, among the `budgets` of its broker.
-pub(crate) fn best_for_volume(list: &RemedyList, budgets: &[VolumeBudget]) -> Option<Remedy> {
+/// Returns the first remedy of the lasting fix for the volume of `list`, among the `budgets` of its broker. A
+/// limit also fits the other `brokers`.
+pub(crate) fn best_for_volume(
+    list: &RemedyList,
+    budgets: &[VolumeBudget],
+    brokers: Vec<BrokerSpace>,
+) -> Option<Remedy> {
     if !super::is_at_risk(&list.pressure) {
         return None;
     }
-    let (broker, attempts) = (&Broker::default(), &Attempts::new());
-    let space = Space { broker, budgets, cleanups: None, lists: None, cluster: None, attempts };
+    let (broker, attempts, choices) = (&Broker::default(), &Attempts::new(), &RouteChoices::default());
+    let cluster = ClusterState { brokers, ..ClusterState::default() };
+    let space = Space { broker, budgets, cleanups: None, lists: None, cluster: Some(&cluster), attempts, choices };
     let steps = LastingFix::while_served(space, std::slice::from_ref(list)).into_steps();
     match steps.into_iter().next()? {
         Step::Relieve(change) => Some(change.remedy),

@@ -18,13 +18,17 @@
 //! and 15 minutes of writes lack. `is_short` says that the free space lasts less than those 15 minutes. `move_room` is
 //! what moves may add. A volume is *tight* if it is 90% full or will be full within a day, which raises the alarm.
 //!
-//! Only the first step is shown. The driver in `ops::next_step` makes its real plan. If the plan does nothing or is
-//! refused, that becomes one of the [`Attempts`], and `choose` runs again. A route also ends where it needs a fact that
-//! is costly to read. If it has no step by then, the driver reads the fact and asks again.
+//! The driver in `ops::next_step` makes the real plan of the first step. If the plan does nothing or is refused, that
+//! becomes one of the [`Attempts`], and `choose` runs again. A route also ends where it needs a fact that is costly to
+//! read. The driver then reads the fact and asks again. It previews the later steps in the same way, for the outline.
+//!
+//! A confirmed outline is a [`consent`]. A [`run`] checks the broker again after each step, and takes the first step of
+//! the new route as long as that is within the consent.
 //!
 //! `tests/projection` tests single routes in `steps.rs`, and follows the advice through 1,000 incidents in `routes.rs`.
 
 pub(crate) mod amount;
+pub(crate) mod consent;
 mod cure;
 mod facts;
 mod health;
@@ -34,19 +38,21 @@ mod problems;
 mod producers;
 mod repairs;
 mod room;
+pub(crate) mod run;
 mod running;
 mod step;
 mod stopped;
 
 pub(crate) use self::facts::{
-    Attempt, Attempts, Broker, Cleanups, ClusterState, Facts, Outcome, ShortVolume, Space, Unread,
+    Attempt, Attempts, Broker, Cleanups, ClusterState, Facts, Outcome, RouteChoices, ShortVolume, Space, Unread,
 };
 pub(crate) use self::health::{Planned, health_first, health_step};
+pub(crate) use self::lasting::ahead::{headings, hints};
 pub(crate) use self::lasting::is_at_risk;
 pub(crate) use self::listed::{after_list, best_for_amount, best_for_volume, tidy_up};
 pub(crate) use self::repairs::Repair;
 pub(crate) use self::room::VolumeCleanup;
-pub(crate) use self::step::{ClusterChange, Route, Step};
+pub(crate) use self::step::{ClusterChange, Route, Step, copy_seconds};
 pub(crate) use self::stopped::{end_crash_loop, is_certain_before_scan};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::NextStep;

@@ -55,6 +55,12 @@ impl HostReport {
         self.blocking().find(|problem| Cure::of(problem) == Cure::Metadata)
     }
 
+    /// Returns the problem of a metadata log that is empty, or whose end is gone.
+    pub(super) fn emptied_metadata(&self) -> Option<&Problem> {
+        let codes = [FindingCode::MetadataLog, FindingCode::MetadataDamaged];
+        self.serious().find(|problem| codes.contains(&problem.finding.code) && problem.finding.file.is_none())
+    }
+
     /// Returns the indexes that no recovery repairs, and by which Kafka would delete records or expose aborted ones.
     pub(crate) fn harmful_indexes(&self) -> impl Iterator<Item = &Problem> {
         // Rebuilding only the known transaction indexes would hide that others may be missing too.

@@ -68,7 +68,9 @@ pub(super) fn before_start(facts: Facts<'_>, last: NextStep, steps: &mut Vec<Ste
     let Some(budget) = refilling else {
         return ControlFlow::Continue(last);
     };
-    if report.has_unread_batches() || !budget.is_short(0) {
+    // The budget does not have the effect of those steps. The check after them decides.
+    let is_changed = steps.iter().any(|step| step.makes_room() || !step.limits().is_empty());
+    if is_changed || report.has_unread_batches() || !budget.is_short(0) {
         return ControlFlow::Continue(last);
     }
     let cluster = need(space.cluster, || Unread::Cluster)?;

@@ -6,11 +6,11 @@ use super::cure::Cure;
 use super::step::{Stage, end_with};
 use super::{Attempt, Facts, Outcome, Step};
 use crate::check::report::HostReport;
-use crate::check::step::{HostStep, NextStep};
+use crate::check::step::{ClusterStep, HostStep, NextStep};
 use crate::check::verdict::Impact;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::RecordState;
-use crate::plan::preflight::ProblemKind;
+use crate::plan::preflight::{Problem, ProblemKind};
 
 /// A plan whose content the driver finds by trials.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,7 +65,9 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
     if report.fixable().is_some() {
         all.push(Candidate::Plan(Repair::Fix));
     }
-    if report.damaged_metadata().is_some() {
+    if let Some(step) = await_voters(facts).filter(|_| report.damaged_metadata().is_some()) {
+        all.push(Candidate::Manual(step));
+    } else if report.damaged_metadata().is_some() {
         all.push(Candidate::Plan(Repair::Metadata));
     } else if let Some(wrong) = report.blocking().find(|it| it.finding.code == FindingCode::MetadataIncompatible) {
         // The later repairs are planned for a release and a configuration, so those must be right first.
@@ -89,6 +91,14 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
         all.push(after_scan(Repair::Recover, worst.finding.code));
     }
     all
+}
+
+/// Returns the step of a voter that has lost metadata records while others are down.
+///
+/// Every host must come to the same order without asking another. So the voters with whole logs always start first.
+pub(super) fn await_voters(facts: Facts<'_>) -> Option<NextStep> {
+    facts.report.emptied_metadata().filter(|_| facts.space.broker.lacks_voters)?;
+    Some(NextStep::from(ClusterStep::StartVoters).with_code(NextStep::OTHER_REPLICAS))
 }
 
 fn has_lost_records(report: &HostReport) -> bool {
@@ -123,7 +133,7 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<Option
         if matches!(manual.on_host(), Some(HostStep::AllowSalvage { .. })) {
             // Damage that stays does not forbid the start, so whatever does comes first.
             unrepaired = Some(manual);
-        } else if report.blocking().next().is_some() {
+        } else if still_blocking(report, steps).next().is_some() {
             // What Kafka makes of the partitions depends on the small files and on the metadata log.
             return end_with_manual(facts, steps, manual);
         } else {
@@ -141,10 +151,11 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<Option
 /// Adds the step for what forbids the start although no repair is left.
 fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     let report = facts.report;
-    if let Some(problem) = report.blocking().find(|problem| Cure::of(problem) != Cure::Accept) {
+    let blocking: Vec<_> = still_blocking(report, steps).collect();
+    if let Some(problem) = blocking.iter().find(|problem| Cure::of(problem) != Cure::Accept) {
         return end_with_manual(facts, steps, NextStep::fix(problem));
     }
-    let Some(loss) = report.blocking().next() else {
+    let Some(loss) = blocking.first() else {
         return ControlFlow::Continue(());
     };
     if report.has_unread_batches() {
@@ -154,6 +165,17 @@ fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         return end_with_manual(facts, steps, NextStep::fix(loss));
     }
     ControlFlow::Continue(())
+}
+
+/// Returns the problems that forbid the start, apart from those that `steps` make room for.
+fn still_blocking<'a>(report: &'a HostReport, steps: &[Step]) -> impl Iterator<Item = &'a Problem> + use<'a> {
+    let has_room = steps.iter().any(Step::makes_room);
+    let has_inodes = steps.iter().any(|step| matches!(step, Step::Repair(Repair::FreeInodes)));
+    report.blocking().filter(move |problem| {
+        let is_cured = has_room && Cure::of(problem) == Cure::FreeSpace
+            || has_inodes && problem.finding.code == FindingCode::NoInodes;
+        !is_cured
+    })
 }
 
 pub(super) fn check_batches() -> NextStep {

@@ -6,13 +6,15 @@ use std::path::{Path, PathBuf};
 use super::amount::{self, Amount, Size};
 use super::lasting::lossless_moves;
 use super::repairs::find_repair;
-use super::step::{Stage, end_with, need};
+use super::step::{End, Stage, end_with, need};
 use super::{Attempt, Cleanups, Outcome, ShortVolume, Space, Step, Unread, producers};
 use crate::check::step::{RestartCause, SpaceStep};
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Also, Candidates, Choices, Marks, Remedy, RowName, Selection, VolumeGoal, VolumeList};
-use crate::terms::Order;
+use crate::plan::cleanup::{
+    Also, Candidates, Choices, CleanupChoice, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal, VolumeList,
+};
+use crate::terms::{Order, Timestamp};
 
 /// No record is deleted while more than one part in this many of the need may be records that leaders have deleted.
 const DOUBTFUL_DIVISOR: u64 = 8;
@@ -27,6 +29,18 @@ pub(crate) struct VolumeCleanup {
     pub(crate) budget: VolumeBudget,
     /// The number of partitions that lose all their records.
     pub(crate) emptied: usize,
+    pub(crate) deleted: Vec<DeletedSegments>,
+    pub(super) stale_bytes: u64,
+}
+
+/// The oldest segments that a cleanup deletes from one partition.
+#[derive(Debug, Clone)]
+pub(crate) struct DeletedSegments {
+    pub(super) dir: PathBuf,
+    pub(super) count: usize,
+    pub(super) bytes: u64,
+    /// The time of the newest valid record among them.
+    pub(crate) newest: Option<Timestamp>,
 }
 
 impl VolumeCleanup {
@@ -34,7 +48,24 @@ impl VolumeCleanup {
         let selection = list.select(target, &choices, &list.marks(&choices.rows).unwrap_or_default());
         let emptied = list.emptied(&selection).into_iter();
         let emptied = emptied.filter(|log| log.segments.iter().any(|segment| !segment.past_retention)).count();
-        Self { dir: dir.to_owned(), target, choices, selection, budget: list.others.budget.clone(), emptied }
+        let deleted = selection.plan.segments().into_iter().filter_map(|(log, (count, cost))| {
+            let log = list.logs.get(log)?;
+            let segments = log.segments.get(..count)?;
+            let times = segments.iter().map(|segment| segment.largest_timestamp);
+            Some(DeletedSegments {
+                dir: log.log_dir.join(&log.dir_name),
+                count,
+                bytes: segments.iter().map(|segment| segment.freed).sum(),
+                newest: if cost == DeletionCost::Records { times.max() } else { None },
+            })
+        });
+        let stale = selection.plan.choices.iter().filter_map(|choice| match choice {
+            CleanupChoice::Leftover(at) => list.stale.get(*at),
+            CleanupChoice::Segments { .. } => None,
+        });
+        let (deleted, stale_bytes) = (deleted.collect(), stale.map(|files| files.allocated).sum());
+        let budget = list.others.budget.clone();
+        Self { dir: dir.to_owned(), target, choices, selection, budget, emptied, deleted, stale_bytes }
     }
 
     pub(super) fn loses_records(&self) -> bool {
@@ -64,7 +95,10 @@ pub(super) fn add_steps(space: Space<'_>, goals: &[VolumeGoal], size: Size, step
     for volume in cleanups.volumes {
         let Some(goal) = goals.iter().find(|goal| volume.part.log_dirs.contains(&goal.dir)) else { continue };
         let list = cleanups.candidates.on(&volume.part, &rooms);
-        let planner = VolumePlanner { space, cleanups, volume, list, needed: goal.bytes, size };
+        let mut planner = VolumePlanner { space, cleanups, volume, list, needed: goal.bytes, size };
+        if planner.delete_files(steps)? {
+            continue;
+        }
         let cleanup = planner.cleanup(steps)?;
         cleanup.selection.occupy(&mut rooms);
         planners.push(planner);
@@ -129,14 +163,36 @@ struct VolumePlanner<'a> {
 }
 
 impl VolumePlanner<'_> {
+    /// Adds the deletion of the broker's own dumps and logs, as far as that spares records. Returns whether it is enough.
+    fn delete_files(&mut self, steps: &mut Vec<Step>) -> Stage<bool> {
+        loop {
+            let Amount { files, choices, .. } = self.amount(steps)?;
+            let Some(files) = files.into_iter().next() else {
+                return ControlFlow::Continue(false);
+            };
+            let dir = self.volume.part.goal.dir.clone();
+            steps.push(Step::AskAboutFiles { dir, needed: self.needed, files: files.clone(), choices });
+            if files.is_unrecognized() {
+                return ControlFlow::Break(End::Open);
+            }
+            self.list.delete(&files);
+            self.needed = self.needed.saturating_sub(files.gain());
+            if self.needed == 0 {
+                return ControlFlow::Continue(true);
+            }
+        }
+    }
+
+    /// Returns the ways that the cleanup may take by itself.
+    fn allowed(&self) -> Choices {
+        Choices { topics: self.space.choices.topics(), ..Choices::all(true) }
+    }
+
     /// Returns the cleanup of the volume, or ends the route with a question or a wait that may spare records.
     fn cleanup(&self, steps: &mut Vec<Step>) -> Stage<VolumeCleanup> {
         let dir = self.volume.part.goal.dir.clone();
         let needed = self.needed;
         let amount = self.amount(steps)?;
-        if let Some(files) = amount.files.first() {
-            return end_with(steps, Step::AskAboutFiles { dir, needed, files: files.clone(), choices: amount.choices });
-        }
         let cleanup =
             self.with_lasting_moves(VolumeCleanup::new(&dir, &self.list.list(), amount.target, amount.choices));
         let is_enough = cleanup.selection.gain >= needed;
@@ -213,11 +269,11 @@ impl VolumePlanner<'_> {
 
     /// Returns how much to free, and by which ways. A running broker must be stopped if only moves spare its records.
     fn amount(&self, steps: &mut Vec<Step>) -> Stage<Amount> {
-        let amount = amount::choose(&self.list.list(), self.needed, self.size, &Choices::all(true));
+        let amount = amount::choose(&self.list.list(), self.needed, self.size, &self.allowed());
         if !self.space.broker.is_running || !amount.choices.also.contains(&Also::Moves) {
             return ControlFlow::Continue(amount);
         }
-        let in_place = Choices::all(true).without(Also::Moves);
+        let in_place = self.allowed().without(Also::Moves);
         if self.list.list().select(self.needed, &in_place, &Marks::default()).plan.missing > 0 {
             let dir = self.volume.part.goal.dir.clone();
             let stop = self.space.broker.hold.clone();
@@ -239,6 +295,9 @@ impl VolumePlanner<'_> {
     /// Returns the flooding topic if its settings are unknown, or the largest such topic if the others are not enough.
     fn unknown_topic(&self) -> Option<String> {
         let unknown = &self.volume.unknown_topics;
+        if unknown.keys().any(|topic| self.space.choices.spared.contains(topic)) {
+            return None;
+        }
         let (largest, _) = unknown.iter().max_by_key(|(_, bytes)| **bytes)?;
         let of_known = self.list.list().select(self.needed, &Choices::all(false), &Marks::default()).gain;
         let is_enough = of_known + unknown.values().sum::<u64>() >= self.needed;

@@ -6,11 +6,11 @@ use std::path::Path;
 use super::amount::Size;
 use super::lasting::{self, LastingFix};
 use super::repairs::end_with_manual;
-use super::step::{Stage, end_with, need};
+use super::step::{End, Stage, end_with, need};
 use super::stopped::find_lost_records;
 use super::{Attempt, Facts, Planned, Route, Space, Step, Unread, health, producers, room};
 use crate::check::health::HealthCause;
-use crate::check::step::{NextStep, RestartCause, SpaceStep};
+use crate::check::step::{NextStep, RestartCause, SpaceStep, StepKind};
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::VolumeGoal;
@@ -30,6 +30,10 @@ pub(super) fn route(facts: Facts<'_>) -> Route {
     }
     if route.steps.is_empty() && can_lift_quota(facts) {
         route.steps.push(Step::LiftQuota);
+    }
+    // These limits wait for a broker that answers.
+    if route.unread.is_none() && !route.steps.iter().any(|step| matches!(step, Step::SendLimits(_))) {
+        route.later.extend(facts.space.choices.pending.iter().cloned());
     }
     route.planned = subject(facts, route.steps.first());
     if let Some(step) = health.and_then(|health| health::health_first(health, route.planned)) {
@@ -59,6 +63,7 @@ fn subject(facts: Facts<'_>, first: Option<&Step>) -> Planned {
         Some(Step::Repair(_) | Step::AskAboutFiles { .. } | Step::NameTopic { .. } | Step::AwaitLeaders { .. }) => {
             Planned::Advice
         }
+        Some(Step::SendLimits(_)) => Planned::FreesTightVolume,
         Some(_) if is_tight => Planned::FreesTightVolume,
         Some(_) => Planned::Precaution,
     }
@@ -67,13 +72,19 @@ fn subject(facts: Facts<'_>, first: Option<&Step>) -> Planned {
 fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     let Facts { report, space, .. } = facts;
     let has_offline_dir = report.of_kind(ProblemKind::Offline).is_some();
+    if !space.choices.pending.is_empty() && !space.attempts.contains_key(&Attempt::SendLimits) {
+        steps.push(Step::SendLimits(space.choices.pending.clone()));
+        if !has_offline_dir {
+            return ControlFlow::Continue(());
+        }
+    }
     let is_soon_full = |pressure: &Pressure| pressure.is_served && pressure.is_soon_full();
     if has_offline_dir && report.pressure.iter().any(is_soon_full) {
         // The restart may have to wait for a peer, and the broker must not lose another log dir meanwhile.
         relieve_served_volumes(space, steps)?;
         steps.retain(|step| match step {
             Step::Relieve(change) => !change.remedy.is_move(),
-            _ => matches!(step, Step::SlowProducers { .. }),
+            _ => matches!(step, Step::SlowProducers { .. } | Step::SendLimits(_)),
         });
     }
     let full = report.lack_of_space().and_then(|problem| problem.dir.as_deref());
@@ -112,7 +123,11 @@ fn free_offline_dir(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stag
 
 fn restart(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stage {
     let stop = space.broker.hold.clone();
-    end_with(steps, SpaceStep::Restart { dir: dir.to_owned(), stop, cause: RestartCause::HasRoom })
+    steps.push(SpaceStep::Restart { dir: dir.to_owned(), stop, cause: RestartCause::HasRoom }.into());
+    steps.push(StepKind::Start(space.broker.start.clone()).into());
+    lasting::ahead::add_steps_after_start(space, steps)?;
+    // Only a stopped broker shows what its startup needs.
+    ControlFlow::Break(End::Open)
 }
 
 /// Adds the lasting fix of the served volumes. A quota comes first if the fix would be too late.

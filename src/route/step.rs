@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use super::{Attempt, Planned, Repair, Unread, VolumeCleanup};
 use crate::check::step::NextStep;
+use crate::plan::PendingLimit;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
 use crate::terms::TopicPartition;
 
@@ -17,6 +18,10 @@ pub(crate) struct Route {
     pub(crate) steps: Vec<Step>,
     /// The fact that the later steps depend on.
     pub(crate) unread: Option<Unread>,
+    /// The limits that follow the steps, but cannot be sent yet.
+    pub(crate) later: Vec<PendingLimit>,
+    /// Whether the result of a step can change the steps after it.
+    pub(crate) is_open: bool,
     /// What the first step is about, unless it is that of the broker's health.
     pub(crate) planned: Planned,
 }
@@ -30,6 +35,8 @@ pub(crate) enum Step {
     Cleanup(Vec<VolumeCleanup>),
     /// A change to a served volume, or to a topic on the running cluster.
     Relieve(ClusterChange),
+    /// Sends the limits that have waited for a broker.
+    SendLimits(Vec<PendingLimit>),
     /// A quota for all producers, which buys the volume of `dir` time.
     SlowProducers { dir: PathBuf, bytes_per_s: u64 },
     /// Restores the quota from before, because the new limits hold without it.
@@ -77,8 +84,10 @@ pub(super) fn need<T>(fact: Option<T>, unread: impl FnOnce() -> Unread) -> Stage
 impl Route {
     pub(super) fn build(stages: impl FnOnce(&mut Vec<Step>) -> Stage) -> Self {
         let mut route = Self::default();
-        if let ControlFlow::Break(End::Unread(fact)) = stages(&mut route.steps) {
-            route.unread = Some(fact);
+        match stages(&mut route.steps) {
+            ControlFlow::Break(End::Unread(fact)) => route.unread = Some(fact),
+            ControlFlow::Break(End::Open) => route.is_open = true,
+            ControlFlow::Continue(()) => {}
         }
         route
     }
@@ -102,6 +111,7 @@ impl Step {
                 RemedyAction::Retention(_) => Attempt::SizeLimit,
                 _ => Attempt::Remedy,
             },
+            Self::SendLimits(_) => Attempt::SendLimits,
             Self::SlowProducers { .. } => Attempt::Quota,
             Self::LiftQuota => Attempt::LiftQuota,
             Self::NameTopic { .. } => Attempt::NameTopic,
@@ -109,13 +119,18 @@ impl Step {
         })
     }
 
-    /// Returns the bytes of valid records that it is expected to delete for space on this broker.
-    pub(crate) fn lost_bytes(&self) -> u64 {
+    /// Returns the settings that it gives to topics.
+    pub(crate) fn limits(&self) -> Vec<PendingLimit> {
         match self {
-            Self::Cleanup(volumes) => volumes.iter().map(|volume| volume.selection.lost_bytes()).sum(),
-            Self::Relieve(change) if change.remedy.loses_records() => change.remedy.freed,
-            _ => 0,
+            Self::SendLimits(limits) => limits.clone(),
+            Self::Relieve(change) => change.remedy.request().map_or(Vec::new(), |it| PendingLimit::of(&it, true)),
+            _ => Vec::new(),
         }
+    }
+
+    /// Checks whether it frees a volume that Kafka does not serve.
+    pub(super) fn makes_room(&self) -> bool {
+        matches!(self, Self::Cleanup(_) | Self::AskAboutFiles { .. })
     }
 
     /// Returns the seconds that it is expected to take until its space is free.
@@ -132,6 +147,6 @@ impl Step {
     }
 }
 
-pub(super) fn copy_seconds(bytes: u64) -> u64 {
+pub(crate) fn copy_seconds(bytes: u64) -> u64 {
     bytes / COPY_RATE
 }

@@ -8,6 +8,7 @@ use super::problems::is_unreadable_file;
 use super::repairs::{self, check_batches, end_with_manual, find_repair, try_plan};
 use super::step::{End, Stage, end_with, need};
 use super::{Attempt, Broker, Facts, Outcome, Repair, Step, Unread, lasting, producers, room};
+use crate::check::outline::Task;
 use crate::check::report::HostReport;
 use crate::check::step::{HostStep, NextStep, StepKind};
 use crate::check::verdict::{StartVerdict, is_unreadable};
@@ -19,13 +20,43 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     steps.extend(end_crash_loop(facts.report, facts.space.broker).map(Step::Manual));
     make_files_usable(facts, steps)?;
     make_room(facts, steps)?;
+    let repaired = repair_and_start(facts, steps);
+    if let ControlFlow::Break(End::Unread(_)) = repaired {
+        return repaired;
+    }
+    // The volumes have room, so the end of the route is known even if a step before it is open.
+    let start = steps.pop_if(|step| manual_task(step) == Some(Task::Start));
+    if needs_acceptance(facts, steps) {
+        steps.push(Step::Repair(Repair::AcceptLoss));
+    }
+    steps.push(start.unwrap_or_else(|| StepKind::Start(facts.space.broker.start.clone()).into()));
+    lasting::ahead::add_steps_after_start(facts.space, steps)?;
+    repaired
+}
+
+fn manual_task(step: &Step) -> Option<Task> {
+    if let Step::Manual(step) = step { Some(Task::of_manual(step)) } else { None }
+}
+
+/// Checks whether a loss will still forbid the start after the check or the recovery that `steps` end with.
+fn needs_acceptance(facts: Facts<'_>, steps: &[Step]) -> bool {
+    let is_last = |step: &Step| matches!(step, Step::Repair(Repair::Recover)) || manual_task(step) == Some(Task::Check);
+    steps.last().is_some_and(is_last)
+        && !steps.iter().any(|step| matches!(step, Step::Repair(Repair::AcceptLoss | Repair::Refetch)))
+        && outcome(facts, Repair::AcceptLoss).is_none()
+        && facts.report.blocking().any(|problem| Cure::of(problem) == Cure::Accept)
+}
+
+fn repair_and_start(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     let unrepaired = repairs::add_steps(facts, steps)?;
-    start(facts, unrepaired, steps)?;
-    lasting::add_steps_after_start(facts.space, steps)
+    start(facts, unrepaired, steps)
 }
 
 /// Returns the step that comes before any repair, if a supervisor is about to begin a startup that must not run.
 pub(crate) fn end_crash_loop(report: &HostReport, broker: &Broker) -> Option<NextStep> {
+    if broker.must_stop {
+        return Some(StepKind::EndCrashLoop(broker.stop.clone()).into());
+    }
     let stop = report.last_stop.as_ref()?;
     if !stop.series.is_restarting {
         return None;
@@ -125,7 +156,9 @@ fn size_of_cleanup(facts: Facts<'_>) -> Size {
 fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) -> Stage {
     let report = facts.report;
     let is_recovery_killed = report.last_stop.as_ref().is_some_and(|stop| stop.series.is_recovery_killed);
-    if is_recovery_killed && facts.is_scanned {
+    let has_recovery =
+        |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::Repair(Repair::Recover | Repair::SkipRecovery)));
+    if is_recovery_killed && facts.is_scanned && !has_recovery(steps) {
         try_plan(facts, steps, Repair::SkipRecovery)?;
     }
     if let Some(step) = unrepaired {
@@ -135,7 +168,7 @@ fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) 
     let keeps_files = report.of_kind(ProblemKind::UnfinishedJob).is_some()
         || report.unsafe_first_start().is_some()
         || report.lack_of_records().is_some();
-    if facts.is_scanned && !keeps_files {
+    if facts.is_scanned && !keeps_files && !has_recovery(steps) {
         try_plan(facts, steps, Repair::RecoverFaster)?;
     }
     let last = last_step(facts, steps)?;
@@ -155,7 +188,14 @@ fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
     if let Some(unit) = report.of_kind(ProblemKind::Unit) {
         return ControlFlow::Continue(NextStep::fix(unit));
     }
-    if let Some(failure) = report.serious().find(|problem| problem.kind() == ProblemKind::LastStop) {
+    if let Some(step) = repairs::await_voters(facts) {
+        return ControlFlow::Continue(step);
+    }
+    // A plan before the start may remove the cause of the last failure. The check after it shows that.
+    let has_plan = steps.iter().any(|step| step.makes_room() || matches!(step, Step::Repair(_)));
+    if let Some(failure) = report.serious().find(|problem| problem.kind() == ProblemKind::LastStop)
+        && !has_plan
+    {
         let step = if report.has_unread_batches() {
             HostStep::CureThenCheck(failure.clone())
         } else {

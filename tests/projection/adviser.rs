@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::actions::{Action, Adviser, LimitChange, OldestSegments, ReplicaMove};
-use super::cluster::{Cluster, Damage, State};
+use super::cluster::{self, Cluster, Damage, State};
 use super::judge::MAX_WAIT;
 use super::view::{Memory, View, dir, replica_of, size_limits, time, topic_name, topic_of, volume_of};
 use crate::check::health::cluster::{ClusterHealth, Membership};
@@ -20,10 +20,10 @@ use crate::plan::cleanup::{
     VolumePart,
 };
 use crate::plan::preflight::{CheckSources, Fix, Problem, ProblemKind, StartupEffect, freed_threshold};
-use crate::plan::volumes::{Change, DirState, Pressure, Quota, VolumeSamples};
+use crate::plan::volumes::{BrokerSpace, Change, DirState, Pressure, Quota, ReportedDir, SpaceFacts, VolumeSamples};
 use crate::route::{
-    self, Attempts, Broker, Cleanups, ClusterChange, ClusterState, Facts, Outcome, Repair, Route, ShortVolume, Space,
-    Step, Unread, VolumeCleanup,
+    self, Attempts, Broker, Cleanups, ClusterChange, ClusterState, Facts, Outcome, Repair, Route, RouteChoices,
+    ShortVolume, Space, Step, Unread, VolumeCleanup,
 };
 use crate::terms::Order;
 
@@ -229,6 +229,7 @@ impl<'a> Driver<'a> {
             limits: floods
                 .map(|topic| (topic.to_owned(), size_limits(cluster.topics[topic_of(topic)].limits)))
                 .collect(),
+            brokers: self.broker_spaces(),
         };
         let (uploaded, groups) = (BTreeSet::new(), GroupCommits::default());
         let cleanups = self.inspection.as_ref().map(|Inspection { stale, logs, volumes }| Cleanups {
@@ -249,8 +250,29 @@ impl<'a> Driver<'a> {
             lists: self.lists.as_deref(),
             cluster: Some(&state),
             attempts: &self.attempts,
+            choices: &RouteChoices::default(),
         };
         route::choose(Facts { report: &self.report, is_scanned: true, has_repair_needs: true, space })
+    }
+
+    /// Returns what the running brokers report of their volumes, unless only this one runs.
+    fn broker_spaces(&self) -> Vec<BrokerSpace> {
+        let View { cluster, broker, .. } = self.view;
+        let serves_all = |other: &&cluster::Broker| (0..other.volumes.len()).all(|volume| other.serves(volume));
+        let reporting: Vec<_> = cluster.brokers.iter().filter(serves_all).collect();
+        if !self.view.answers() || reporting.iter().all(|other| std::ptr::eq(*other, broker)) {
+            return Vec::new();
+        }
+        let space = |broker| {
+            let view = View { broker, ..self.view };
+            let dir = |volume| {
+                let SpaceFacts { total, free, .. } = view.load(volume).space;
+                let replicas = view.replicas(volume).map(|it| (topic_name(it.id.topic), it.log.bytes as u64));
+                ReportedDir { total, free, replicas: replicas.collect() }
+            };
+            BrokerSpace::of(&(0..broker.volumes.len()).map(dir).collect::<Vec<_>>())
+        };
+        reporting.into_iter().map(space).collect()
     }
 
     fn read(&mut self, fact: &Unread) {
@@ -295,7 +317,9 @@ impl<'a> Driver<'a> {
             Step::LiftQuota => Ok(Action::LiftQuota),
             Step::AskAboutFiles { dir, .. } => Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
             Step::Manual(step) => Ok(self.manual(step)),
-            Step::NameTopic { .. } | Step::AwaitLeaders { .. } => panic!("the model has no cause for {step:?}"),
+            Step::NameTopic { .. } | Step::AwaitLeaders { .. } | Step::SendLimits(_) => {
+                panic!("the model has no cause for {step:?}")
+            }
         }
     }
 

@@ -10,6 +10,7 @@ mod actions;
 mod adviser;
 mod cases;
 mod cluster;
+mod consent;
 mod host;
 mod incidents;
 mod judge;

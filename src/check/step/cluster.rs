@@ -15,6 +15,8 @@ pub(crate) enum ClusterStep {
         partitions: Vec<String>,
         give_up: CommandLine,
     },
+    /// Starts the other voters first, because this one has lost metadata records.
+    StartVoters,
     /// Waits until one of the brokers that have those records leads.
     AwaitLeader {
         brokers: Vec<i32>,

@@ -1,5 +1,6 @@
 //! `preflight`: checks whether the broker can be started or stopped, and plans repairs.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::PathBuf;
 use std::sync::mpsc::RecvTimeoutError;
@@ -7,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use clap::{Args as ClapArgs, ValueEnum};
 
-use crate::check::report::{HostReport, Stage, StartRisk};
+use crate::check::report::{BrokerState, HostReport, Stage, StartRisk};
 use crate::check::verdict::StartVerdict;
 use crate::cli::args::Answers;
 use crate::cli::output::{Style, flush_keeping, next_command};
@@ -17,6 +18,7 @@ use crate::cli::report::findings::{
     layout, verdict_style, worst_style, write_account, write_diagnoses, write_filled_volume, write_findings,
     write_last_stop, write_next_step, write_provenance, write_verdict,
 };
+use crate::cli::report::route::write_route;
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
 use crate::cli::value::parse_seconds;
 use crate::engine::{DraftPlan, PlanHandle, Reading};
@@ -113,6 +115,7 @@ fn running_text() -> String {
 /// The verdict is printed early. It leaves these lines for the next step, and for the loss account or the plan.
 const CLOSING_LINES: usize = 8;
 const TABLE_LINES: usize = 9;
+const ROUTE_LINES: usize = 6;
 
 /// How long the scan may take before the risk of a start, or a step that is already certain, is printed.
 const EARLY_STEP_DELAY: Duration = Duration::from_secs(1);
@@ -184,6 +187,7 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs)
         advice.set_verdict(&report);
         JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
     } else {
+        write_route(run.out, &report)?;
         write_next_step(run.out, report.next_step())?;
     }
     Ok(exit)
@@ -225,7 +229,9 @@ impl CheckObserver for Printer<'_, '_> {
             _ => write_report(self.run, partial)?,
         }
         let has_table = !self.wants_step || !report.loss.entries.is_empty();
-        Ok(flush_keeping(self.run.out, CLOSING_LINES + if has_table { TABLE_LINES } else { 0 })?)
+        let has_route = self.wants_step && report.broker == BrokerState::Stopped && report.serious().next().is_some();
+        let kept = CLOSING_LINES + if has_table { TABLE_LINES } else { 0 } + if has_route { ROUTE_LINES } else { 0 };
+        Ok(flush_keeping(self.run.out, kept)?)
     }
 
     fn on_late(&mut self, problems: &[Problem]) -> Result<(), OpError> {
@@ -237,6 +243,10 @@ impl CheckObserver for Printer<'_, '_> {
 
     fn wants_step(&self) -> bool {
         self.wants_step
+    }
+
+    fn wants_outline(&self) -> Option<BTreeSet<String>> {
+        Some(BTreeSet::new())
     }
 }
 

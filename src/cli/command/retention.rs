@@ -75,6 +75,7 @@ pub struct RetentionArgs {
 /// The options that [`RetentionArgs`] does not have, because it is public API and cannot grow.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(in crate::cli) struct MoreRetentionArgs {
     /// Further topics, which change in the same plan
     #[arg(value_name = "MORE", value_parser = crate::cli::value::parse_further_topic)]
@@ -82,22 +83,28 @@ pub(in crate::cli) struct MoreRetentionArgs {
     /// Keep krescue's changes of the topic for good, and forget the old values. With --set, the new values stay for good
     #[arg(long, conflicts_with_all = ["reset", "restore", "wait_freed"])]
     pub(in crate::cli) keep: bool,
+    /// Keep the limits of --set until this host's broker answers, as the last step of its route. --restore drops them
+    #[arg(long, conflicts_with_all = ["reset", "wait_freed", "keep", "apply"])]
+    pub(in crate::cli) after_start: bool,
 }
 
 pub(in crate::cli) fn retention(
     context: &Context,
     args: &RetentionArgs,
-    more_topics: &[String],
-    keep: bool,
+    more: &MoreRetentionArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let mut topics = vec![args.topic.clone()];
-    for topic in more_topics {
+    for topic in &more.more_topics {
         if !topics.contains(topic) {
             topics.push(topic.clone());
         }
     }
-    let live = BlockingClient::new(context)?;
+    if more.after_start {
+        let request = if args.set.is_empty() { None } else { change_request(args, &topics)? };
+        return super::retention_later::run(context, args, &topics, request.as_ref(), out);
+    }
+    let (live, keep) = (BlockingClient::new(context)?, more.keep);
     if keep && args.set.is_empty() {
         return Ok(
             run_request(context, &live, ClusterRequest::keep_topics(topics), &args.answers, args.json, out)?.exit

@@ -211,7 +211,7 @@ fn next_step(
     if of_broker.arguments().is_some() {
         return of_broker;
     }
-    let mut progress = CheckProgress { wants_step: true };
+    let mut progress = CheckProgress::Step;
     let mut advisor = Advisor::new(context, host, None, &mut progress);
     // The check before a start does not read what Kafka trusts.
     if matches!(of_broker.kind, StepKind::Start(_))

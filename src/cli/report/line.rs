@@ -16,6 +16,7 @@ use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
 use crate::present::diagnosis::DiagnosisFields;
 use crate::present::health::health_headline;
 use crate::present::next_step::NextFields;
+use crate::present::route::RouteFields;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
@@ -249,6 +250,8 @@ pub(crate) struct Advice {
     pub(crate) saved_scan: SavedScanUse,
     #[serde(flatten)]
     next: NextFields,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    route: Option<Box<RouteFields>>,
 }
 
 impl Advice {
@@ -264,6 +267,7 @@ impl Advice {
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             saved_scan: report.saved_scan.clone(),
+            route: report.outline.as_deref().and_then(RouteFields::of).map(Box::new),
             ..Self::of(report.next_step(), Some(&report.loss))
         }
     }

@@ -12,6 +12,7 @@ mod plan;
 mod progress;
 mod range_line;
 pub(super) mod repair_options;
+pub(super) mod route;
 pub(super) mod startup;
 mod text;
 

@@ -11,6 +11,7 @@ pub(crate) mod overlay;
 pub(crate) mod plan;
 pub(crate) mod recover;
 pub(crate) mod retention;
+pub(crate) mod route;
 pub(crate) mod service;
 pub(crate) mod shell_commands;
 pub(crate) mod stack;

@@ -9,6 +9,7 @@ use super::next_step::state::VersionForm;
 use super::plan::admin_state::LiveDialog;
 use super::plan::state::{PlanControls, PlanDialog};
 use super::recover::state::RecoverForm;
+use super::route::state::RouteForm;
 use super::service;
 use super::shell_commands::state::CommandsPage;
 use super::truncate::state::TruncateForm;
@@ -98,6 +99,7 @@ impl Overlay {
             Self::Plan(it) => it.prompt.as_ref(),
             Self::Live(it) => it.prompt.as_ref(),
             Self::Form(form) if let OpenForm::Service(it) = &form.0 => it.prompt.as_ref(),
+            Self::Form(form) if let OpenForm::Route(it) = &form.0 => it.question.as_ref().map(|it| &it.prompt),
             _ => None,
         }
     }
@@ -128,4 +130,5 @@ pub(crate) enum OpenForm {
     Refused(Refused),
     Commands(CommandsPage),
     Service(Box<service::state::ServiceForm>),
+    Route(Box<RouteForm>),
 }

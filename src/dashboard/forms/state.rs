@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::overlay::Overlay;
 use super::plan::admin_state::{CheckedPlan, TemporaryChange};
 use super::plan::state::Review;
+use super::route::state::RouteView;
 use super::submission::Submission;
 use crate::check::step::NextStep;
 use crate::dashboard::action::Action;
@@ -59,6 +60,7 @@ pub struct DialogsView {
     pub(crate) has_service: bool,
     /// The id of the newest dialog that starts or stops the broker.
     pub(crate) last_service_form: u64,
+    pub(crate) route: RouteView,
     /// What a demo says once a job has ended.
     pub(crate) hint_after_job: Option<String>,
 }

@@ -131,6 +131,7 @@ impl Dashboard {
             host,
             access: if self.check.is_requested { HostAccess::PREFLIGHT } else { HostAccess::DASHBOARD },
             unrecorded: unrecorded.collect(),
+            spared: self.state.route().spared.clone(),
             messages: self.messages.clone(),
             is_cancelled: Arc::default(),
         };
@@ -142,7 +143,15 @@ impl Dashboard {
     pub(super) fn renew_step(&mut self) {
         let is_free = !self.is_inspecting() && self.state.view.overlays.is_empty();
         let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
-        if is_due.is_some()
+        if is_due.is_some() {
+            self.check_running_broker();
+        }
+    }
+
+    /// Has a running broker checked, unless that is under way.
+    pub(super) fn check_running_broker(&mut self) {
+        if self.check.worker.is_none()
+            && !self.is_inspecting()
             && let Some(running) = self.host.clone().filter(|it| it.presence.is_running())
         {
             self.check.listing.clear();
@@ -153,7 +162,7 @@ impl Dashboard {
     /// Checks a stopped broker again when the cluster has changed, because that decides who has a copy and who would
     /// lead. The check reuses its scan.
     pub(super) fn follow_cluster(&mut self) {
-        let is_free = self.check.worker.is_none() && !self.is_inspecting() && self.state.view.overlays.is_empty();
+        let is_free = self.check.worker.is_none() && !self.is_inspecting() && self.state.allows_recheck();
         if !is_free || self.check.scanned.is_none() || !self.is_broker_down() {
             return;
         }

@@ -20,6 +20,7 @@ use super::workers::work::{RunningGate, WatchedJob, kind};
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::kit::view::canvas::to_text;
 use crate::dashboard::query::Question;
 use crate::dashboard::state::notice::Level;
@@ -38,6 +39,7 @@ impl AppEffect {
             Self::Plan(_)
                 | Self::Submit(_)
                 | Self::PlanChange(_)
+                | Self::Route(RouteTask::KeepLimits(_) | RouteTask::Save(Some(_)) | RouteTask::PlanOffline(..))
                 | Self::PlanBalance { .. }
                 | Self::PlanFailover(_)
                 | Self::Ask(Question::OfferService(..))
@@ -59,6 +61,7 @@ impl Dashboard {
         match effect {
             AppEffect::OpenBroker(index) => {
                 self.chosen = index;
+                self.find_run();
                 self.start_inspection(Purpose::First);
                 list_in_force(&self.context, &self.messages);
             }
@@ -114,6 +117,7 @@ impl Dashboard {
             AppEffect::ReadMirror => self.read_mirror(),
             AppEffect::Submit(submission) => self.submit(submission),
             AppEffect::CancelSubmission => self.cancel_submission(),
+            AppEffect::Route(task) => self.run_route_task(task),
             AppEffect::SaveScreen => self.save_screen(),
             AppEffect::Record { file, known } => self.record(file, known),
             AppEffect::DrainInput => self.flags.drain = true,

@@ -8,6 +8,7 @@ mod effects;
 mod messages;
 mod query;
 mod requests;
+mod route;
 mod sampling;
 mod service;
 mod signals;
@@ -160,6 +161,8 @@ pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<Stri
 /// Everything that lives as long as the screen.
 pub(super) struct Dashboard {
     pub(super) context: Arc<Context>,
+    /// The settings with which the session began.
+    first_context: Arc<Context>,
     pub(super) candidates: Vec<Candidate>,
     /// The index of the open broker among the candidates.
     pub(super) chosen: usize,
@@ -258,6 +261,7 @@ impl Dashboard {
         state.view.hand_over.0 = HandOver::Clean;
         let dashboard = Self {
             context: Arc::new(opening.context.clone()),
+            first_context: Arc::new(opening.context.clone()),
             candidates: std::mem::take(&mut opening.candidates),
             chosen: 0,
             host: None,

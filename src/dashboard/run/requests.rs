@@ -60,22 +60,30 @@ impl Dashboard {
         self.form = self.start_worker(Asked::Form(request), step);
     }
 
+    /// Returns the options and the request of a next step, as this session applies it.
+    pub(super) fn for_session(&self, step: Step) -> (Context, Request) {
+        let mut context = with_current_time(&step.context);
+        // A step is chosen as a command of its own, which does not inherit `--read-only`.
+        context.settings.policy = self.context.settings.policy.clone();
+        context.settings.state_dir.clone_from(&self.context.settings.state_dir);
+        match step.request {
+            Request::Recover(recovery) => (context, Request::Recover(recovery.preferring(self.state.view.hand_over.0))),
+            other => (context, other),
+        }
+    }
+
     fn start_worker(&mut self, asked: Asked, step: Option<Step>) -> Option<Task> {
         let Some(opened) = self.opened(self.is_snapshot_current()) else {
             self.update(AppEvent::PlanFailed(NO_BROKER.to_owned()));
             return None;
         };
-        let mut context = with_current_time(step.as_ref().map_or(&self.context, |it| &it.context));
-        // A step is chosen as a command of its own, which does not inherit `--read-only`.
-        context.settings.policy = self.context.settings.policy.clone();
-        context.settings.state_dir.clone_from(&self.context.settings.state_dir);
+        let (mut context, step) = match step.map(|step| self.for_session(step)) {
+            Some((context, request)) => (context, Some(request)),
+            None => (with_current_time(&self.context), None),
+        };
         if let Asked::Form(Submission::Rescue(rescue)) = &asked {
             context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
         }
-        let step = step.map(|it| match it.request {
-            Request::Recover(recovery) => Request::Recover(recovery.preferring(self.state.view.hand_over.0)),
-            other => other,
-        });
         let task = Task::default();
         let worker = Worker {
             asked,

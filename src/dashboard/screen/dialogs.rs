@@ -8,7 +8,8 @@ use super::keymap::Binding;
 use crate::dashboard::forms::move_replica;
 use crate::dashboard::forms::overlay::{OpenForm, Overlay};
 use crate::dashboard::forms::{
-    command, free_space, help, menu, next_step, plan, recover, retention, service, shell_commands, truncate, undo,
+    command, free_space, help, menu, next_step, plan, recover, retention, route, service, shell_commands, truncate,
+    undo,
 };
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::drawn::Target;
@@ -58,6 +59,7 @@ pub(super) fn render(
             OpenForm::Move(form) => move_replica::view::dialog(form, theme, screen),
             OpenForm::Version(form) => next_step::view::version(form, state, theme),
             OpenForm::Service(form) => service::view::dialog(form, state, theme),
+            OpenForm::Route(form) => route::view::dialog(form, state, theme, screen),
             OpenForm::Commands(page) => shell_commands::view::commands(page, theme),
             OpenForm::Refused(refused) => next_step::view::refused(refused, theme),
         },
@@ -93,6 +95,11 @@ fn quit(state: &State, theme: &Theme) -> Dialog {
         Some(_) => (
             "A scan is running. It changes nothing, but its results are lost if you quit.".to_owned(),
             &const { [KeyHint::new("y", "End the scan and quit")] },
+        ),
+        None if state.route_run().is_some() => (
+            "The run of the route ends with this dashboard. The next one shows where it stands, and can continue."
+                .to_owned(),
+            &const { [KeyHint::new("y", "Quit")] },
         ),
         None => ("The work has finished.".to_owned(), &const { [KeyHint::new("q", "Quit")] }),
     };

@@ -55,6 +55,20 @@ pub enum BrokerActivity {
 }
 
 impl ShownPlan {
+    /// Returns a plan that is applied without a dialog of its own.
+    pub(crate) fn applied(plan: Arc<RecoveryPlan>, hash: String, at: Timestamp) -> Self {
+        Self {
+            request: PlanRequest { hand_over: plan.hand_over, undoes: plan.undoes.clone(), ..PlanRequest::default() },
+            sum: PlanSummary::of(&plan),
+            plan,
+            hash,
+            unstored: None,
+            beside: BrokerActivity::Nobody,
+            made: at,
+            applied: true,
+        }
+    }
+
     /// Checks whether applying the plan would change nothing.
     pub fn changes_nothing(&self) -> bool {
         !has_work(&self.plan)

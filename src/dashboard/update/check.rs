@@ -95,7 +95,7 @@ pub(super) fn on_action(state: &mut State, action: &Action) {
 pub(super) fn on_recheck_due(state: &mut State) {
     if state.frozen.is_none() && state.world.presence() == Some(&Presence::Down) {
         let verdict = stopped::of_disk(state);
-        state.world.logs.hold_ban(verdict);
+        state.world.logs.hold_verdict(verdict);
     }
 }
 
@@ -148,7 +148,14 @@ pub(super) fn on_report(
         on_rules(state, Arc::new(rules), effects);
     }
     state.view.volumes.loads.on_pressures(&report.pressure);
+    let outline = report.outline.clone();
     state.world.logs.on_report(report, advice);
+    super::crash_loop::follow(state, effects);
+    // The route of a crash loop is its preview, and a run shows the step that it is taking.
+    let is_in_step = state.route_run().is_some_and(|active| active.phase.step().is_some());
+    if outline.is_some() && state.world.logs.crash_loop().is_none() && !is_in_step {
+        state.view.dialogs.route.outline = outline;
+    }
     state.view.table.touch();
     next_step::update::on_advised(state, effects);
 }

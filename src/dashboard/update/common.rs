@@ -94,7 +94,7 @@ pub(super) fn filter(state: &State) -> &Filter {
 
 /// Quits, or asks what to do with the running work.
 pub(crate) fn quit(state: &mut State, effects: &mut Effects) {
-    if state.world.busy().is_none() {
+    if state.world.busy().is_none() && state.route_run().is_none() {
         effects.push(AppEffect::Quit);
     } else if !matches!(state.view.top(), Some(Overlay::Quit)) {
         state.view.overlays.push(Overlay::Quit);

@@ -10,7 +10,7 @@ use crate::dashboard::forms::plan::update::step_back;
 use crate::dashboard::forms::recover::state::Step;
 use crate::dashboard::forms::stack::{cancel_request, close, current, push};
 use crate::dashboard::forms::submission::{FormResult, Submission};
-use crate::dashboard::forms::{next_step, plan, recover, retention, service, shell_commands, truncate};
+use crate::dashboard::forms::{next_step, plan, recover, retention, route, service, shell_commands, truncate};
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Refused;
 use crate::dashboard::state::notice::Level;
@@ -27,6 +27,7 @@ fn waits_for_plan(form: &OpenForm) -> bool {
         | OpenForm::Version(_)
         | OpenForm::Refused(_)
         | OpenForm::Service(_)
+        | OpenForm::Route(_)
         | OpenForm::Commands(_) => false,
     }
 }
@@ -41,6 +42,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
             recover::update::on_action(state, form, action, effects);
         }
         OpenForm::Service(form) => service::update::on_action(state, *form, action, effects),
+        OpenForm::Route(form) => route::update::on_action(state, *form, action, effects),
         form if *action == Action::Back => {
             if waits_for_plan(&form) {
                 state.view.pending = Pending::Nothing;

@@ -4,6 +4,7 @@ mod boot;
 mod check;
 mod clicks;
 pub(crate) mod common;
+mod crash_loop;
 mod forms;
 mod keys;
 mod operations;
@@ -18,7 +19,7 @@ use crate::dashboard::action::Action;
 use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::{free_space, plan, retention, service, undo};
+use crate::dashboard::forms::{free_space, plan, retention, route, service, undo};
 use crate::dashboard::panes::recovery::state::detail::BytesView;
 use crate::dashboard::panes::{mirror, records, recovery, replicas, segments, volumes};
 use crate::dashboard::state::State;
@@ -117,7 +118,8 @@ fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
         AppEvent::UndoOrder(order) => dialogs.undo_first = order,
         AppEvent::ChangePlanned(checked) => plan::admin_update::show(state, &checked, effects),
         AppEvent::ChangeNotPlanned(cause) => plan::admin_update::on_plan_failed(state, &cause, effects),
-        AppEvent::ChangeEnded { hash, result } => plan::admin_update::on_applied(state, &hash, result, effects),
+        AppEvent::ChangeEnded { hash, result } => on_change_ended(state, &hash, result, effects),
+        AppEvent::Route(event) => route::run::on_event(state, event, effects),
         AppEvent::ChangeFreed(freeing, brokers) => plan::admin_update::on_freed(state, *freeing, brokers, effects),
         AppEvent::ChangesListed(changes) => plan::admin_update::on_active_changes(state, changes),
         AppEvent::Checklist(request, lines) => mirror::update::show_checklist(state, &request, lines),
@@ -148,6 +150,12 @@ fn on_action(state: &mut State, action: Action, at: Timestamp, effects: &mut Eff
     if let Some(action) = overlays::on_action(state, action, effects) {
         keys::dispatch(state, action, effects);
     }
+}
+
+fn on_change_ended(state: &mut State, hash: &str, result: Result<Vec<String>, String>, effects: &mut Effects) {
+    let failure = result.as_ref().err().cloned();
+    plan::admin_update::on_applied(state, hash, result, effects);
+    route::run::on_applied(state, hash, failure.as_deref(), effects);
 }
 
 fn on_found(state: &mut State, choices: Vec<BrokerChoice>, effects: &mut Effects) {
@@ -194,6 +202,8 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     free_space::update::start_if_waiting(state, effects);
     volumes::update::on_tick(state, now, effects);
     retention::update::drop_stale_form(state);
+    crash_loop::follow(state, effects);
+    route::run::advance(state, effects);
     segments::reading::on_tick(state, now, effects);
     // The result of a job waits for a key, however long the next check takes.
     let (world, notice) = (&state.world, state.view.notice.as_ref());

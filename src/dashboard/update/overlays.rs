@@ -99,6 +99,7 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
         (Action::Back, _) => {
             state.view.overlays.pop();
         }
+        (_, None) if state.route_run().is_some() && !matches!(action, Action::Choose('y') | Action::Quit) => {}
         // A job outlives the dashboard, so a second Ctrl-C leaves it running.
         (_, None) | (Action::Choose('y' | 'l') | Action::Quit, Some(WorkKind::Apply { .. })) => {
             effects.push(AppEffect::Quit);

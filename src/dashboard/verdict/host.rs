@@ -1,7 +1,7 @@
 //! Chooses the verdict that fits the broker's state.
 
 use super::wording::sentence;
-use super::{HostVerdict, jobs, running, step, stopped};
+use super::{HostVerdict, jobs, route, running, step, stopped};
 use crate::check::health::diagnosis::Harm;
 use crate::check::label::{CheckProgress, Label};
 use crate::dashboard::state::lifecycle::Phase;
@@ -19,7 +19,15 @@ const OLD_SAMPLE_MS: i64 = 60_000;
 
 impl HostVerdict {
     pub(crate) fn of(state: &State) -> Self {
-        let verdict = Self::of_facts(state);
+        route::with_route(state, Self::without_run(state))
+    }
+
+    /// Returns the verdict with the step that the operator would take without a run.
+    fn without_run(state: &State) -> Self {
+        if let Some(found) = state.shown().logs.crash_loop() {
+            return route::of_crash_loop(state, found);
+        }
+        let verdict = route::with_countdown(state, Self::of_facts(state));
 
         if let Some((reason, (key, step))) = note(state) {
             // A step without a key holds a command, which the header must not shorten.
@@ -113,6 +121,7 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let world = state.shown();
     let phase = running::phase(state);
     let (text, urgency) = match world.presence()? {
+        _ if world.logs.crash_loop().is_some() => ("RESTARTING", Urgency::Danger),
         Presence::Down => {
             // A new disk has no marker, but no partition to recover either.
             let is_new = |dir: usize| world.logs.rows().all(|row| row.dir != dir);

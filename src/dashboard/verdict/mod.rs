@@ -6,6 +6,7 @@ pub(crate) mod changes;
 pub(crate) mod details;
 pub(crate) mod host;
 pub(crate) mod jobs;
+mod route;
 mod running;
 pub(crate) mod starting;
 mod step;

@@ -45,8 +45,8 @@ pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
 pub(crate) fn of_disk(state: &State) -> HostVerdict {
     let (world, progress) = (state.shown(), progress(state));
     let (logs, job) = (&world.logs, jobs::unfinished(world));
-    if let Some(ban) = logs.held_ban() {
-        return ban.clone().before(&format!("Still checking{}.", progress.unwrap_or_default()));
+    if let Some(held) = logs.held_verdict() {
+        return held.clone().before(&format!("Checking again{}.", progress.unwrap_or_default()));
     }
     let so_far = logs.start_verdict();
     let label = |progress| Label::of_check(so_far, progress);
@@ -86,6 +86,14 @@ pub(crate) fn of_disk(state: &State) -> HostVerdict {
             with_next_step(state, HostVerdict::new(label(CheckProgress::Done), "Not everything was checked."))
         }
     }
+}
+
+/// Returns why the startups of a crash loop fail, in full sentences.
+pub(crate) fn cause_of_loop(state: &State) -> String {
+    let logs = &state.world.logs;
+    let of_check = logs.judged().filter(|_| logs.start_verdict() == Some(StartVerdict::DoNotStart));
+    let of_check = of_check.map(|judged| of_report(&state.world, judged).brief);
+    of_check.or_else(|| logs.last_stop()?.brief.clone()).unwrap_or_default()
 }
 
 /// Returns the verdict of a finished check.

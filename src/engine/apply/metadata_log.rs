@@ -97,7 +97,12 @@ impl<'a> MetadataLog<'a> {
             }
         }
         self.copy(&self.log_dir.join(META_PROPERTIES), &root.join(META_PROPERTIES))?;
-        self.storage.sync_volume(&unfinished)?;
+        for entry in self.storage.list(&unfinished)? {
+            self.storage.sync_file(&unfinished.join(entry.name))?;
+        }
+        self.storage.sync_dir(&unfinished)?;
+        self.storage.sync_file(&root.join(META_PROPERTIES))?;
+        self.storage.sync_dir(root)?;
         self.storage.rename(&unfinished, &kept)
     }
 

@@ -9,6 +9,7 @@
 //! bits.
 
 pub(in crate::engine) mod apply_log;
+mod changed_files;
 pub(in crate::engine) mod checks;
 pub(in crate::engine) mod dir_files;
 pub(in crate::engine) mod dir_progress;

@@ -15,6 +15,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use super::apply_log::{ApplyShared, PartitionApply, writes_late};
+use super::changed_files::ChangedFiles;
 use super::checks::{CheckedPlan, check_and_lock};
 use super::dir_files::{
     back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker, finish_log_dir, revert_dir_files,
@@ -39,7 +40,7 @@ use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
 use crate::engine::store::scans::{Trims, discard_after_job};
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
-use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict};
+use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict};
 
 /// A background sync starts after this many partitions.
 const LOGS_PER_EARLY_SYNC: usize = 128;
@@ -120,7 +121,10 @@ fn audited(
                 context.emit(JobEvent::Note { text: note.clone() });
             }
             journaled(state_dir, &ready, stored, spec, |journal| {
+                let changed = &ChangedFiles::new(storage, ready.is_resumed());
+                let storage = changed;
                 let job = ApplyJob {
+                    changed,
                     shared: ApplyShared {
                         storage,
                         stored,
@@ -155,6 +159,7 @@ fn audited(
 
 pub(super) struct ApplyJob<'a> {
     pub(super) shared: ApplyShared<'a>,
+    changed: &'a ChangedFiles<'a>,
     state_dir: &'a Path,
     audit: &'a Audit<'a>,
     spec: &'a JobSpec,
@@ -222,6 +227,11 @@ impl<'a> ApplyJob<'a> {
         done?;
         tracing::debug!(target: "engine", partitions = slots.len(), "Applied all steps");
         context.enter(Phase::Syncing);
+        // A recovery point or a clean shutdown marker vouches for Kafka's own writes too.
+        let dirs = self.plan().log_dirs.iter();
+        for dir in dirs.filter(|dir| dir.hand_over != HandOver::None || dir.recovery_points.is_some()) {
+            self.changed.add_log_dir(&dir.path)?;
+        }
         self.sync(ready)?;
         context.enter(Phase::HandingOver);
         for dir in &self.plan().log_dirs {
@@ -391,13 +401,11 @@ impl<'a> ApplyJob<'a> {
         lock(&failure).take().map_or(Ok(()), Err)
     }
 
-    /// Syncs each volume of the plan and of the quarantine once.
+    /// Makes the changes so far durable, in the log dirs and in the quarantine.
     pub(super) fn sync(&self, ready: &CheckedPlan) -> Result<(), ApplyFailure> {
-        for path in ready.sync_paths.values() {
-            let started = Instant::now();
-            self.shared.storage.sync_volume(path)?;
-            tracing::debug!(target: "engine", ?path, elapsed = ?started.elapsed(), "Synced a volume");
-        }
+        let started = Instant::now();
+        self.changed.sync(ready.sync_paths.values())?;
+        tracing::debug!(target: "engine", elapsed = ?started.elapsed(), "Synced the changes");
         Ok(())
     }
 

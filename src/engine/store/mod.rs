@@ -15,6 +15,7 @@ mod plan_outline;
 pub(in crate::engine) mod plan_scan;
 pub(in crate::engine) mod plan_store;
 pub(in crate::engine) mod prune;
+pub(in crate::engine) mod route_store;
 pub(in crate::engine) mod scans;
 pub(in crate::engine) mod throttle_store;
 pub(in crate::engine) mod verify_store;

@@ -18,6 +18,7 @@ use crate::host::Host;
 use crate::host::ports::{controllers, has_role, listeners};
 use crate::observe::{Heap, heap_of, max_map_count, mount_error, named_mounts, open_files_of, unit_setting};
 
+use crate::plan::preflight::LockFacts;
 use crate::plan::preflight::{
     ConfigFacts, ExpectedMount, HostFacts, Limit, LogDirFacts, MetadataStore, PartitionFacts, StartupFacts,
 };
@@ -33,8 +34,11 @@ impl Host {
         let mut known = lock(&self.answers.startup);
         known.upgrade().unwrap_or_else(|| {
             let shared = lock(&self.reads.startup).upgrade().filter(|_| !self.skips_batches());
-            let dirs = shared.map_or_else(|| self.read_dirs(&StartupReadProgress::default()), |it| it.dirs.clone());
-            let facts = Arc::new(self.startup_of_dirs(dirs, self.presence.is_down()));
+            let mut dirs = shared.map_or_else(|| self.read_dirs(&StartupReadProgress::default()), |it| it.dirs.clone());
+            for dir in dirs.iter_mut().filter(|dir| self.assumes_stop && matches!(dir.lock, LockFacts::Held(_))) {
+                dir.lock = LockFacts::Free;
+            }
+            let facts = Arc::new(self.startup_of_dirs(dirs, self.presence.is_down() && !self.assumes_stop));
             *known = Arc::downgrade(&facts);
             if !self.skips_batches() && self.reads.scans.is_some() {
                 *lock(&self.reads.startup) = Arc::downgrade(&facts);

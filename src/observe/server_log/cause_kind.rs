@@ -42,6 +42,11 @@ impl CauseKind {
     pub(crate) fn of(cause: &str) -> Self {
         Signature::of(cause).map_or(Self::Other, |it| it.kind)
     }
+
+    /// Checks whether a full volume is among the errors of a run. Any later error may only follow from that.
+    pub(crate) fn has_full_volume(cause: &str) -> bool {
+        super::errors_in(cause).any(|error| Self::of(error) == Self::Volume)
+    }
 }
 
 /// Returns the absolute paths in a cause.

@@ -199,7 +199,7 @@ fn is_unfinished(boot: &Boot) -> bool {
 fn out_of_space_at(boots: &Boots) -> Option<LineTime> {
     const LASTING_RUN_MS: i64 = 60_000;
     for boot in boots.all().iter().rev() {
-        if matches!(end_of_boot(boot, false).0, RunEnd::Error(cause) if CauseKind::of(&cause) == CauseKind::Volume) {
+        if matches!(end_of_boot(boot, false).0, RunEnd::Error(cause) if CauseKind::has_full_volume(&cause)) {
             return boot.ended_at();
         }
         if !is_unfinished(boot) && boot.ended_at()?.0 - boot.began?.0 > LASTING_RUN_MS {

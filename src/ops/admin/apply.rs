@@ -100,6 +100,9 @@ pub(crate) async fn run(
         AdminChange::Cluster(cluster) => apply.change_cluster(cluster).await?,
         AdminChange::Combined(combined) => apply.change_combined(combined).await?,
     };
+    if let Err(error) = super::pending::forget_replaced(context, plan) {
+        applied.result.left.push(format!("a limit still counts as waiting: {}", error.in_one_line()));
+    }
     let audited = apply.audit(applied.result.outcome(), Some(&applied.loss));
     if let Err(error) = audited.and(apply.mark_applied(&applied.result)) {
         let error = OpError::from(error).in_one_line();

@@ -15,6 +15,7 @@ mod lower_limit;
 pub(crate) mod mirrors;
 pub(crate) mod move_route;
 pub(crate) mod next_step;
+pub(crate) mod pending;
 pub(crate) mod plan;
 mod retained;
 pub(crate) mod route;

@@ -5,11 +5,13 @@ mod decisions;
 mod exit;
 mod gather;
 mod health;
+mod preview;
 mod restarts;
 mod sources;
 mod start_risk;
 mod startup;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(crate) use self::bans::Bans;
@@ -18,8 +20,10 @@ pub(crate) use self::exit::{FailPolicy, exit_of};
 use self::gather::Scan;
 pub(crate) use self::gather::rule_facts;
 use self::health::ProcessSample;
+pub(crate) use self::preview::outline_after_stop;
 pub(crate) use self::sources::version_check;
 pub(crate) use self::startup::StartupChecker;
+use crate::check::label::Label;
 use crate::check::verdict::{Impact, StartVerdict};
 use crate::check::{CheckFacts, judge};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
@@ -32,14 +36,15 @@ use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::host::Host;
 use crate::host::{HostAccess, Network};
 use crate::ops::OpError;
-use crate::ops::next_step::{Advisor, Proposal, Step, broker_of};
+use crate::ops::next_step::{Advisor, OutlineRequest, Proposal, Step, broker_of};
 use crate::ops::offline::account::Books;
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::offline::repeated_options;
 use crate::ops::startup::probe::{StartupProbe, probe_startup, starting_process};
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, crash_cost};
+use crate::present::confirm::PlanSummary;
 use crate::present::offline::options::PartitionRepairs;
 
 /// How much of the partitions the caller wants read.
@@ -83,6 +88,17 @@ pub(crate) trait CheckObserver: Observer {
     /// Returns whether the check chooses a next step, which takes trial plans.
     fn wants_step(&self) -> bool {
         true
+    }
+
+    /// Returns the topics that the route must spare, if the caller wants its outline.
+    fn wants_outline(&self) -> Option<BTreeSet<String>> {
+        None
+    }
+
+    /// Returns whether an operator acts on each partial result. A step that is certain before the scan then has its
+    /// outline too, and a stop waits for none: the caller uses [`outline_after_stop`] for that.
+    fn is_interactive(&self) -> bool {
+        false
     }
 }
 
@@ -249,7 +265,10 @@ impl Checked {
         };
         observer.on_partial(&checked)?;
         if is_awaited && route::is_certain_before_scan(&checked.report, &broker_of(host)) {
-            let proposal = Advisor::new(context, host, None, observer).first_step(&checked.report);
+            let is_stop = route::end_crash_loop(&checked.report, &broker_of(host)).is_some();
+            let spared = observer.wants_outline().filter(|_| observer.is_interactive() && !is_stop);
+            let request = spared.map(|spared| OutlineRequest { spared, startup_bytes: crash_cost(&startup, false) });
+            let proposal = Advisor::new(context, host, None, observer).first_step(&checked.report, request);
             checked = checked.with_step(proposal);
             observer.on_partial(&checked)?;
         }
@@ -259,7 +278,8 @@ impl Checked {
     /// Replaces the report with the verdict on `facts`. A step that was certain stays.
     fn judge(&mut self, facts: &CheckFacts, sample: Option<&ProcessSample>) {
         let process = sample.map(|it| it.facts(&self.probe));
-        self.report = judge(facts, process.as_ref()).with_next(self.report.next.take());
+        let (next, outline) = (self.report.next.take(), self.report.outline.take());
+        self.report = judge(facts, process.as_ref()).with_next(next).with_outline(outline);
     }
 
     /// Returns the first step of the route. A caller that wants no trial plans gets only a step that needs none.
@@ -273,14 +293,29 @@ impl Checked {
             let step = route::without_plans(&self.report, &broker_of(host))?;
             return Some(step.with_options(repeated_options(host.context())).into());
         }
-        let mut advisor = Advisor::new(host.context(), host, scan, observer);
-        let proposal = advisor.first_step(&self.report);
+        let is_interactive = observer.is_interactive();
+        let must_stop = route::end_crash_loop(&self.report, &broker_of(host)).is_some() && host.presence.is_down();
+        let spared = observer.wants_outline().filter(|_| !(must_stop && is_interactive));
+        let startup_bytes = self.plan.as_deref().map_or(0, |plan| PlanSummary::of(plan).boot_reads);
+        let request = spared.clone().map(|spared| OutlineRequest { spared, startup_bytes });
+        // The gate refuses every trial plan while a restart is coming.
+        let stopped = (must_stop && request.is_some()).then(|| host.as_stopped());
+        let mut advisor = Advisor::new(host.context(), stopped.as_ref().unwrap_or(host), scan, observer);
+        let mut proposal = advisor.first_step(&self.report, request);
         self.repairs = advisor.repairs;
+        if let Some(spared) = spared
+            && !is_interactive
+            && !host.presence.is_down()
+            && proposal.shown.is_stop()
+            && (self.report.label() == Label::CrashLoop || self.report.lack_of_space().is_some())
+        {
+            proposal.outline = outline_after_stop(host, spared).ok().or(proposal.outline);
+        }
         Some(proposal)
     }
 
-    fn with_step(self, Proposal { shown, step, planned }: Proposal) -> Self {
-        Self { report: self.report.with_next(Some(shown)), step, planned, ..self }
+    fn with_step(self, Proposal { shown, step, planned, outline }: Proposal) -> Self {
+        Self { report: self.report.with_next(Some(shown)).with_outline(outline), step, planned, ..self }
     }
 }
 

@@ -11,6 +11,7 @@ use crate::engine::HeldSpace;
 use crate::format::file_name::DirName;
 use crate::host::{Host, Presence};
 use crate::log::UsageKind;
+use crate::ops::cluster::of_host;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::request::Request;
 use crate::ops::retention::extent::Extent;
@@ -101,7 +102,10 @@ pub(crate) fn live_ways(
     let mut list = read_ways(context, host, dir, target, &Choices::default())?;
     if target.is_none() {
         let budgets: Vec<_> = pressures(context, host).iter().map(VolumeBudget::of).collect();
-        if let Some(remedy) = route::best_for_volume(&list, &budgets) {
+        let ask_brokers =
+            || of_host::ask(context, host, async |it| Some(of_host::broker_spaces(it, host.node_id()).await));
+        let brokers = if route::is_at_risk(&list.pressure) { ask_brokers() } else { None };
+        if let Some(remedy) = route::best_for_volume(&list, &budgets, brokers.unwrap_or_default()) {
             list.set_best(remedy);
         }
     }

@@ -5,6 +5,7 @@ pub(crate) mod forecast;
 pub(crate) mod missing;
 pub(crate) mod names;
 pub(crate) mod next_step;
+pub(crate) mod of_host;
 pub(crate) mod replicas;
 pub(crate) mod running_logs;
 pub(crate) mod sampler;

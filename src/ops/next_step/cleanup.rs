@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::driver::{Failure, Prepared};
-use super::{Advisor, Proposal};
+use super::{Advisor, Proposal, Step, moves};
 use crate::check::step::{CleanupObstacle, NextStep, RestartCause, SpaceStep, StepKind};
 use crate::engine::StoredPlan;
 use crate::host::{Host, HostAccess};
@@ -114,13 +114,19 @@ impl Advisor<'_> {
         prepare: impl FnOnce(&mut Advisor<'_>) -> Prepared,
     ) -> Prepared {
         match cleanups.and_then(|cleanups| cleanups.host.as_ref()) {
-            Some(host) => prepare(&mut Advisor::new(&self.context, host, None, &mut self.observer)),
+            Some(host) => {
+                let beside = Advisor::new(&self.context, host, None, &mut self.observer);
+                let mut beside = Advisor { is_outlining: self.is_outlining, ..beside };
+                let prepared = prepare(&mut beside);
+                self.preview = beside.preview;
+                prepared
+            }
             None => prepare(self),
         }
     }
 
     /// Makes the one plan that frees these volumes, with a backup if that is possible.
-    pub(super) fn prepare_cleanup(&mut self, volumes: &[VolumeCleanup]) -> Prepared {
+    pub(super) fn prepare_cleanup(&mut self, volumes: &[VolumeCleanup], budgets: &[VolumeBudget]) -> Prepared {
         let (first, others) = volumes.split_first().ok_or(Failure::Unavailable)?;
         let mut choices = first.choices.clone();
         for other in others {
@@ -141,7 +147,16 @@ impl Advisor<'_> {
         for step in [Some(step.clone()), step.without_backup()].into_iter().flatten() {
             match self.trial(&step) {
                 Ok(Some(plan)) => {
-                    return Ok(step.propose(&(action(&plan, volumes) + &kept), Some(FindingCode::NoSpace.name())));
+                    let mut proposal =
+                        step.propose(&(action(&plan, volumes) + &kept), Some(FindingCode::NoSpace.name()));
+                    let moved: Vec<_> =
+                        volumes.iter().flat_map(|it| it.selection.marked()).filter(|it| it.is_move()).collect();
+                    if let StepKind::Plan { action, .. } = &mut proposal.shown.kind
+                        && !moved.is_empty()
+                    {
+                        action.push_str(&moves::remark(&moved, budgets));
+                    }
+                    return Ok(proposal);
                 }
                 Ok(None) => {}
                 Err(Refusal { error, .. }) if error.code == ErrorCode::StateDirUnusable => {
@@ -175,7 +190,7 @@ impl Advisor<'_> {
         if target == 0 {
             return Err(Failure::Unavailable);
         }
-        let mut proposal = self.prepare_cleanup(&[VolumeCleanup::new(dir, &list, target, choices)])?;
+        let mut proposal = self.prepare_cleanup(&[VolumeCleanup::new(dir, &list, target, choices)], &[])?;
         if let StepKind::Plan { action, arguments, .. } = proposal.shown.kind {
             proposal.shown = SpaceStep::NameTopic { topic: topic.to_owned(), action, arguments }.into();
         }
@@ -194,6 +209,20 @@ impl Advisor<'_> {
         choices.rows = files.name().into_iter().collect();
         let cleanup = self.cleanup_request(dir, bytes, choices).command_line(&self.context);
         SpaceStep::DeleteOtherFiles { files, bytes, now, cleanup }.into()
+    }
+
+    /// Returns the request that deletes the broker's own dumps or logs, if it passes the gate.
+    pub(super) fn try_files(&mut self, dir: &Path, needed: u64, files: &Remedy, mut choices: Choices) -> Option<Step> {
+        if files.is_unrecognized() {
+            return None;
+        }
+        choices.rows = files.name().into_iter().collect();
+        // The step is shown as the deletion of these files, and of nothing else.
+        choices.also.clear();
+        let step = self.step(self.cleanup_request(dir, files.gain().min(needed), choices));
+        let step = step.with_spare_state_dir().map_or(step, |(spare, _)| spare);
+        let lean = step.without_backup();
+        std::iter::once(step).chain(lean).find(|step| matches!(self.trial(step), Ok(Some(_))))
     }
 
     pub(super) fn await_leaders(&self, dir: &Path, needed: u64, partition: &TopicPartition) -> NextStep {

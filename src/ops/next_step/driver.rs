@@ -1,10 +1,12 @@
 //! Reads what a route needs, and makes the real plan of its first step.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::cleanup::ReadCleanups;
+use super::outline::Outliner;
 use super::repairs::Situation;
-use super::{Advisor, Proposal};
+use super::{Advisor, OutlineRequest, Proposal};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::{CleanupObstacle, NextStep, StepKind};
 use crate::disk::pool_of;
@@ -18,10 +20,12 @@ use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{RemedyList, VolumeGoal};
 use crate::present::service::ServiceAction;
 use crate::route::amount::Size;
-use crate::route::{self, Attempt, Attempts, Broker, ClusterState, Facts, Outcome, Route, Space, Step, Unread};
+use crate::route::{
+    self, Attempt, Attempts, Broker, ClusterState, Facts, Outcome, Route, RouteChoices, Space, Step, Unread,
+};
 
 /// This is more than the facts that a route can ask for, and two failures of each kind of plan.
-const MAX_ROUNDS: usize = 64;
+pub(super) const MAX_ROUNDS: usize = 64;
 
 /// Why a step has no plan.
 pub(super) enum Failure {
@@ -43,10 +47,14 @@ impl Failure {
 /// A step with its plan, or the fact that it has none.
 pub(super) type Prepared = Result<Proposal, Failure>;
 
+/// Chooses a route from the facts about the space, and from whether the budgets include what the repairs lack.
+pub(super) type Chooser<'a> = dyn Fn(Space<'_>, bool) -> Route + 'a;
+
 /// The facts that were read for one route.
-struct Known {
+pub(super) struct Known {
     broker: Broker,
-    budgets: Vec<VolumeBudget>,
+    pub(super) budgets: Vec<VolumeBudget>,
+    pub(super) choices: RouteChoices,
     has_repair_needs: bool,
     cleanups: Option<ReadCleanups>,
     lists: Option<Vec<RemedyList>>,
@@ -55,17 +63,34 @@ struct Known {
 }
 
 impl Known {
-    fn choose(&self, choose: &dyn Fn(Space<'_>, bool) -> Route) -> Route {
+    fn new(host: &Host, budgets: Vec<VolumeBudget>, choices: RouteChoices) -> Self {
+        Self {
+            broker: broker_of(host),
+            budgets,
+            choices,
+            has_repair_needs: false,
+            cleanups: None,
+            lists: None,
+            cluster: None,
+            attempts: Attempts::new(),
+        }
+    }
+
+    pub(super) fn choose(&self, choose: &Chooser<'_>) -> Route {
+        self.with_space(|space| choose(space, self.has_repair_needs))
+    }
+
+    pub(super) fn with_space<T>(&self, work: impl FnOnce(Space<'_>) -> T) -> T {
         let cleanups = self.cleanups.as_ref().map(ReadCleanups::facts);
-        let space = Space {
+        work(Space {
             broker: &self.broker,
             budgets: &self.budgets,
             cleanups: cleanups.as_ref(),
             lists: self.lists.as_deref(),
             cluster: self.cluster.as_ref(),
             attempts: &self.attempts,
-        };
-        choose(space, self.has_repair_needs)
+            choices: &self.choices,
+        })
     }
 
     fn budget_at(&mut self, path: &Path) -> Option<&mut VolumeBudget> {
@@ -84,6 +109,8 @@ pub(crate) fn broker_of(host: &Host) -> Broker {
     Broker {
         is_running: host.presence.is_running(),
         is_in_container: host.launch.is_in_container(),
+        lacks_voters: false,
+        must_stop: host.assumes_stop,
         doubt: doubt.map(|error| Proposal::outside(&error).shown),
         start: service::command_line(host, ServiceAction::Start),
         stop: service::stop_line(host),
@@ -93,15 +120,31 @@ pub(crate) fn broker_of(host: &Host) -> Broker {
 }
 
 impl Advisor<'_> {
-    /// Returns the first step of the route for `report`.
-    pub(crate) fn first_step(&mut self, report: &HostReport) -> Proposal {
+    /// Returns the first step of the route for `report`, and on request the outline of all its steps.
+    pub(crate) fn first_step(&mut self, report: &HostReport, request: Option<OutlineRequest>) -> Proposal {
+        self.is_outlining = request.is_some();
+        let OutlineRequest { spared, startup_bytes } = request.unwrap_or_default();
         let startup = self.host.startup();
         let is_scanned = self.scan.is_some();
         // A startup may have to be stopped at once, so its step waits for no sample of the volumes.
         let budgets = if report.broker == BrokerState::Starting { Vec::new() } else { budgets(self.host, &startup) };
         let choose =
             |space: Space<'_>, has_repair_needs| route::choose(Facts { report, is_scanned, has_repair_needs, space });
-        self.follow(budgets, Some(Situation { facts: &startup, report }), &choose)
+        let found = Situation { facts: &startup, report };
+        let mut known = Known::new(self.host, budgets, RouteChoices { spared, pending: self.unmet_limits(report) });
+        let voters = &startup.config.controllers;
+        known.broker.lacks_voters =
+            voters.iter().any(|it| it.is_self) && voters.iter().any(|it| !it.is_self && it.refused.is_some());
+        let (first, mut proposal) = self.follow(&mut known, Some(found), &choose);
+        if self.is_outlining {
+            let outliner = Outliner { advisor: self, known, found, startup_bytes };
+            let outline = match first {
+                Some(first) => outliner.outline(&first, &mut proposal, &choose),
+                None => outliner.without_steps(),
+            };
+            proposal.outline = Some(Arc::new(outline));
+        }
+        proposal
     }
 
     /// Returns the first step that frees `bytes` on the volume of `path`, or `None` if no log dir is on it.
@@ -109,47 +152,38 @@ impl Advisor<'_> {
         let pool = pool_of(path)?;
         let dir = self.host.log_dirs.iter().find(|dir| pool_of(dir) == Some(pool))?;
         let goal = VolumeGoal { dir: dir.clone(), bytes, topic: None };
-        let budgets = budgets(self.host, &self.host.startup());
-        Some(self.follow(budgets, None, &|space, _| route::choose_room(space, goal.clone(), size)))
+        let mut known = Known::new(self.host, budgets(self.host, &self.host.startup()), RouteChoices::default());
+        Some(self.follow(&mut known, None, &|space, _| route::choose_room(space, goal.clone(), size)).1)
     }
 
     /// Chooses a route until its first step has a plan, or needs none. Each round adds a fact that it did not have.
     fn follow(
         &mut self,
-        budgets: Vec<VolumeBudget>,
+        known: &mut Known,
         found: Option<Situation<'_>>,
-        choose: &dyn Fn(Space<'_>, bool) -> Route,
-    ) -> Proposal {
-        let mut known = Known {
-            broker: broker_of(self.host),
-            budgets,
-            has_repair_needs: false,
-            cleanups: None,
-            lists: None,
-            cluster: None,
-            attempts: Attempts::new(),
-        };
+        choose: &Chooser<'_>,
+    ) -> (Option<Step>, Proposal) {
         for _ in 0..MAX_ROUNDS {
             let route = known.choose(choose);
             let Some(step) = route.steps.first() else {
                 match route.unread {
-                    Some(fact) => self.read(fact, found, &mut known),
-                    None => return NextStep::NOTHING.into(),
+                    Some(fact) => self.read(fact, found, known),
+                    None => return (None, NextStep::NOTHING.into()),
                 }
                 continue;
             };
-            match self.prepare(step, found, &known) {
+            match self.prepare(step, found, known) {
                 Ok(proposal) => {
-                    let lost: u64 = route.steps.iter().map(Step::lost_bytes).sum();
-                    let seconds: u64 = route.steps.iter().map(Step::seconds).sum();
-                    tracing::debug!(target: "plan", steps = route.steps.len(), lost, seconds, "chose a route");
-                    return Proposal { planned: route.planned, ..self.naming_this_broker(proposal) };
+                    return (
+                        Some(step.clone()),
+                        Proposal { planned: route.planned, ..self.naming_this_broker(proposal) },
+                    );
                 }
-                Err(failure) => note_failure(&mut known, step, failure),
+                Err(failure) => note_failure(known, step, failure),
             }
         }
         tracing::warn!(target: "plan", attempts = ?known.attempts.keys(), "found no step that can be planned");
-        NextStep::from(StepKind::CheckAgain { has_cause: false }).into()
+        (None, NextStep::from(StepKind::CheckAgain { has_cause: false }).into())
     }
 
     /// Gives the commands that a step mentions the options of this run, unless it has its own.
@@ -160,20 +194,23 @@ impl Advisor<'_> {
         proposal
     }
 
-    fn prepare(&mut self, step: &Step, found: Option<Situation<'_>>, known: &Known) -> Prepared {
+    pub(super) fn prepare(&mut self, step: &Step, found: Option<Situation<'_>>, known: &Known) -> Prepared {
         match step {
             Step::Manual(step) => Ok(step.clone().into()),
             Step::Repair(repair) => self.prepare_repair(*repair, found.ok_or(Failure::Unavailable)?),
             Step::Relieve(change) => {
                 let list = known.lists.iter().flatten().find(|list| list.dir == change.dir);
-                self.prepare_change(change, list)
+                self.prepare_change(change, list, &known.budgets)
             }
             Step::SlowProducers { dir, bytes_per_s } => {
                 let budget = known.budgets.iter().find(|budget| budget.holds(dir)).ok_or(Failure::Unavailable)?;
                 self.prepare_quota(budget, *bytes_per_s)
             }
+            Step::SendLimits(limits) => self.prepare_limits(limits),
             Step::LiftQuota => self.prepare_end_of_quota(),
-            Step::Cleanup(volumes) => self.for_cleanups(known.cleanups.as_ref(), |it| it.prepare_cleanup(volumes)),
+            Step::Cleanup(volumes) => {
+                self.for_cleanups(known.cleanups.as_ref(), |it| it.prepare_cleanup(volumes, &known.budgets))
+            }
             Step::NameTopic { dir, needed, topic } => {
                 self.for_cleanups(known.cleanups.as_ref(), |it| it.prepare_named_topic(dir, *needed, topic))
             }
@@ -184,7 +221,7 @@ impl Advisor<'_> {
         }
     }
 
-    fn read(&mut self, fact: Unread, found: Option<Situation<'_>>, known: &mut Known) {
+    pub(super) fn read(&mut self, fact: Unread, found: Option<Situation<'_>>, known: &mut Known) {
         match fact {
             Unread::RepairNeeds(repairs) => {
                 known.has_repair_needs = true;
@@ -218,7 +255,7 @@ impl Advisor<'_> {
 }
 
 /// Makes the failure of `step` a fact.
-fn note_failure(known: &mut Known, step: &Step, failure: Failure) {
+pub(super) fn note_failure(known: &mut Known, step: &Step, failure: Failure) {
     let Some(attempt) = step.attempt() else { return };
     let is_first_failure = !known.attempts.contains_key(&attempt);
     let outcome = match failure {

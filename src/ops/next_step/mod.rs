@@ -2,10 +2,13 @@
 
 mod by_hand;
 mod cleanup;
+pub(crate) mod cost;
 mod driver;
 mod failing_disk;
 mod faster;
 mod move_copies;
+mod moves;
+mod outline;
 mod recovery;
 mod refetch;
 mod refusal;
@@ -13,10 +16,12 @@ mod repairs;
 mod salvage;
 mod served;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub(crate) use self::driver::broker_of;
 use self::driver::{Failure, Prepared};
+use self::outline::{Preview, Tried};
 pub(crate) use self::repairs::drop_covered_advice;
 use super::offline::gate::{self, Refusal};
 use super::offline::lists;
@@ -24,6 +29,7 @@ use super::offline::prepare::{Observer, Planner, Purpose};
 use super::offline::request::Request;
 use super::state_dir::with_spare_dir;
 use super::{Context, ErrorCode, OpError};
+use crate::check::outline::Outline;
 use crate::check::step::{HostStep, NextStep};
 use crate::disk::release_free_memory;
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
@@ -31,8 +37,8 @@ use crate::host::Host;
 use crate::plan::RecoveryPlan;
 use crate::present::offline::has_work;
 use crate::present::offline::options::PartitionRepairs;
-use crate::route::Planned;
 use crate::route::amount::Size;
+use crate::route::{Planned, Repair};
 use crate::settings::{Quarantine, Source, Sourced};
 
 /// A next step, and what a front end needs to open it.
@@ -42,6 +48,16 @@ pub(crate) struct Proposal {
     /// Set if the step is a plan.
     pub(crate) step: Option<Step>,
     pub(crate) planned: Planned,
+    /// The route that it begins, if the caller has asked for that.
+    pub(crate) outline: Option<Arc<Outline>>,
+}
+
+/// What a caller that wants the whole route tells the advisor.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct OutlineRequest {
+    pub(crate) spared: BTreeSet<String>,
+    /// The bytes that the next startup reads.
+    pub(crate) startup_bytes: u64,
 }
 
 /// A request, with the options that it needs.
@@ -53,7 +69,7 @@ pub(crate) struct Step {
 
 impl From<NextStep> for Proposal {
     fn from(shown: NextStep) -> Self {
-        Self { shown, step: None, planned: Planned::Nothing }
+        Self { shown, step: None, planned: Planned::Nothing, outline: None }
     }
 }
 
@@ -101,6 +117,7 @@ impl Step {
 }
 
 /// Tries requests on one broker.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Advisor<'a> {
     context: Context,
     host: &'a Host,
@@ -111,6 +128,11 @@ pub(crate) struct Advisor<'a> {
     saves_lists: bool,
     /// The options that the last search for a repair compared.
     pub(crate) repairs: Vec<PartitionRepairs>,
+    /// Whether each trial leaves a `preview`.
+    is_outlining: bool,
+    preview: Option<Preview>,
+    /// The repairs that were tried before their turn. It is `None` for one that would do nothing.
+    tried: BTreeMap<Repair, Option<Tried>>,
 }
 
 /// Shows the progress of a trial, and nothing else of it.
@@ -137,7 +159,17 @@ impl<'a> Advisor<'a> {
         if gate::is_read_only_by_flag(&context) {
             context.settings.policy.read_only = None;
         }
-        Self { context, host, scan, observer: ScansOnly(observer), saves_lists, repairs: Vec::new() }
+        Self {
+            context,
+            host,
+            scan,
+            observer: ScansOnly(observer),
+            saves_lists,
+            repairs: Vec::new(),
+            is_outlining: false,
+            preview: None,
+            tried: BTreeMap::new(),
+        }
     }
 
     fn step(&self, request: Request) -> Step {
@@ -150,6 +182,7 @@ impl<'a> Advisor<'a> {
     /// Returns the plan of a step if it passes the gate, or `None` if the plan changes nothing.
     fn trial(&mut self, step: &Step) -> Result<Option<RecoveryPlan>, Refusal> {
         release_free_memory();
+        self.preview = None;
         let earlier = self
             .scan
             .clone()
@@ -164,6 +197,9 @@ impl<'a> Advisor<'a> {
         let Some(draft) = planner.plan(&step.request)?.filter(|it| has_work(&it.made.plan)) else {
             return Ok(None);
         };
+        if self.is_outlining {
+            self.preview = Some(Preview::of_offline(self, &step.context, &draft.made.plan));
+        }
         gate::check_plan(&step.context, self.host, &draft.made.plan, false)?;
         Ok(Some(draft.made.plan))
     }

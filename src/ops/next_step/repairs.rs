@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::driver::{Failure, Prepared};
+use super::outline::{Preview, Tried};
 use super::recovery::RepairStep;
 use super::{Advisor, Proposal, Step};
 use crate::check::is_covered_by_step;
@@ -73,11 +74,40 @@ impl Advisor<'_> {
 
     /// Returns the bytes that `repair` lacks even without a backup.
     pub(super) fn shortage_of(&mut self, repair: Repair, found: Situation<'_>) -> Option<Shortage> {
-        let Candidate::Untried { step, .. } = self.candidate(repair, found)? else {
+        let Candidate::Untried { step, action, code } = self.candidate(repair, found)? else {
             return None;
         };
         let lean = step.without_backup();
-        self.trial(lean.as_ref().unwrap_or(&step)).err()?.shortage
+        let result = self.trial(lean.as_ref().unwrap_or(&step));
+        self.note_trial(repair, action, code, matches!(result, Ok(None)));
+        result.err()?.shortage
+    }
+
+    /// Tries a repair whose turn has not come. The gate may refuse it until the steps before it are done.
+    pub(super) fn preview_repair(&mut self, repair: Repair, found: Situation<'_>) -> Result<Tried, Failure> {
+        if !self.tried.contains_key(&repair) {
+            match self.candidate(repair, found).ok_or(Failure::Unavailable)? {
+                Candidate::Untried { step, action, code } => {
+                    let does_nothing = matches!(self.trial(&step), Ok(None));
+                    self.note_trial(repair, action, code, does_nothing);
+                }
+                Candidate::Decided(proposal) if proposal.shown.arguments().is_none() => {
+                    return Err(Failure::blocked(proposal.shown));
+                }
+                Candidate::Decided(proposal) => {
+                    self.tried.insert(repair, Some(Tried::of(&proposal.shown, self.preview.take())));
+                }
+            }
+        }
+        self.tried.get(&repair).cloned().flatten().ok_or(Failure::Unavailable)
+    }
+
+    fn note_trial(&mut self, repair: Repair, action: String, code: Option<FindingCode>, does_nothing: bool) {
+        let mut preview = self.preview.take();
+        // Whether a backup fits is known only after the steps before it.
+        preview.iter_mut().for_each(Preview::leave_backup_open);
+        let tried = Tried { action, code: code.map(FindingCode::name), preview };
+        self.tried.insert(repair, if does_nothing { None } else { Some(tried) });
     }
 
     fn candidate(&mut self, repair: Repair, found: Situation<'_>) -> Option<Candidate> {

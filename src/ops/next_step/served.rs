@@ -3,20 +3,25 @@
 use std::collections::BTreeMap;
 
 use super::driver::{Failure, Prepared};
-use super::{Advisor, Proposal};
+use super::outline::Preview;
+use super::{Advisor, Proposal, moves};
+use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::client::Client;
 use crate::ops::admin::facts::{producer_quotas, retention_check_interval, topic_values};
 use crate::ops::admin::next_step::{change_step, lasting_step, trial};
+use crate::ops::admin::pending;
 use crate::ops::cleanup::{files_request, way_command};
-use crate::ops::cluster::connection::{live_client, runtime};
+use crate::ops::cluster::of_host;
 use crate::ops::offline::repeated_options;
+use crate::ops::volumes::pressure::pressures;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::SizeLimits;
-use crate::plan::{AdminRequest, QuotaLimit};
+use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PendingLimit, QuotaLimit};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
+use crate::present::route::limits_title;
 use crate::present::text::bytes;
 use crate::route::{self, ClusterChange, ClusterState, Step};
 use crate::terms::CommandLine;
@@ -24,8 +29,10 @@ use crate::terms::CommandLine;
 impl Advisor<'_> {
     /// Returns the step after the list that the operator has asked for.
     pub(crate) fn after_list(&mut self, list: &RemedyList) -> Proposal {
+        let host = self.host;
+        let budgets = || pressures(host.context(), host).iter().map(VolumeBudget::of).collect::<Vec<_>>();
         let proposal = match route::after_list(list) {
-            Step::Relieve(change) => self.prepare_change(&change, Some(list)).ok(),
+            Step::Relieve(change) => self.prepare_change(&change, Some(list), &budgets()).ok(),
             Step::Manual(step) => Some(step.into()),
             _ => None,
         };
@@ -34,9 +41,17 @@ impl Advisor<'_> {
     }
 
     /// Makes the plan of a remedy. `list` has the other remedies of its volume, if the broker serves that.
-    pub(super) fn prepare_change(&mut self, change: &ClusterChange, list: Option<&RemedyList>) -> Prepared {
+    pub(super) fn prepare_change(
+        &mut self,
+        change: &ClusterChange,
+        list: Option<&RemedyList>,
+        budgets: &[VolumeBudget],
+    ) -> Prepared {
         let remedy = &change.remedy;
-        let action = live::action(remedy) + &list.map(|list| effect_text(remedy, list)).unwrap_or_default();
+        let mut action = live::action(remedy) + &list.map(|list| effect_text(remedy, list)).unwrap_or_default();
+        if remedy.is_move() {
+            action.push_str(&moves::remark(&[remedy], budgets));
+        }
         if remedy.is_outside_kafka() {
             return self.prepare_deletion(remedy, list.ok_or(Failure::Unavailable)?, action);
         }
@@ -50,6 +65,8 @@ impl Advisor<'_> {
         if change.can_wait && plan.live().is_none_or(|plan| plan.loss.records != Some(0)) {
             return Err(Failure::Unavailable);
         }
+        self.note_admin(&plan, &request, remedy.is_lasting());
+        let context = &self.context;
         Ok(match remedy.action {
             RemedyAction::Fit(_) => lasting_step(context, &action, request, "make_it_fit"),
             _ if remedy.is_lasting() => lasting_step(context, &action, request, "limit_topic"),
@@ -83,7 +100,7 @@ impl Advisor<'_> {
     }
 
     /// Makes the plan of a quota, unless it may miss the flood or the gate refuses it.
-    pub(super) fn prepare_quota(&self, budget: &VolumeBudget, bytes_per_s: u64) -> Prepared {
+    pub(super) fn prepare_quota(&mut self, budget: &VolumeBudget, bytes_per_s: u64) -> Prepared {
         // Kafka has no quota for a topic, so it is the default of all clients.
         let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(bytes_per_s) };
         let context = &self.context;
@@ -94,20 +111,52 @@ impl Advisor<'_> {
             }
             trial(context, client, &request).await
         });
-        plan.ok_or(Failure::Unavailable)?;
+        self.note_admin(&plan.ok_or(Failure::Unavailable)?, &request.clone().into(), false);
         let action = format!("slow every producer to {}/s, so that freed space lasts", bytes(bytes_per_s));
-        Ok(change_step(context, &action, request, "slow_producers").into())
+        Ok(change_step(&self.context, &action, request, "slow_producers").into())
     }
 
-    pub(super) fn prepare_end_of_quota(&self) -> Prepared {
+    pub(super) fn prepare_end_of_quota(&mut self) -> Prepared {
         let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Restore };
         let context = &self.context;
-        self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
+        let plan = self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
+        self.note_admin(&plan, &request.clone().into(), false);
         let action = "lift the quota, because the volumes fit with the new limit";
-        Ok(change_step(context, action, request, "lift_quota").into())
+        Ok(change_step(&self.context, action, request, "lift_quota").into())
+    }
+
+    /// Makes the one plan that sends the limits which have waited for a broker.
+    pub(super) fn prepare_limits(&mut self, limits: &[PendingLimit]) -> Prepared {
+        let (context, request) = (&self.context, PendingLimit::request(limits));
+        let plan = self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
+        self.note_admin(&plan, &request, true);
+        let action = format!("{}, which has waited for the broker", limits_title(limits));
+        Ok(lasting_step(&self.context, &action, request, "pending_limit").into())
+    }
+
+    /// Returns the limits that wait for a broker. It forgets those that the cluster has by now.
+    pub(super) fn unmet_limits(&self, report: &HostReport) -> Vec<PendingLimit> {
+        let waiting = pending::limits(&self.context, self.host).unwrap_or_default();
+        if waiting.is_empty() || report.broker == BrokerState::Starting {
+            return waiting;
+        }
+        let Some(unmet) = self.ask(async |client| pending::unmet(client, &waiting).await) else {
+            return waiting;
+        };
+        for met in waiting.iter().filter(|limit| self.saves_lists && !unmet.contains(limit)) {
+            if let Err(error) = pending::forget(&self.context, self.host, &met.topic) {
+                tracing::warn!(target: "plan", "Cannot forget the limit of {}: {}", met.topic, error.in_one_line());
+            }
+        }
+        unmet
+    }
+
+    fn note_admin(&mut self, plan: &AdminPlan, request: &ChangeRequest, is_lasting: bool) {
+        self.preview = self.is_outlining.then(|| Preview::of_admin(plan, request, is_lasting));
     }
 
     pub(super) fn ask_cluster(&self, budgets: &[VolumeBudget]) -> ClusterState {
+        let own = self.host.node_id();
         let answer = self.ask(async |client| {
             client.metadata(Some(&[])).await.ok()?;
             let quota = producer_quotas(client).await.ok().and_then(|quotas| quotas.ceiling());
@@ -119,18 +168,13 @@ impl Advisor<'_> {
                     limits.insert(topic.to_owned(), known);
                 }
             }
-            Some(ClusterState { answers: true, quota, limits })
+            Some(ClusterState { answers: true, quota, limits, brokers: of_host::broker_spaces(client, own).await })
         });
         answer.unwrap_or_default()
     }
 
-    /// Asks this broker if it serves, and else the others. Returns `None` if none answers.
     fn ask<T: Send>(&self, question: impl AsyncFnOnce(&Client) -> Option<T> + Send) -> Option<T> {
-        if self.host.presence.is_running() {
-            let live = live_client(&self.context, Ok(self.host.candidate.clone())).ok()?;
-            return runtime().ok()?.block_on(question(&live.client));
-        }
-        self.host.cluster()?.ask_again(&self.context, |client| async move { question(&client).await })?
+        of_host::ask(&self.context, self.host, question)
     }
 }
 

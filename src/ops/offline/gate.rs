@@ -65,6 +65,11 @@ pub(crate) fn pass(
     (plan, hash): (&RecoveryPlan, &str),
     yes_to_all: bool,
 ) -> Result<Token, Refusal> {
+    if host.assumes_stop {
+        return Err(OpError::refused("the broker is not known to be stopped")
+            .code(ErrorCode::BrokerStateUnknown)
+            .into());
+    }
     // The checks below must see the disk as it is.
     let host = &host.refreshed();
     if let Err(mut refusal) = check_plan(context, host, plan, yes_to_all) {
@@ -188,7 +193,7 @@ pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
 
 /// Refuses between two starts of a container.
 fn check_stays_down(host: &Host) -> Result<(), OpError> {
-    if host.launch.is_start_pending() != Some(true) {
+    if host.assumes_stop || host.launch.is_start_pending() != Some(true) {
         return Ok(());
     }
     let engine = if host.launch.pod.is_some() { "Kubernetes" } else { "Docker" };

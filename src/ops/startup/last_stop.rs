@@ -1,6 +1,6 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
 
-use super::still_full::{has_cleanup_since, is_still_full};
+use super::still_full::{has_cleanup_since, has_room_for_logs, is_still_full};
 use super::unit_failures::UnitFailures;
 use crate::check::verdict::{Impact, is_unreadable};
 use std::os::unix::fs::MetadataExt as _;
@@ -203,7 +203,8 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
     let paths: Vec<PathBuf> = paths_in(cause).map(|it| launch.on_host(it)).collect();
     let config = facts.config.file.as_ref().map(|it| launch.on_host(it));
     let named = || paths.iter().map(PathBuf::as_path).filter(in_log_dir);
-    let is_gone = match CauseKind::of(cause) {
+    let kind = if CauseKind::has_full_volume(cause) { CauseKind::Volume } else { CauseKind::of(cause) };
+    let is_gone = match kind {
         CauseKind::Heap => {
             let heap = facts.host.heap.as_ref();
             return heap.map_or(CauseNow::Unknown, |it| CauseNow::Heap(it.value, it.source.clone()));
@@ -230,7 +231,8 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
             let volumes = SpaceNeed::of(facts, &|_| 0);
             let is_full = volumes.iter().any(|it| is_still_full(host, it, since));
             // Some errors of a full volume name neither the volume nor the lack of space. A cleanup since then shows both.
-            let is_ours = kind == CauseKind::Volume && named().next().is_some()
+            let is_unnamed = paths.is_empty() && has_room_for_logs(host);
+            let is_ours = kind == CauseKind::Volume && (named().next().is_some() || is_unnamed)
                 || volumes.iter().any(|it| has_cleanup_since(host, it, since));
             is_ours && !is_full && !problems.iter().any(is_short)
         }

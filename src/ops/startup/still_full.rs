@@ -3,7 +3,7 @@
 use crate::disk::VolumeSpace;
 use crate::engine::PlanStore;
 use crate::host::Host;
-use crate::host::last_run::last_logged_run;
+use crate::host::last_run::{last_logged_run, server_logs};
 use crate::plan::PlanKind;
 use crate::plan::preflight::{SpaceNeed, freed_threshold};
 use crate::terms::Timestamp;
@@ -19,6 +19,13 @@ pub(crate) fn need_after_failures(host: &Host, volume: &SpaceNeed) -> Option<u64
 /// Checks whether nothing has freed `volume` since it was full at `since`.
 pub(super) fn is_still_full(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
     unmet_threshold(volume).is_some() && !has_cleanup_since(host, volume, since)
+}
+
+/// Checks whether the volumes of the server logs have room. Apart from its log dirs, Kafka fills only those.
+pub(super) fn has_room_for_logs(host: &Host) -> bool {
+    let logs = server_logs(host);
+    let mut spaces = logs.iter().filter_map(|log| VolumeSpace::of(log).ok());
+    spaces.all(|space| space.free >= freed_threshold(space.total))
 }
 
 fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {

@@ -123,6 +123,7 @@ pub(crate) fn inspect(
         in_force: [
             state_dir.map_or_else(Vec::new, |dir| active_changes(dir, report)),
             crate::ops::admin::throttle::reminders(context),
+            crate::ops::admin::pending::reminders(context, host),
         ]
         .concat(),
         ends,

@@ -9,10 +9,14 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use super::load::ListedVolume;
 use crate::disk::{Volume, other_files};
 use crate::ops::clock;
-use crate::plan::volumes::{FolderSample, Pressure, VolumeLoad, VolumeSamples};
+use crate::plan::volumes::{FolderSample, Pressure, ReplicaLoad, SOON_SECONDS, VolumeLoad, VolumeSamples};
 use crate::terms::Timestamp;
 
 const INTERVAL: Duration = Duration::from_secs(1);
+/// The time between the first two samples. They decide whether more are needed.
+const PROBE: Duration = Duration::from_millis(400);
+/// The probe confirms a flood if its writes would fill the volume within this many seconds.
+const FLOOD_SECONDS: u128 = 3600;
 /// Writes that would fill a volume within this many seconds are watched until they raise the alarm or end.
 const URGENT_SECONDS: u64 = 600;
 const MAX_WATCH: Duration = Duration::from_secs(35);
@@ -27,7 +31,7 @@ const MAX_FOLDER_ENTRIES: usize = 10_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Examine {
     /// If one may fill by the times of its files, or an emergency quota is in effect. Without a recent sample, that
-    /// takes 3 seconds.
+    /// takes 0.4 seconds, or 3 if the first samples contradict the files.
     IfTight,
     /// Once, by a caller that comes back for more or must not wait.
     Once,
@@ -61,12 +65,19 @@ fn is_undecided(pressure: &Pressure) -> bool {
 /// Samples the served volumes, and adds all that this process has seen of them.
 pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
     let begun = Instant::now();
-    loop {
+    let mut first = Vec::new();
+    for round in 0.. {
         let mut is_done = true;
-        for volume in volumes.iter_mut().filter(|it| it.load.is_served && it.load.replicas.is_some()) {
+        let served = volumes.iter_mut().filter(|it| it.load.is_served && it.load.replicas.is_some());
+        for (index, volume) in served.enumerate() {
             let is_current = sample(volume);
+            if round == 0 {
+                first.push(Probe::of(&volume.load));
+            }
             is_done &= match examine {
-                Examine::IfTight => is_current,
+                Examine::IfTight => {
+                    is_current || round == 1 && first.get(index).is_some_and(|it| it.confirms(&volume.load))
+                }
                 Examine::Once => true,
                 Examine::UntilDecided => is_current && !is_undecided(&Pressure::of(&volume.load)),
             };
@@ -74,7 +85,40 @@ pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
         if is_done || begun.elapsed() > MAX_WATCH {
             return;
         }
-        std::thread::sleep(INTERVAL);
+        std::thread::sleep(if round == 0 { PROBE } else { INTERVAL });
+    }
+}
+
+/// The sizes in the first sample of a volume.
+struct Probe {
+    at: Instant,
+    log_bytes: u64,
+    other_bytes: u64,
+}
+
+impl Probe {
+    fn of(load: &VolumeLoad) -> Self {
+        let log_bytes = load.replicas().map(ReplicaLoad::log_bytes).sum();
+        Self { at: Instant::now(), log_bytes, other_bytes: load.other_bytes() }
+    }
+
+    /// Checks whether the growth until the sample `load` agrees with the times of the files, so that those suffice.
+    fn confirms(&self, load: &VolumeLoad) -> bool {
+        let later = Self::of(load);
+        let elapsed_ms = later.at.duration_since(self.at).as_millis();
+        let fills_within =
+            |bytes: u64, seconds: u128| u128::from(bytes) * seconds * 1000 > u128::from(load.space.free) * elapsed_ms;
+        // Only samples show what a quota lets through, and which other file grows.
+        if load.quota.is_some() || fills_within(later.other_bytes.saturating_sub(self.other_bytes), SOON_SECONDS.into())
+        {
+            return false;
+        }
+        let written = later.log_bytes.saturating_sub(self.log_bytes);
+        if Pressure::of(load).is_soon_full() {
+            fills_within(written, SOON_SECONDS.into())
+        } else {
+            !fills_within(written, FLOOD_SECONDS)
+        }
     }
 }
 

@@ -94,15 +94,6 @@ impl Selection {
         costs.any(|(_, cost)| cost == DeletionCost::Records)
     }
 
-    /// Returns the bytes of the valid records that it deletes.
-    pub(crate) fn lost_bytes(&self) -> u64 {
-        let lost = |choice: &CleanupChoice| match choice {
-            CleanupChoice::Segments { cost: DeletionCost::Records, freed, .. } => *freed,
-            _ => 0,
-        };
-        self.plan.choices.iter().map(lost).sum()
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
         self.plan.choices.is_empty() && self.marked().next().is_none()
     }

@@ -4,9 +4,10 @@ use std::fmt;
 use std::path::PathBuf;
 
 use super::{
-    Candidates, Choices, CleanupChoice, FreeableLog, Marks, MoveDestination, RemedyAction, Selection, StaleFiles,
-    VolumeRemedies,
+    Candidates, Choices, CleanupChoice, FreeableLog, Marks, MoveDestination, Remedy, RemedyAction, Selection,
+    StaleFiles, VolumeRemedies,
 };
+use crate::plan::budget::VolumeBudget;
 
 /// The amount to free on one volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,6 +47,14 @@ pub(crate) struct VolumeList<'a> {
 impl VolumeList<'_> {
     pub(crate) fn list(&self) -> Candidates<'_> {
         Candidates { stale: &self.stale, logs: &self.logs, others: &self.others, ..self.all }
+    }
+
+    /// Takes `files` out of the list, and gives the volume their space.
+    pub(crate) fn delete(&mut self, files: &Remedy) {
+        self.others.ways.retain(|way| way != files);
+        let budget = &mut self.others.budget;
+        *budget =
+            VolumeBudget { repairs: budget.repairs.saturating_sub(files.gain()), ..budget.without_files(files.gain()) };
     }
 
     /// Adds a selection from this list to one from the list of all volumes.

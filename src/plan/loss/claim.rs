@@ -94,6 +94,16 @@ impl LossEvidence {
         }
     }
 
+    /// Returns the evidence for a start of the broker, which has this `account`.
+    pub(crate) fn of_start(account: &LossAccount) -> Self {
+        let mut missing = account.unchecked.clone();
+        // Startup reads no flushed batch, and retention deletes only expired records.
+        missing.remove(&Unchecked::FlushedBatches);
+        missing.remove(&Unchecked::Retention);
+        let has_lost_records = account.entries.iter().any(LossEntry::is_data_loss);
+        Self { has_lost_records, missing, ..Self::of_account(account) }
+    }
+
     /// Returns the evidence for the selected rows of a cleanup. `class` is that of the rows with Kafka's own files.
     pub(crate) fn of_selection<'a>(class: Class, mut ways: impl Iterator<Item = &'a Remedy> + Clone) -> Self {
         Self {
@@ -107,6 +117,20 @@ impl LossEvidence {
 }
 
 impl LossClaim {
+    /// Returns what may be said about several plans together.
+    pub(crate) fn worst<'a>(claims: impl Iterator<Item = &'a Self>) -> Self {
+        let rank = |claim: &&Self| match claim {
+            Self::NoLoss => 0,
+            Self::NotChecked(_) => 1,
+            Self::OtherLoss => 2,
+            Self::DeletesBackup => 3,
+            Self::Risk(Class::A | Class::B) => 4,
+            Self::DeletesUnrecognized => 5,
+            Self::Risk(Class::C) => 6,
+        };
+        claims.max_by_key(rank).cloned().unwrap_or(Self::NoLoss)
+    }
+
     /// Returns the class whose color it is shown in.
     pub(crate) fn class(&self) -> Class {
         match self {
@@ -134,10 +158,7 @@ fn missing_checks(plan: &RecoveryPlan, account: &LossAccount) -> BTreeSet<Unchec
     if plan.act != PlanKind::Recover {
         return BTreeSet::new();
     }
-    let mut missing = account.unchecked.clone();
-    // Startup reads no flushed batch, and retention deletes only expired records.
-    missing.remove(&Unchecked::FlushedBatches);
-    missing.remove(&Unchecked::Retention);
+    let mut missing = LossEvidence::of_start(account).missing;
     let is_skipped = |log: &PartitionPlan| matches!(log.verdict, Verdict::Skipped { .. });
     let unread: Vec<_> = plan.partitions().filter(|log| is_unread(log)).collect();
     if unread.is_empty() || !unread.into_iter().all(is_skipped) {

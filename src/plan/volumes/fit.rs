@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::layout::OVERSHOOT_PERCENT;
+use super::size_limit::MAX_SHARED_FACTOR;
 use super::source::Source;
 use super::trace::{age, float, whole};
-use super::{Cause, Change, Layout, Pressure, Projection};
+use super::{Cause, Change, Layout, Pressure, Projection, move_limit};
 use crate::plan::retention::WhatIf;
 use crate::plan::retention::segment_size::fitting_segment_bytes;
 use crate::terms::{Order, Timestamp};
@@ -23,6 +24,8 @@ const CAUSE_DIVISOR: u64 = 3;
 /// Their segments are made smaller if one of each partition takes one part in this many of the volume.
 const SEGMENTS_DIVISOR: u64 = 4;
 const MIN_SHARE: f64 = 0.000_1;
+/// If the share for all brokers is too long for this one, it is multiplied by this until it fits.
+const SHARE_STEP: f64 = 0.93;
 /// A new limit is at least ten of one of these units, in seconds.
 const UNITS: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
 
@@ -185,10 +188,29 @@ impl Layout {
                 too_long = share;
             }
         }
+        if let Some(shared) = self.share_of_all_brokers(&fit).filter(|_| asked.is_none())
+            && shared <= enough * f64::from(MAX_SHARED_FACTOR)
+        {
+            // Each host tries the same shares, so different estimates of the rates rarely give different limits.
+            let mut shares = std::iter::successors(Some(shared), |share| Some(share * SHARE_STEP));
+            let fits = |share: &f64| {
+                tried.shorten_to(*share);
+                *share <= enough || *share < 1.0 && peak(&tried) <= goal.max(move_limit(projection.capacity))
+            };
+            enough = shares.find(fits)?;
+        }
         fit.shorten_to(enough);
         fit.is_proportionate = !choices.is_empty() || bytes >= projection.used / CAUSE_DIVISOR;
         fit.percent = self.relief(volume, &fit.change()).level.div_ceil(part(1).max(1));
         Some(fit)
+    }
+
+    /// Returns the share of their retention that the chosen topics can keep on the fullest broker which they fill.
+    fn share_of_all_brokers(&self, fit: &Fit) -> Option<f64> {
+        let chosen = fit.topics.iter().filter(|topic| topic.is_chosen && topic.bytes > 0);
+        let growth = chosen.map(|topic| (topic.name.as_str(), float(topic.level) / float(topic.bytes)));
+        let shares = self.brokers.iter().filter_map(|broker| broker.kept_share(growth.clone()));
+        shares.filter(|share| *share >= MIN_KEPT).reduce(f64::min)
     }
 }
 

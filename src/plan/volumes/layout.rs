@@ -4,12 +4,13 @@
 //! replica on another volume. It answers what a lasting fix must ask: how full does each volume get?
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use super::projection::partition_at;
 use super::rate::{Rate, Reach};
 use super::source::Source;
 use super::trace::{HOUR, float, whole};
-use super::{Cause, Change, GOAL_PERCENT, Projection, SizeLimits};
+use super::{BrokerSpace, Cause, Change, GOAL_PERCENT, Heading, Projection, SizeLimits};
 use crate::terms::{Order, TopicPartition};
 
 /// No move leaves its destination fuller than this, in percent.
@@ -55,6 +56,8 @@ pub(crate) struct Layout {
     pub(super) volumes: Vec<Projection>,
     /// The topics that flood a volume. If their rate has jumped, it is assumed to continue, however new it is.
     pub(super) floods: BTreeSet<String>,
+    /// The running brokers that report their volumes. It is empty unless another one than this does.
+    pub(super) brokers: Vec<BrokerSpace>,
     /// The replicas that may be moved, and the volumes that may take them.
     movable: BTreeSet<TopicPartition>,
     destinations: BTreeSet<usize>,
@@ -97,6 +100,11 @@ impl Layout {
         self.floods.insert(topic.to_owned());
     }
 
+    /// Makes each limit fit these brokers too.
+    pub(crate) fn share_limits_with(&mut self, brokers: &[BrokerSpace]) {
+        self.brokers = brokers.to_vec();
+    }
+
     /// Returns the largest of the floods on a volume, whichever volume it has filled first.
     pub(crate) fn flood_on(&self, volume: usize) -> Option<&str> {
         let sources = self.volumes.get(volume)?.sources.iter().filter(|source| self.is_flood(source));
@@ -133,6 +141,29 @@ impl Layout {
         if let Some(volume) = self.volumes.get_mut(volume) {
             volume.used = volume.used.saturating_sub(bytes);
         }
+    }
+
+    /// Deletes stale files. The layout has already counted on Kafka to delete some of them.
+    pub(crate) fn delete_stale(&mut self, volume: usize, bytes: u64) {
+        self.free(volume, bytes);
+        if let Some(volume) = self.volumes.get_mut(volume) {
+            volume.returning = volume.returning.saturating_sub(bytes);
+        }
+    }
+
+    /// Deletes the `count` oldest segments of the replica in `dir`, which take `bytes` on `volume`.
+    pub(crate) fn delete_oldest(&mut self, volume: usize, dir: &Path, count: usize, bytes: u64) {
+        self.free(volume, bytes);
+        for source in self.volumes.get_mut(volume).into_iter().flat_map(|volume| &mut volume.sources) {
+            source.delete_oldest(dir, count, float(bytes));
+        }
+    }
+
+    /// Returns the space that the replica of `partition` takes.
+    pub(crate) fn size_of(&self, partition: &TopicPartition) -> u64 {
+        let name = partition.to_string();
+        let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
+        sources.find_map(|source| source.size_of(&name)).map_or(0, whole)
     }
 
     /// Ends the growth of the files that are not Kafka's.
@@ -205,6 +236,23 @@ impl Layout {
     pub(crate) fn peaks(&self) -> Vec<u64> {
         let usage = self.usage(None, &Change::default());
         (0..self.volumes.len()).map(|volume| whole(self.peak_of(&usage, volume))).collect()
+    }
+
+    /// Returns where each volume is heading.
+    pub(crate) fn headings(&self) -> Vec<Option<Heading>> {
+        let mut proved = self.clone();
+        for volume in &mut proved.volumes {
+            let least = MINOR_TOPIC * float(volume.capacity);
+            // The first minutes of a small topic say nothing about the coming days.
+            let is_new = |source: &Source| source.bytes() <= least && source.lasting.horizon(Reach::Proved) < HOUR;
+            for source in volume.sources.iter_mut().filter(|it| it.cause.topic().is_some() && is_new(it)) {
+                source.lasting = Rate::default();
+            }
+        }
+        let (times, _) = proved.times(&Change::default());
+        let usage = proved.usage(None, &Change::default());
+        let volumes = self.volumes.iter().zip(&usage.volumes);
+        volumes.map(|(volume, samples)| Heading::of(&times, samples, volume.used, volume.capacity)).collect()
     }
 
     /// Returns the bytes that `volume` gets before the next retention check has freed anything.

@@ -5,11 +5,13 @@
 //!
 //! The forecast goes from a `VolumeLoad`, through the `Trace` and the `Rate` of each source, to one `Projection`.
 
+mod brokers;
 mod curve;
 mod facts;
 mod fit;
 mod forecast;
 mod growth;
+mod heading;
 mod layout;
 mod pressure;
 mod projection;
@@ -22,6 +24,7 @@ mod source;
 mod state;
 mod trace;
 
+pub(crate) use brokers::{BrokerSpace, ReportedDir};
 pub(crate) use curve::Curve;
 pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, VolumeFacts, Written,
@@ -29,6 +32,7 @@ pub use facts::{
 pub(crate) use fit::{Fit, FitTopic, GOAL_PERCENT, OrdinaryGrowth, Protection, TopicChoices, size_for};
 pub(crate) use forecast::{Forecast, Outlook};
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
+pub(crate) use heading::{Heading, SegmentSaving};
 pub(crate) use layout::{Layout, ReplicaMove, WEEK_SECONDS, move_limit};
 pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
 pub(crate) use projection::{Change, Projection};

@@ -116,7 +116,7 @@ impl VolumeLoad {
     }
 
     /// Returns the bytes in use outside of the partition dirs.
-    pub(super) fn other_bytes(&self) -> u64 {
+    pub(crate) fn other_bytes(&self) -> u64 {
         self.space.used().saturating_sub(self.replicas().map(|it| it.bytes + it.stale_bytes).sum())
     }
 

@@ -1,13 +1,14 @@
 //! Finds the `retention.bytes` with which a flooding topic fits its volume for good.
 
+use super::brokers::MIN_KEPT_DIVISOR;
 use super::source::Source;
 use super::trace::whole;
 use super::{Cause, Change, GOAL_PERCENT, Layout, move_limit};
 use crate::plan::retention::WhatIf;
 use crate::plan::retention::segment_size::fitting_segment_bytes;
 
-/// The topic keeps at least one part in this many of the space that it can use now. The rest is not its fault.
-const MIN_KEPT_DIVISOR: u64 = 4;
+/// The limit for all brokers counts if it is at most this many times what this broker needs.
+pub(super) const MAX_SHARED_FACTOR: u32 = 2;
 /// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
 const MIN_CUT_DIVISOR: u64 = 8;
 const KIB: u64 = 1024;
@@ -33,7 +34,8 @@ impl SizeLimit {
 }
 
 impl Layout {
-    /// Returns the highest limit for `topic` with which `volume` reaches the goal after the best moves.
+    /// Returns the highest limit for `topic` with which `volume` reaches the goal after the best moves. The other
+    /// brokers of the topic can hold it too, as far as they report their volumes.
     ///
     /// Returns `None` if the topic has such a limit already, or if Kafka would ignore one.
     pub(crate) fn size_limit(&self, volume: usize, topic: &str) -> Option<SizeLimit> {
@@ -46,7 +48,9 @@ impl Layout {
             return None;
         }
         let partitions: u64 = sources.iter().map(|source| source.partitions()).sum();
-        let segment_bytes = fitting_segment_bytes(projection.capacity, partitions, current.segment_bytes);
+        let of_brokers = self.brokers.iter().filter_map(|broker| broker.segment_bytes(topic, current.segment_bytes));
+        let segment_bytes =
+            of_brokers.chain(fitting_segment_bytes(projection.capacity, partitions, current.segment_bytes)).min();
         let limit = |bytes| SizeLimit { topic: topic.to_owned(), bytes, kept_s: None, segment_bytes, is_lasting: true };
         let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
 
@@ -68,6 +72,15 @@ impl Layout {
         let mut bytes = rounded_bytes(enough);
         if bytes < largest && peak(largest) <= move_limit(projection.capacity) {
             bytes = largest.next_multiple_of(unit_of(largest));
+        }
+        let segment = segment_bytes.unwrap_or(current.segment_bytes);
+        if let Some(shared) = self.brokers.iter().filter_map(|broker| broker.size_limit(topic, segment)).min()
+            && shared <= bytes.saturating_mul(MAX_SHARED_FACTOR.into())
+        {
+            // Each host tries the same values, so different estimates of the rates rarely give different limits.
+            let mut tried = std::iter::successors(Some(shared), |it| Some(it - it.div_ceil(MIN_CUT_DIVISOR)));
+            let fits = |tried: u64| tried <= bytes || peak(tried) <= move_limit(projection.capacity);
+            bytes = rounded_bytes(tried.find(|it| fits(rounded_bytes(*it)))?);
         }
         if let Some(old) = current.bytes {
             if old <= bytes + bytes / MIN_CUT_DIVISOR && segment_bytes.is_none() {

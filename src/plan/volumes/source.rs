@@ -159,6 +159,22 @@ impl Source {
         self.logs.iter().map(|log| log.path.as_path())
     }
 
+    /// Returns the space that its replica with this dir name takes.
+    pub(super) fn size_of(&self, dir_name: &str) -> Option<f64> {
+        self.logs.iter().find(|log| log.path.ends_with(dir_name)).map(|log| log.allocated)
+    }
+
+    /// Deletes the `count` oldest segments of its replica in `dir`, which take `bytes`. An active one stays, empty.
+    pub(super) fn delete_oldest(&mut self, dir: &Path, count: usize, bytes: f64) {
+        let Some(log) = self.logs.iter_mut().find(|log| log.path == dir) else { return };
+        let deleted = log.segments.iter().take(count).next_back().map_or(0.0, |segment| segment.end);
+        log.segments.drain(..count.min(log.segments.len().saturating_sub(1)));
+        for segment in &mut log.segments {
+            segment.end -= deleted;
+        }
+        log.allocated = (log.allocated - bytes).max(0.0);
+    }
+
     /// Returns the size of its largest replica.
     pub(super) fn largest(&self) -> f64 {
         self.logs.iter().map(Log::bytes).fold(0.0, f64::max)

@@ -6,7 +6,7 @@ use crate::present::groups::members_text;
 use crate::present::leaders::{brokers, unanswered_text};
 use crate::present::loss::names_text;
 use crate::present::replicas::{self, HIDDEN_TOPICS_REMEDY};
-use crate::terms::{CommandLine, GlobalOptions};
+use crate::terms::{CommandLine, GlobalOptions, Placeholder};
 
 pub(crate) const KEEP_LIMIT: &str = "To keep this limit (--restore removes it):";
 pub(crate) const RESTORE_LATER: &str = "To restore the previous value later:";
@@ -20,6 +20,12 @@ pub(super) fn text(step: &ClusterStep, options: &GlobalOptions) -> String {
              good, run: {give_up}",
             brokers_text(brokers),
             names(partitions)
+        ),
+        ClusterStep::StartVoters => format!(
+            "Start the other voters first. This one has lost metadata records, and could help elect a leader that lacks \
+             them. If another voter has lost records too, stop all voters, and give each of those a copy of the newest \
+             log: {}",
+            CommandLine::metadata_repair().from(Placeholder::Dir).with(options)
         ),
         ClusterStep::AwaitLeader { brokers, partitions, give_up } => format!(
             "Wait until broker {} leads {} without this broker in the ISR, then check again: it has records that this \

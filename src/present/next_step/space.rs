@@ -3,15 +3,13 @@
 use std::path::Path;
 
 use crate::check::step::{CleanupObstacle, RestartCause, SpaceStep, StepKind};
+use crate::plan::budget::MIN_ROOT_RESERVE;
 use crate::present::cleanup::lasting::producers;
 use crate::present::cleanup::list::{files_text, unrecognized_text};
 use crate::present::cleanup::{live, size};
 use crate::present::loss::names_text;
 use crate::present::text::{bytes, duration, sentence};
 use crate::terms::{CommandLine, GlobalOptions};
-
-/// A reserve for root below this many bytes may be the file system's own.
-const MIN_RESERVE: u64 = 32 << 20;
 
 #[expect(clippy::too_many_lines, reason = "one arm for each step")]
 pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
@@ -121,7 +119,7 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
 }
 
 fn enlarge_text(dir: &Path, missing: u64, reserved: u64, obstacle: &CleanupObstacle) -> String {
-    let release = if reserved >= missing.max(MIN_RESERVE) {
+    let release = if reserved >= missing.max(MIN_ROOT_RESERVE) {
         format!(", or release the {} that it reserves for root (on ext4: tune2fs -m 0 DEVICE)", bytes(reserved))
     } else {
         String::new()

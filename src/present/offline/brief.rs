@@ -36,8 +36,11 @@ pub(in crate::present) fn review(
     });
     let mut effect = lines(plan, own, room);
     effect.extend(risk.not_checked.clone());
-    if context.tries_limits {
-        effect.push(line("Setting", Tone::Plain, "Unchanged: that needs a running broker."));
+    if !context.later_limits.is_empty() {
+        let limits = crate::present::route::limits_title(context.later_limits);
+        effect.push(line("Setting", Tone::Warn, format!("Once the broker answers, krescue will {limits} for good.")));
+    } else if context.tries_limits {
+        effect.push(line("Setting", Tone::Plain, "Unchanged."));
     }
     let operations = match (steps + fixes) as u64 {
         0 => "Details".to_owned(),
@@ -203,7 +206,7 @@ fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
     (!parts.is_empty()).then(|| line(label, Tone::Plain, sentence(&parts.join(", "))))
 }
 
-fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
+pub(crate) fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
     let full = review::backup(plan, room)?;
     let is_slow = plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
     if !matches!(plan.way_back(room), WayBack::Kept(_)) || is_slow {

@@ -2,7 +2,7 @@
 
 use super::{ENOUGH_PERCENT, FILLS_PERCENT, Planner, Volume};
 use crate::plan::cleanup::{Remedy, RemedyAction};
-use crate::plan::volumes::{Cause, Change, SizeLimit, TopicChoices};
+use crate::plan::volumes::{Cause, Change, SizeLimit};
 use crate::route::{Attempt, ClusterChange};
 
 impl<'a> Planner<'a> {
@@ -33,6 +33,10 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the flood has a size limit afterwards.
     fn limit_flood(&mut self, volume: Volume<'a>, topic: &str) -> bool {
+        // The flood's own limit is judged once it is in effect. No other topic pays for a spared one.
+        if self.space.choices.is_pending(topic) || self.space.choices.spared.contains(topic) {
+            return false;
+        }
         let limit =
             self.size_limit_without_quota(volume, topic).or_else(|| self.layout.size_limit(volume.index, topic));
         let Some(limit) = limit.filter(|_| !self.space.attempts.contains_key(&Attempt::SizeLimit)) else {
@@ -74,7 +78,10 @@ impl<'a> Planner<'a> {
         if volume.projection().is_catching_up() && !volume.pressure.is_soon_full() {
             return;
         }
-        let Some(mut fit) = self.layout.fit(volume.index, &TopicChoices::new(), None) else { return };
+        if !self.space.choices.pending.is_empty() {
+            return;
+        }
+        let Some(mut fit) = self.layout.fit(volume.index, &self.space.choices.topics(), None) else { return };
         if !fit.is_proportionate {
             return;
         }

@@ -12,12 +12,11 @@
 //!
 //! A limit is sized for the moves that it makes possible, so those follow it.
 
+pub(super) mod ahead;
 mod limits;
 
-use std::ops::ControlFlow;
 use std::path::Path;
 
-use super::step::Stage;
 use super::{Attempt, ClusterChange, Space, Step};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::budget::VolumeBudget;
@@ -121,16 +120,6 @@ impl LastingFix {
     }
 }
 
-/// Adds the limits that a stopped broker needs once it runs, unless the route has set one before the start.
-pub(super) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<Step>) -> Stage {
-    let has_limit = steps.iter().any(|step| matches!(step, Step::Relieve(_)));
-    let has_risk = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref()).any(is_at_risk);
-    if has_risk && !has_limit {
-        steps.extend(LastingFix::before_start(space).limits.into_iter().map(Step::Relieve));
-    }
-    ControlFlow::Continue(())
-}
-
 /// Returns the moves that spare the volume of `dir` a limit after the `planned` ones, or `None` if no moves do.
 pub(super) fn lossless_moves<'a>(
     space: Space<'_>,
@@ -187,11 +176,13 @@ struct Volume<'a> {
     budget: &'a VolumeBudget,
     pressure: &'a Pressure,
     list: Option<&'a RemedyList>,
+    /// The files that are not Kafka's, if it has no list because its broker is stopped.
+    files: &'a [Remedy],
 }
 
 impl<'a> Volume<'a> {
     fn rows(&self) -> impl Iterator<Item = &'a Remedy> + use<'a> {
-        self.list.into_iter().flat_map(|list| &list.ways)
+        self.list.into_iter().flat_map(|list| &list.ways).chain(self.files)
     }
 
     fn change(&self, remedy: Remedy) -> ClusterChange {
@@ -225,7 +216,7 @@ impl<'a> Planner<'a> {
         let known = space.budgets.iter().filter_map(|budget| Some((budget, budget.pressure.as_ref()?)));
         let volumes: Vec<_> = known
             .enumerate()
-            .map(|(index, (budget, pressure))| Volume { index, budget, pressure, list: None })
+            .map(|(index, (budget, pressure))| Volume { index, budget, pressure, list: None, files: &[] })
             .collect();
         let mut layout = Layout::of(volumes.iter().map(Volume::projection));
         for topic in space.budgets.iter().filter_map(VolumeBudget::topic) {
@@ -233,6 +224,12 @@ impl<'a> Planner<'a> {
         }
         for (topic, limits) in space.cluster.iter().flat_map(|cluster| &cluster.limits) {
             layout.replace_limits(topic, *limits);
+        }
+        for limit in &space.choices.pending {
+            layout.set_limits(&limit.change());
+        }
+        if let Some(cluster) = space.cluster {
+            layout.share_limits_with(&cluster.brokers);
         }
         Self { space, layout, volumes, fix: LastingFix::default() }
     }
@@ -357,7 +354,7 @@ impl<'a> Planner<'a> {
 
     fn add_moves(&mut self, volume: Volume<'a>, moves: &[ReplicaMove]) {
         let Some(list) = volume.list else {
-            return self.layout.apply_moves(moves);
+            return self.add_later_moves(volume, moves);
         };
         if moves.len() > 1 && self.take_balance(volume) {
             return;

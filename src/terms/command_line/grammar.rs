@@ -271,6 +271,7 @@ grammar! {
         reset "--reset" ["retention.ms"],
         restore "--restore",
         keep "--keep",
+        after_start "--after-start",
     }
     Salvage(Salvage salvage "salvage") {
         partition ["orders-7"],

@@ -10,6 +10,7 @@ use crate::support::terminal::{Terminal, confirmation_phrase};
 const STOPPED_VERDICTS: [(&str, &str); 3] =
     [("DO NOT START", "do_not_start"), ("START WITH CARE", "start_with_care"), ("SAFE TO START", "safe_to_start")];
 const CHECKING: [&str; 2] = ["Next: wait. ", "Next: wait for the end of the check"];
+const NEXT_STEP_ONLY: &str = "R Next step only";
 const PLAN: &str = "w Enable changes";
 /// The hints of the repair options for one partition and for several, with their keys.
 const WAYS_TO_PLAN: [(&str, &str); 2] = [("Enter Review the plan", "\r"), ("a Best option", "a")];
@@ -62,6 +63,13 @@ impl Dashboard {
         if key == "F" {
             eprintln!("{}", terminal.see("Press Space"));
             press(terminal, " ");
+        }
+        // This operator takes one step of a route at a time.
+        let is_open = |it: &str| {
+            [PLAN, NEXT_STEP_ONLY].into_iter().chain(WAYS_TO_PLAN.map(|it| it.0)).any(|hint| it.contains(hint))
+        };
+        if terminal.wait_for("dialog", is_open).contains(NEXT_STEP_ONLY) {
+            press(terminal, "R");
         }
         let offered = |screen: &str| WAYS_TO_PLAN.into_iter().find(|it| screen.contains(it.0));
         let screen = terminal.wait_for("plan", |it| it.contains(PLAN) || offered(it).is_some());

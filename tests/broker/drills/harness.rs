@@ -61,6 +61,7 @@ impl Drill {
             "commands" => Operator::Commands,
             "late" => Operator::Late,
             "dashboard" => Operator::Dashboard,
+            "route" => Operator::Route,
             "runbook" => Operator::Runbook,
             "kafka" => Operator::Kafka,
             "unclean" => Operator::Unclean,
@@ -94,6 +95,7 @@ impl Drill {
         // Every operator meets the same fault, and each drill and release another one.
         let salt = crc32c::crc32c(format!("{} {version}", self.name()).as_bytes());
         let mut scene = Scene::new(cluster, seed << 32 | u64::from(salt));
+        scene.is_late = matches!(operator, Operator::Late | Operator::Route);
         if operator == Operator::Late {
             observe(&mut scene, &label);
         }

@@ -72,6 +72,7 @@ mod judging;
 mod metadata;
 mod missing;
 mod no_fault;
+mod one_confirmation;
 mod outages;
 mod power_cuts;
 mod prescan;

@@ -166,6 +166,14 @@ impl Terminal {
         }
     }
 
+    /// Returns the screen after all that the program has written so far.
+    pub(crate) fn current(&mut self) -> String {
+        while let Ok(bytes) = self.output.try_recv() {
+            self.screen.process(&bytes);
+        }
+        self.text()
+    }
+
     pub(crate) fn see(&mut self, text: &str) -> String {
         self.wait_for(text, |screen| screen.contains(text))
     }

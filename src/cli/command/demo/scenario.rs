@@ -18,11 +18,9 @@ pub(super) fn start(scenario: Scenario) -> Start {
     let (pane, hint) = match scenario {
         Scenario::Crashed => (PaneId::Overview, SIMULATED),
         Scenario::Retention => {
-            (PaneId::Segments, "Demo: press W for retention. A setting needs the simulated broker running.")
+            (PaneId::Segments, "Demo: press W for retention. A new limit waits for the simulated broker.")
         }
-        Scenario::FullDisk => {
-            (PaneId::Volumes, "Demo: data1 is full. Press R for the safest way, or press F to choose.")
-        }
+        Scenario::FullDisk => (PaneId::Volumes, "Demo: data1 is full. Press R for the whole way back, or F to choose."),
         Scenario::DyingDisk => {
             (PaneId::Overview, "Demo: data2 is dying. Press R to copy it. The demo then edits log.dirs.")
         }

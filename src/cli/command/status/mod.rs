@@ -12,6 +12,7 @@ use self::args::StatusArgs;
 use crate::cli::output::write_json_line;
 use crate::cli::planning::{CheckProgress, only_candidate_with_notes};
 use crate::cli::report::findings::write_next_step;
+use crate::cli::report::route::write_route;
 use crate::cli::report::{Advice, RunLine};
 use crate::engine::Reading;
 use crate::host::{Host, HostAccess, find_candidates};
@@ -40,7 +41,8 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
     let host = Host::open_in_any_state(context, candidate, HostAccess::STATUS)?;
     let log_ends = if args.json { LogEnds::Read } else { LogEnds::Skip };
     // A timer that only writes the metrics must not start a trial plan.
-    let mut progress = CheckProgress { wants_step: args.prometheus.is_none() || args.json };
+    let mut progress =
+        if args.prometheus.is_none() || args.json { CheckProgress::Route } else { CheckProgress::Verdict };
     let report = inspect(context, &host, log_ends, &mut progress)?;
     if let Some(path) = &args.prometheus {
         write_metrics(context, &host, &report, path)?;
@@ -53,6 +55,7 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
         write_json_line(out, &line)?;
     } else {
         text::write_status(out, &host, &report, &run)?;
+        write_route(out, &report.host)?;
         write_next_step(out, next)?;
     }
     Ok(report.exit)

@@ -6,18 +6,31 @@ use crate::dashboard::action::{Action, Operation, PaneId, Target};
 use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::forms::overlay::{OpenForm, Overlay};
 use crate::dashboard::forms::plan::request;
-use crate::dashboard::forms::recover;
-use crate::dashboard::forms::recover::state::{RecoverForm, Step};
+use crate::dashboard::forms::recover::state::{Follows, RecoverForm, Step};
 use crate::dashboard::forms::stack::{current, explain, push, replace};
 use crate::dashboard::forms::submission::Submission;
+use crate::dashboard::forms::{recover, route};
 use crate::dashboard::kit::Field;
 use crate::dashboard::operation;
 use crate::dashboard::state::State;
 use crate::dashboard::state::view::Pending;
 
-/// Opens the verdict's next step, or else the recovery form. `first` is the dir name of the selected partition.
+/// Opens the route if it has several steps, and else its only one. `first` is the dir name of the selected partition.
 pub(crate) fn open_recover(state: &mut State, first: Option<String>, effects: &mut Effects) {
-    let form = RecoverForm { first, follows_advice: true, ..RecoverForm::default() };
+    if route::update::is_worth_showing(state) {
+        route::update::open(state, first, effects);
+    } else {
+        open_step_or_form(state, RecoverForm { first, follows: Follows::Route, ..RecoverForm::default() }, effects);
+    }
+}
+
+/// Opens only the first step of the route.
+pub(crate) fn open_first_step(state: &mut State, first: Option<String>, effects: &mut Effects) {
+    open_step_or_form(state, RecoverForm { first, follows: Follows::Step, ..RecoverForm::default() }, effects);
+}
+
+/// Opens the verdict's next step, or else the recovery form.
+fn open_step_or_form(state: &mut State, form: RecoverForm, effects: &mut Effects) {
     if operation::rules::cleanup_refusal(state).is_some() || !follow_advice(state, &form, effects) {
         recover::update::start(state, form, effects);
     }
@@ -26,7 +39,7 @@ pub(crate) fn open_recover(state: &mut State, first: Option<String>, effects: &m
 /// Opens the step that the check has just chosen, if a form waits for it.
 pub(crate) fn on_advised(state: &mut State, effects: &mut Effects) {
     if let Some(OpenForm::Recover(form)) = current(state).cloned()
-        && form.follows_advice
+        && form.follows != Follows::Nothing
         && form.step == Step::Scanning
         && follow_advice(state, &form, effects)
     {
@@ -40,6 +53,9 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -
         return false;
     };
     match advice.opens() {
+        _ if form.follows == Follows::Route && route::update::is_worth_showing(state) => {
+            route::update::open(state, form.first.clone(), effects);
+        }
         None => return false,
         Some(_) if advice.is_recovery && !advice.repairs.is_empty() => {
             recover::update::choose_advised(state, form.clone(), &advice, effects);
@@ -122,7 +138,7 @@ pub(crate) fn on_version_action(state: &mut State, mut form: VersionForm, action
             state.world.logs.on_check_started();
             state.world.plan.take_if(|shown| !shown.applied);
             return match form.then {
-                Resume::NextStep => open_recover(state, None, effects),
+                Resume::NextStep => open_first_step(state, None, effects),
                 Resume::Plan(request) => request::plan(state, request, effects),
                 Resume::Form(request) => request::submit(state, request, effects),
             };

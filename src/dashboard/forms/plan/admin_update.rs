@@ -144,7 +144,7 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
     let is_combined =
         state.view.dialogs.checked_plans.get(hash).is_some_and(|it| matches!(it.plan.change, AdminChange::Combined(_)));
     // The result of several changes does not fit in a notice.
-    let needs_dialog = is_combined && state.view.overlays.is_empty();
+    let needs_dialog = is_combined && state.view.overlays.is_empty() && state.route().run.is_none();
     match open_dialog(state, hash) {
         Some(dialog) => (dialog.outcome, dialog.scroll) = (Some(result), 0),
         None if needs_dialog => {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::admin_state::{CheckedPlan, LiveDialog, TemporaryChange};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::retention::text::tries_limits;
+use crate::dashboard::forms::route::limits;
 use crate::dashboard::forms::state::DialogsView;
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::ShownPlan;
@@ -113,6 +114,7 @@ impl State {
         ReviewContext {
             undone_title: undone.map(String::as_str),
             tries_limits: tries_limits(shown),
+            later_limits: limits::of_plan(self).filter(|it| it.is_sent).map_or(&[], |it| &it.limits),
             ..self.review_context()
         }
     }

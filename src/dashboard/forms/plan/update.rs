@@ -9,6 +9,7 @@ use crate::check::step::NextStep;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::route::limits;
 use crate::dashboard::forms::stack::shift;
 use crate::dashboard::forms::{next_step, retention, shell_commands};
 use crate::dashboard::kit::Prompt;
@@ -58,6 +59,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         Action::Choose('V' | 'v') => records::update::open_plan(state, effects),
         Action::Choose('K') => admin_update::keep(state, effects),
         Action::Choose('t') => {
+            toggle_limit(state, effects);
             admin_update::toggle_lasting(state);
             admin_update::next_throttle(state, effects);
         }
@@ -94,6 +96,17 @@ fn toggle_details(state: &mut State) {
     review.unfolded = unfolded;
     if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
         *controls.scroll = scroll;
+    }
+}
+
+/// Switches whether the limits of a cleanup follow the start.
+fn toggle_limit(state: &mut State, effects: &mut Effects) {
+    if state.shown_change().is_none()
+        && limits::of_plan(state).is_some()
+        && let Some(wanted) = &mut state.view.dialogs.route.wanted
+    {
+        wanted.is_sent = !wanted.is_sent;
+        super::open::open_offline(state, effects);
     }
 }
 
@@ -255,6 +268,7 @@ fn apply(state: &mut State, effects: &mut Effects) {
     if let Some(checked) = state.shown_change() {
         return admin_update::apply(state, &checked.plan, effects);
     }
+    limits::on_confirmed(state, effects);
     let Some(shown) = &mut state.world.plan else {
         return;
     };

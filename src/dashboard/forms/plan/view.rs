@@ -20,6 +20,7 @@ use ratatui::text::Span;
 use super::admin_state::LiveDialog;
 use super::state::{PlanDialog, Review, Unfolded};
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::route::limits;
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::kit::view::drawn::Target;
 use crate::dashboard::kit::view::{
@@ -189,6 +190,9 @@ impl PlanView<'_> {
         };
         let switch = match self.state.view.top() {
             Some(Overlay::Live(live)) if matches!(live.plan.act, LiveAction::Balance(_)) => Some("Throttle"),
+            Some(Overlay::Plan(_)) if let Some(wanted) = limits::of_plan(self.state) => {
+                Some(if wanted.is_sent { "Only this once" } else { "Also set the limit" })
+            }
             _ if self.state.shown_change().is_none_or(|it| !self.state.may_last(&it.plan)) => None,
             _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
             _ => Some("Lasting"),

@@ -9,8 +9,7 @@ pub(crate) struct RecoverForm {
     pub(crate) step: Step,
     /// The partition whose options are shown first.
     pub(crate) first: Option<String>,
-    /// Whether the form gives way to the verdict's next step, once the check has chosen one.
-    pub(crate) follows_advice: bool,
+    pub(crate) follows: Follows,
     pub(crate) choices: Vec<RepairChoice>,
 }
 
@@ -46,4 +45,14 @@ impl RepairChoice {
         let option = self.available().or(self.repairs.best())?.decision;
         (option != OnLoss::Ask).then(|| (PartitionDir::of(&self.repairs), option))
     }
+}
+
+/// What the form gives way to, once the check has chosen the next step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Follows {
+    #[default]
+    Nothing,
+    Step,
+    /// The route if it has several steps, and else the step.
+    Route,
 }

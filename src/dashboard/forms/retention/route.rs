@@ -5,7 +5,7 @@ use crate::dashboard::action::Operation;
 use crate::dashboard::operation;
 use crate::dashboard::state::State;
 use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::plan::{AdminRequest, ChangeRequest};
+use crate::plan::{AdminRequest, ChangeRequest, PendingLimit};
 use crate::present::cleanup::request::{CleanupAsk, Shorten};
 use crate::present::facts::Presence;
 
@@ -21,6 +21,8 @@ pub(crate) enum Obstacle {
     NeedsTopic,
     /// The broker is stopped, and the limits take no segment that a cleanup can delete.
     NothingToDelete,
+    /// The same for limits of whole topics. Enter makes them the last step of the route.
+    OnlyLater,
     /// A cleanup would take the partition's name for the topic of the same name.
     AmbiguousName,
     /// It is unknown whether the broker is running, for this reason.
@@ -35,6 +37,14 @@ impl RetentionForm {
         ChangeRequest::topic_configs(
             self.topic_limits().into_iter().map(|(topic, limits)| (topic, settings(limits))).collect(),
         )
+    }
+
+    /// Returns the limits that can wait for a stopped broker. Kafka has settings only for whole topics.
+    pub(crate) fn pending_limits(&self) -> Vec<PendingLimit> {
+        match self.scope {
+            WhatIfScope::Topic(_) => PendingLimit::of(&self.change_request(), false),
+            WhatIfScope::Host | WhatIfScope::Partition(_) => Vec::new(),
+        }
     }
 
     /// Returns the action of Enter: a cleanup if the broker is stopped, a change of the topic's config if it is running.
@@ -58,6 +68,9 @@ impl RetentionForm {
             }
             (Presence::Running { .. }, _) => Err(Obstacle::NeedsTopic),
             _ if self.impact.partitions == 0 => Err(Obstacle::EmptyScope),
+            (_, WhatIfScope::Topic(_)) if self.impact.offline.segments == 0 && state.world.logs.has_check() => {
+                Err(state.session.refusal().map_or(Obstacle::OnlyLater, Obstacle::Refused))
+            }
             _ if self.impact.offline.segments == 0 => Err(Obstacle::NothingToDelete),
             (_, WhatIfScope::Partition(_)) if topics.any(|topic| *topic == name) => Err(Obstacle::AmbiguousName),
             (Presence::Down, scope) => Ok(Operation::CleanUp(CleanupAsk::Shorten(Shorten {

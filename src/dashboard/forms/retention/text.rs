@@ -10,8 +10,8 @@ use crate::plan::retention::WhatIfScope;
 use crate::present::cleanup::request::CleanupAsk;
 use crate::present::text;
 
-/// How the setting is changed. Kafka takes a new topic config only through a running broker.
-const TO_CHANGE_SETTING: &str = "To change the setting, start the broker first.";
+/// Kafka has no setting for a partition or for one broker's topics.
+const TO_CHANGE_SETTING: &str = "To change the setting, choose a topic on Scope.";
 
 /// Checks whether a plan deletes by other limits than the topics have.
 pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {
@@ -96,7 +96,8 @@ pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
         0 => String::new(),
         count => format!(" It skips {} (active or tiered).", text::plural(count, "segment", "segments")),
     };
-    format!("Frees {} with indexes.{skipped} {TO_CHANGE_SETTING}", text::bytes(offline.on_disk))
+    let setting = if form.pending_limits().is_empty() { TO_CHANGE_SETTING } else { "The limit can follow the start." };
+    format!("Frees {} with indexes.{skipped} {setting}", text::bytes(offline.on_disk))
 }
 
 /// Says why Enter cannot lead to a plan, and what to do.
@@ -125,6 +126,7 @@ pub(crate) fn obstacle(form: &RetentionForm, obstacle: &Obstacle) -> String {
         Obstacle::NothingToDelete => {
             format!("There is nothing to delete. {TO_CHANGE_SETTING}")
         }
+        Obstacle::OnlyLater => "There is nothing to delete now. Enter makes the limit the last step of the route.".to_owned(),
         Obstacle::AmbiguousName => format!(
             "No plan is possible for partition {name} alone, because a topic has the same name. On Scope, press → to choose its topic."
         ),

@@ -1,11 +1,13 @@
 //! Opens the retention form and handles its keys.
 
+use super::route::Obstacle;
 use super::state::{FormRow, FormStatus, RetentionForm, parse_partition};
 use super::what_if::WhatIfEdit;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::route::limits;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::segments::text::no_facts;
 use crate::dashboard::panes::volumes::state::marks::Mark;
@@ -153,6 +155,14 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
 /// Closes the form and asks for the plan. If no plan is possible, the form stays open and shows why.
 fn submit(state: &mut State, effects: &mut Effects) {
     let route = state.view.segments.form.as_ref().map(|it| it.route(state));
+    let limits = state.view.segments.form.as_ref().map(RetentionForm::pending_limits).unwrap_or_default();
+    if matches!(route, Some(Err(Obstacle::OnlyLater))) {
+        if let Some(form) = discard(state) {
+            state.view.pane = form.opened_from;
+        }
+        return limits::add_to_route(state, limits, effects);
+    }
+    limits::on_requested(state, limits);
     let view = &mut state.view.segments;
     match (route, &mut view.form) {
         (Some(Ok(act)), Some(form)) => {

@@ -53,7 +53,7 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
         (FormStatus::Failed(cause), _) => (cause.clone(), theme.danger),
         (_, Ok(act)) => (retention::text::next_step(form, act), theme.text),
         (FormStatus::Refused, Err(obstacle)) => (retention::text::obstacle(form, obstacle), theme.danger),
-        (_, Err(obstacle @ (Obstacle::NothingTyped | Obstacle::StillReading))) => {
+        (_, Err(obstacle @ (Obstacle::NothingTyped | Obstacle::StillReading | Obstacle::OnlyLater))) => {
             (retention::text::obstacle(form, obstacle), theme.text)
         }
         (_, Err(obstacle)) => (retention::text::obstacle(form, obstacle), theme.warn),

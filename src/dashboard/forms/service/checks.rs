@@ -1,6 +1,7 @@
 //! Decides whether a start or a stop is possible, and what confirms it.
 
 use super::state::ServiceForm;
+use crate::check::label::Label;
 use crate::dashboard::state::State;
 use crate::dashboard::state::work::Work;
 use crate::dashboard::verdict::HostVerdict;
@@ -30,6 +31,10 @@ impl ServiceForm {
         let (action, host) = (self.action, HostVerdict::of(state));
         let risk = state.world.logs.report().and_then(|it| it.start_risk);
         let (verdict, phrase) = match action {
+            // A verdict that stays on screen during a recheck allows nothing.
+            ServiceAction::Start if state.world.logs.held_verdict().is_some() && !host.is(Label::DO_NOT_START) => {
+                (Label::Checking.text().to_owned(), start_phrase(Label::Checking, risk))
+            }
             ServiceAction::Start => (host.label.to_owned(), start_phrase(host.kind, risk)),
             // A harmful startup leaves seconds to stop it, so this does not wait for the check.
             ServiceAction::Stop if is_before_serving(state) => (host.label.to_owned(), Phrase::Yes),

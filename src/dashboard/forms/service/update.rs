@@ -108,6 +108,9 @@ pub(crate) fn on_service(state: &mut State, event: ServiceEvent, effects: &mut E
 fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, String>, effects: &mut Effects) {
     // The polls notice a broker that starts. A check before that would only compete with it for the disk.
     let has_started = order.action == ServiceAction::Start && result.is_ok();
+    if order.action == ServiceAction::Stop && result.is_ok() {
+        state.world.logs.end_crash_loop(state.now);
+    }
     if !has_started && state.world.running().is_none() {
         effects.push(AppEffect::List);
     }

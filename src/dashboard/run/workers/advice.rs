@@ -30,7 +30,9 @@ impl Advice {
     pub(super) fn of(checked: &Checked) -> Option<Self> {
         let (step, request) = (checked.report.next.clone()?, checked.step.as_ref());
         Some(Self {
-            can_open: request.is_some() || step.change().is_some() || step.asks_for_version(),
+            can_open: request.is_some() && step.action().is_some()
+                || step.change().is_some()
+                || step.asks_for_version(),
             step,
             planned: checked.planned,
             repairs: checked.repairs.clone(),

@@ -1,6 +1,6 @@
 //! Runs the check of `preflight` in a thread, and sends its reports. It takes no lock and stores no plan.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Arc, mpsc};
@@ -55,6 +55,8 @@ pub(crate) struct CheckWorker {
     pub(crate) access: HostAccess,
     /// The damage that a verify has found in each partition, and that a read-only session could not record.
     pub(crate) unrecorded: HashMap<String, Vec<Finding>>,
+    /// The topics that the route must spare.
+    pub(crate) spared: BTreeSet<String>,
     pub(crate) messages: UnboundedSender<Message>,
     pub(crate) is_cancelled: Arc<AtomicBool>,
 }
@@ -181,6 +183,14 @@ impl CheckObserver for CheckWorker {
         }
         crate::disk::release_free_memory();
         Ok(made)
+    }
+
+    fn wants_outline(&self) -> Option<BTreeSet<String>> {
+        Some(self.spared.clone())
+    }
+
+    fn is_interactive(&self) -> bool {
+        true
     }
 
     fn on_partial(&mut self, checked: &Checked) -> Result<(), OpError> {

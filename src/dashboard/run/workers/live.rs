@@ -87,7 +87,7 @@ fn spawn_planning(
 }
 
 /// Stores a plan unless the session is read-only, and asks the gate about it.
-async fn store_and_check(route: Route<'_>, plan: AdminPlan) -> Result<CheckedPlan, OpError> {
+pub(super) async fn store_and_check(route: Route<'_>, plan: AdminPlan) -> Result<CheckedPlan, OpError> {
     if let Some(text) = nothing_text(&plan) {
         return Err(plan.notes().iter().fold(OpError::refused(text), OpError::hint));
     }

@@ -18,6 +18,7 @@ pub(crate) mod planning;
 pub(crate) mod replay;
 pub(crate) mod request;
 pub(crate) mod retention;
+pub(crate) mod route;
 pub(crate) mod undo;
 pub(crate) mod volumes;
 pub(crate) mod work;

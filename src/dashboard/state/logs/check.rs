@@ -8,9 +8,10 @@ use std::sync::Arc;
 use super::results::is_problem;
 use super::row::{LogId, LogRow};
 use super::status::Status;
-use super::{Check, Derived, HeldBan, Logs, RuleResults, Rules, Source};
+use super::{Check, Derived, Logs, RuleResults, Rules, Source};
 use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::check::health::startup::StartupCheck;
+use crate::check::label::Label;
 use crate::check::problems::{DiskDamage, PartitionFindings, partition_problems};
 use crate::check::report::{HostReport, Stage};
 use crate::check::step::SpaceStep;
@@ -25,10 +26,23 @@ use crate::present::crash_cost::CrashCost;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
-impl HeldBan {
+/// A verdict that stays on screen while the dashboard repeats the check by itself.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct HeldVerdict {
+    verdict: HostVerdict,
+    /// Whether only a scan can show that the cause of a ban is gone.
+    needs_scan: bool,
+}
+
+impl HeldVerdict {
     fn outlasts(&self, report: &HostReport) -> bool {
-        let is_repeated = report.verdict() == Some(StartVerdict::DoNotStart);
-        report.stage != Stage::Complete && (is_repeated || self.needs_scan && report.stage == Stage::Rules)
+        let forbids = report.verdict() == Some(StartVerdict::DoNotStart);
+        let is_kept = if self.verdict.is(Label::DO_NOT_START) {
+            forbids || self.needs_scan && report.stage == Stage::Rules
+        } else {
+            !forbids
+        };
+        report.stage != Stage::Complete && is_kept
     }
 }
 
@@ -62,7 +76,7 @@ impl Check {
     /// Discards the results of the rules and of the `changed` rows. A new check follows.
     pub(super) fn on_disk_changed(&mut self, changed: Vec<LogId>) {
         self.outdated.extend(changed);
-        (self.rules, self.ban) = (Rules::Outdated, None);
+        (self.rules, self.held) = (Rules::Outdated, None);
         self.prepare();
         self.invalidate();
     }
@@ -157,25 +171,24 @@ impl Logs {
 
     pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
         let check = &mut self.results.check;
-        check.ban.take_if(|it| advice.is_some() || !it.outlasts(&report));
+        check.held.take_if(|it| advice.is_some() || !it.outlasts(&report));
         check.last_stop.clone_from(&report.last_stop);
         check.recovered_dirs.clone_from(&report.recovered_dirs);
         (check.source, check.advice) = (Source::Report(Some(report)), advice);
         check.invalidate();
     }
 
-    /// Keeps the `verdict` of a complete report for the time of the next check, if it forbids the start.
-    pub(crate) fn hold_ban(&mut self, verdict: HostVerdict) {
-        let forbids = |it: &&HostReport| it.stage == Stage::Complete && it.verdict() == Some(StartVerdict::DoNotStart);
-        if let Some(report) = self.report().filter(forbids) {
+    /// Keeps the `verdict` of a complete report for the time of the next check.
+    pub(crate) fn hold_verdict(&mut self, verdict: HostVerdict) {
+        if let Some(report) = self.report().filter(|it| it.stage == Stage::Complete) {
             let needs_scan = report.assessment.problem.as_ref().is_some_and(|it| it.kind() == ProblemKind::Log);
-            self.results.check.ban = Some(HeldBan { verdict, needs_scan });
+            self.results.check.held = Some(HeldVerdict { verdict, needs_scan });
         }
     }
 
-    /// Returns the earlier verdict, until the running check has a step or shows that the cause is gone.
-    pub(crate) fn held_ban(&self) -> Option<&HostVerdict> {
-        Some(&self.results.check.ban.as_ref().filter(|_| self.awaits_verdict())?.verdict)
+    /// Returns the earlier verdict, until the running check has a step or another verdict.
+    pub(crate) fn held_verdict(&self) -> Option<&HostVerdict> {
+        Some(&self.results.check.held.as_ref().filter(|_| self.awaits_verdict())?.verdict)
     }
 
     /// Returns what a start of the broker would lose, once the check knows it.

@@ -1,6 +1,7 @@
 //! The log dirs and their partitions.
 
 mod check;
+pub(crate) mod crash_loop;
 pub(crate) mod partition_dir;
 mod rates;
 mod results;
@@ -12,6 +13,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
+use self::check::HeldVerdict;
 use self::row::{Choice, DirRow, LogId, LogRow, Place};
 use super::advice::Advice;
 use super::lifecycle::Lifecycle;
@@ -22,7 +24,7 @@ use crate::check::health::startup::StartupCheck;
 use crate::check::problems::DiskDamage;
 use crate::check::report::HostReport;
 use crate::dashboard::kit::natural;
-use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
+use crate::dashboard::verdict::{CheckStage, StartText};
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
 use crate::plan::RecoveryPlan;
@@ -418,7 +420,8 @@ pub(super) struct Check {
     /// Whether the gate is comparing a confirmed plan with the disk.
     is_at_gate: bool,
     advice: Option<Arc<Advice>>,
-    ban: Option<HeldBan>,
+    held: Option<HeldVerdict>,
+    looping: crash_loop::LoopWatch,
     /// The rows whose files a job or a broker has changed since they were scanned.
     outdated: HashSet<LogId>,
     /// Startup failures before this time no longer decide the verdict.
@@ -434,14 +437,6 @@ pub(super) struct Check {
     /// When the last scan of the check ended.
     checked_at: Option<Timestamp>,
     cache: Cache,
-}
-
-/// A verdict that forbids the start. It stays on screen while the dashboard repeats the check by itself.
-#[derive(Debug, Clone, PartialEq)]
-struct HeldBan {
-    verdict: HostVerdict,
-    /// Whether only a scan can show that its cause is gone.
-    needs_scan: bool,
 }
 
 /// Where the verdict comes from.

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use crate::dashboard::effect::{AppEffect, Target};
-use crate::dashboard::forms::retention::text::tries_limits;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::is_log;
 use crate::dashboard::state::notice::Level;
@@ -37,10 +36,6 @@ pub(super) fn job_ended(
         _ => "",
     };
     match outcome {
-        JobOutcome::Done if applied.is_some_and(|it| tries_limits(it.0)) => {
-            let setting = "The setting is unchanged: start the broker, then press W.";
-            (Level::Note, format!("{}{undo} {setting}", done()))
-        }
         JobOutcome::Done => (Level::Note, format!("{}{undo}", done())),
         JobOutcome::DoneButLeft { left } => {
             let left = plural(*left, "partition was", "partitions were");

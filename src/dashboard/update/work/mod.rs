@@ -10,11 +10,11 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::{AppEffect, Effects, Target};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::retention;
+use crate::dashboard::forms::{retention, route};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::dashboard::state::plan_request::Scope;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::work::{Work, WorkKind};
 use crate::dashboard::state::world::{BrokerActivity, FinishedJob, ShownPlan};
@@ -27,6 +27,8 @@ use crate::present::confirm::PlanSummary;
 use crate::present::facts::Presence;
 use crate::present::offline::reached_hand_over;
 use crate::terms::Timestamp;
+
+const LIMIT_WAITS: &str = "krescue sends the limit once the broker answers.";
 
 /// Handles an event of a scan, a plan or a job.
 pub(super) fn on_event(state: &mut State, event: AppEvent, effects: &mut Effects) {
@@ -92,6 +94,9 @@ pub(super) fn on_event(state: &mut State, event: AppEvent, effects: &mut Effects
             if let Some(shown) = &mut state.world.plan {
                 shown.applied = false;
             }
+            if let Some(hash) = state.world.plan.as_ref().map(|shown| shown.hash.clone()) {
+                route::run::on_applied(state, &hash, Some(&cause), effects);
+            }
             let text = format!("The plan was not applied. {}", sentence(&cause));
             notify(state, effects, Level::Error, &text);
         }
@@ -128,17 +133,7 @@ fn adopt_plan(state: &mut State, plan: Arc<RecoveryPlan>, hash: String, at: Time
         PlanKind::CleanUp => PaneId::Volumes,
         _ => PaneId::Recovery,
     };
-    let request = PlanRequest { hand_over: plan.hand_over, undoes: plan.undoes.clone(), ..PlanRequest::default() };
-    state.world.plan = Some(ShownPlan {
-        sum: PlanSummary::of(&plan),
-        plan,
-        hash,
-        request,
-        unstored: None,
-        beside: BrokerActivity::Nobody,
-        made: at,
-        applied: true,
-    });
+    state.world.plan = Some(ShownPlan::applied(plan, hash, at));
 }
 
 fn on_started(state: &mut State, kind: WorkKind, at: Timestamp) {
@@ -207,7 +202,11 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     work.at = state.now;
     let applied = state.world.plan.as_ref().filter(|shown| shown.hash == plan);
     let facts = applied.map(|shown| state.view.dialogs.facts_of(shown));
-    let (level, text) = messages::job_ended(outcome, applied.zip(facts.as_ref().map(|it| &it.loss)), work.freed);
+    let (level, mut text) = messages::job_ended(outcome, applied.zip(facts.as_ref().map(|it| &it.loss)), work.freed);
+    if *outcome == JobOutcome::Done && applied.is_some_and(retention::text::tries_limits) {
+        let is_sent = route::limits::of_plan(state).is_some_and(|wanted| wanted.is_sent);
+        text = format!("{text} {}", if is_sent { LIMIT_WAITS } else { "The setting is unchanged." });
+    }
     // The summary of a plan counts only valid records, and every screen gives the account's number.
     let lost = facts.as_ref().map(|it| Count::total(it.loss.deleted_by_plan())).filter(|it| it.number() > Some(0));
     state.world.logs.rates.deleted = lost;
@@ -231,6 +230,7 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     state.world.logs.on_job_ended(was_refused);
     state.view.table.touch();
     notify(state, effects, level, &text);
+    route::run::on_job_ended(state, &plan, outcome, effects);
     if state.view.pending == Pending::Quit {
         effects.push(AppEffect::Quit);
         return;

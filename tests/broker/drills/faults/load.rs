@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use super::files::filled_segments;
+use super::spill::Spill;
 use super::volume::Volume;
 use super::{GROWING, Scene};
 use crate::drills::intact::{entries, segments};
@@ -94,7 +95,7 @@ impl Scene {
     pub(super) fn start_idle(&mut self) {
         for node in &mut self.cluster.nodes {
             // The loop must outlast a late operator.
-            node.restart_limit = if self.cluster.observer.is_some() { 10 * RESTART_LIMIT } else { RESTART_LIMIT };
+            node.restart_limit = if self.is_late { 10 * RESTART_LIMIT } else { RESTART_LIMIT };
         }
         self.cluster.start_with(&[]);
         self.cluster.client().run("retention-runs");
@@ -144,7 +145,7 @@ impl Scene {
     /// Within seconds, this one would empty whichever segments it fails to recover. A late operator gets no such help, and
     /// comes after three failed restarts.
     pub(in crate::drills) fn crash_loop(&mut self, ids: &[u32]) {
-        let is_late = self.cluster.observer.is_some();
+        let is_late = self.is_late;
         let failing = self.load.serving.extract_if(.., |it| ids.contains(&it.0));
         let mut failing: Vec<_> = failing.collect();
         self.cluster.wait_until("the full brokers are restarted", |cluster| {
@@ -167,6 +168,27 @@ impl Scene {
             self.cluster
                 .wait_until("three restarts have failed", |it| ids.iter().all(|id| it.node(*id).restarts() > 3));
         }
+    }
+
+    /// Works like [`Self::crash_loop`] for a late operator. From its first exit on, each broker finds no free byte.
+    pub(in crate::drills) fn endless_crash_loop(&mut self, ids: &[u32]) {
+        let file = |node: &Node| node.disks().join("spill.bin");
+        for id in ids {
+            File::create(file(self.cluster.node(*id))).unwrap();
+        }
+        let spills = &mut self.spills;
+        self.cluster.wait_until("the full brokers have failed", |cluster| {
+            for id in ids {
+                let node = cluster.node(*id);
+                if node.has_failed() {
+                    spills.entry(*id).or_insert_with(|| Spill::start(file(node)));
+                }
+            }
+            spills.len() == ids.len()
+        });
+        self.crash_loop(ids);
+        // Kafka has emptied the segments that it could not recover.
+        self.unavoidable = Unavoidable::OldestRecords;
     }
 
     /// Demands that the victim, whose volumes are all full, is back in three plans and that nothing is moved onto them.
@@ -215,19 +237,19 @@ impl Scene {
         !self.load.topics.is_empty()
     }
 
-    /// Keeps the whole load up for a minute. Returns how the fault has come back, if it has.
-    pub(in crate::drills) fn watch_for_a_minute(&mut self) -> Result<(), String> {
+    /// Keeps the whole load up for this `time`. Returns how the fault has come back, if it has.
+    pub(in crate::drills) fn watch_load(&mut self, time: Duration) -> Result<(), String> {
         let mut topics = self.load.topics.clone();
         topics.retain(|it| BYSTANDERS.contains(it));
         let before: Vec<_> = topics.iter().map(|it| self.acknowledged(it)).collect();
         let begin = Instant::now();
-        while begin.elapsed() < Duration::from_mins(1) {
+        while begin.elapsed() < time {
             if let Some(node) = self.cluster.nodes.iter().find(|it| it.has_failed()) {
                 return Err(format!("node {} has failed:\n{}", node.id, node.errors()));
             }
             std::thread::sleep(POLL_INTERVAL);
         }
-        eprintln!("after a minute, {} bytes are free", self.room_below(100));
+        eprintln!("after {time:?}, {} bytes are free", self.room_below(100));
         if self.room_below(ALERT_PERCENT) == 0 {
             return Err(format!("a volume is over {ALERT_PERCENT}% full"));
         }

@@ -6,6 +6,7 @@ mod growth;
 mod load;
 mod periods;
 mod processes;
+mod spill;
 mod volume;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,6 +64,10 @@ pub(super) struct Scene {
     pub(super) advice: String,
     /// Whether several hosts need the same repair, so that the limit of steps applies to each.
     pub(super) counts_steps_per_node: bool,
+    /// Whether the operator comes only after several failed restarts.
+    pub(super) is_late: bool,
+    /// What keeps the volume of each node full until its restart loop is stopped.
+    pub(super) spills: BTreeMap<u32, spill::Spill>,
     /// The victim's `krescue prescan`. With it, most of the unflushed bytes must not be read again.
     pub(super) prescan: Option<Process>,
     /// Whether the operator recovers even a node that is too small for krescue to advise it.
@@ -90,6 +95,8 @@ impl Scene {
             rebalances_leaders: false,
             advice: String::new(),
             counts_steps_per_node: false,
+            is_late: false,
+            spills: BTreeMap::new(),
             prescan: None,
             recovers_before_start: false,
             causes: Vec::new(),

@@ -3,6 +3,7 @@
 mod goals;
 mod keys;
 mod periods;
+mod route;
 mod under_load;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,6 +41,8 @@ pub(super) enum Operator {
     Late,
     /// Presses the key that the dashboard's `Next:` line names, on each broker that is stopped or under load.
     Dashboard,
+    /// Comes after three failed restarts, and confirms the whole route once. The load then goes on for ten minutes.
+    Route,
     /// Starts the brokers like [`Self::Commands`], then runs the runbook for a partition without a leader.
     Runbook,
     /// Starts Kafka without krescue.
@@ -70,6 +73,8 @@ pub(super) struct Shift<'a> {
     meters: BTreeMap<u32, Meter>,
     /// The accounts of the plans that limit the flood's retention, by index, with their times.
     limits: Vec<(usize, Instant)>,
+    /// The most records of the flood that a route has shown as its loss.
+    shown_records: usize,
     /// The command of each plan so far.
     plans: Vec<Vec<String>>,
     /// What `volumes` projected after the plan against ordinary growth, and when.
@@ -89,6 +94,7 @@ impl<'a> Shift<'a> {
             held_back: BTreeSet::new(),
             meters: BTreeMap::new(),
             limits: Vec::new(),
+            shown_records: 0,
             plans: Vec::new(),
             projection: None,
         }
@@ -96,6 +102,9 @@ impl<'a> Shift<'a> {
 
     /// Works until the cluster is healthy and krescue has no further step.
     pub(super) fn work(&mut self) -> Result<(), DeadEnd> {
+        if self.operator == Operator::Route {
+            return self.run_routes();
+        }
         self.end_restart_loops()?;
         self.start_stopped_nodes()?;
         match self.operator {

@@ -1,11 +1,11 @@
 //! What the operator does about restart loops, Kafka's own delays, and producers that go on.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
-use super::{DeadEnd, Shift};
+use super::{DeadEnd, Operator, Shift};
 use crate::drills::judge::{Check, FLOOD, Unavoidable};
 use crate::drills::moments::truth::Truth;
 use crate::drills::node::POLL_INTERVAL;
@@ -61,7 +61,8 @@ impl Shift<'_> {
         }
         if end.is_ok()
             && self.scene.is_under_load()
-            && let Err(text) = self.scene.watch_for_a_minute()
+            && let Err(text) =
+                self.scene.watch_load(Duration::from_mins(if self.operator == Operator::Route { 10 } else { 1 }))
         {
             self.failures.add(Check::Lasts, text);
             end = Err("the fault has come back".to_owned());

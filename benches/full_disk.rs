@@ -1,0 +1,102 @@
+//! Measures what an operator waits for on a full disk: the verdict, a small plan on a busy disk, and a large cleanup.
+//!
+//! `cargo bench --bench full_disk [-- status|busy|cleanup...]`. `KRESCUE` names another binary, and `KRESCUE_BENCH_DIR`
+//! the folder, else the system's temporary one. It must be on a real disk. `status` needs a running broker of production
+//! size, whose `server.properties` is `KRESCUE_BENCH_CONFIG`. Nothing is asserted, because a shared machine may be busy.
+#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
+#![expect(dead_code, reason = "the tests use the rest of these modules")]
+
+#[path = "../tests/it/growth/cases.rs"]
+mod cases;
+#[path = "../tests/it/growth/clusters.rs"]
+mod clusters;
+
+use std::env;
+use std::fs::File;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use clusters::Shape;
+use tempfile::TempDir;
+
+const ROUNDS: usize = 5;
+/// The MiB that another program has written, and that the kernel has yet to put on the disk.
+const DIRTY_MIB: usize = 1500;
+const SEGMENTS: i32 = 90_000;
+
+fn main() {
+    let words: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
+    let is_wanted = |part: &str| words.is_empty() || words.iter().any(|word| word == part);
+    let binary = env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = std::path::absolute(binary).unwrap();
+    if is_wanted("status") {
+        status(&binary);
+    }
+    if is_wanted("busy") {
+        small_plan_on_busy_disk(&binary);
+    }
+    if is_wanted("cleanup") {
+        large_cleanup(&binary);
+    }
+}
+
+fn status(binary: &Path) {
+    let Some(config) = env::var_os("KRESCUE_BENCH_CONFIG") else {
+        return println!("status: not measured, because KRESCUE_BENCH_CONFIG is not set");
+    };
+    // Each run has a new state dir, so that no earlier sample spares it the measuring.
+    let run = || {
+        let state = tempfile::tempdir().unwrap();
+        seconds(Command::new(binary).arg("--config").arg(&config).arg("--state-dir").arg(state.path()).arg("status"))
+    };
+    let mut times: Vec<f64> = (0..ROUNDS).map(|_| run()).collect();
+    times.sort_by(f64::total_cmp);
+    println!("status: {times:.2?} s (goal: 2 s)");
+}
+
+fn small_plan_on_busy_disk(binary: &Path) {
+    const PLAN: &str = "cleanup --past-retention t0 --quarantine none --apply --yes-to-all";
+    let [idle, busy] = [(); 2].map(|()| folder_with(&Shape::of("segments", 20)));
+    Command::new("sync").status().unwrap();
+    let alone = seconds(&mut cases::command(binary, idle.path(), PLAN));
+    let mut other = File::create(busy.path().join("other")).unwrap();
+    let block = vec![1; 1 << 20];
+    for _ in 0..DIRTY_MIB {
+        other.write_all(&block).unwrap();
+    }
+    let beside = seconds(&mut cases::command(binary, busy.path(), PLAN));
+    let flush = seconds(&mut Command::new("sync"));
+    println!(
+        "a small cleanup: {alone:.2} s alone, {beside:.2} s beside {DIRTY_MIB} MiB of dirty pages, {:.1} x. Those then \
+         took {flush:.2} s to sync.",
+        beside / alone
+    );
+}
+
+fn large_cleanup(binary: &Path) {
+    let folder = folder_with(&Shape { topics: 1, partitions: 90, segments: SEGMENTS / 90 + 1, groups: Vec::new() });
+    let cleanup =
+        cases::command(binary, folder.path(), "cleanup --past-retention --quarantine none --apply --yes-to-all");
+    let mut measured = Command::new("python3");
+    measured.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/peak_memory.py"));
+    let output = measured.arg(binary).args(cleanup.get_args()).current_dir(folder.path()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let kib: u64 = String::from_utf8_lossy(&output.stdout).trim().parse().unwrap();
+    println!("a cleanup of {SEGMENTS} segments: {} MiB (goal: 256 MiB)", kib / 1024);
+}
+
+fn folder_with(shape: &Shape) -> TempDir {
+    let folder =
+        tempfile::tempdir_in(env::var_os("KRESCUE_BENCH_DIR").map_or_else(env::temp_dir, PathBuf::from)).unwrap();
+    shape.write(folder.path());
+    folder
+}
+
+fn seconds(command: &mut Command) -> f64 {
+    let begin = Instant::now();
+    let status = command.stdout(Stdio::null()).status().unwrap();
+    assert!(matches!(status.code(), Some(0 | 3)), "{command:?} ended with {status}");
+    begin.elapsed().as_secs_f64()
+}

@@ -1,0 +1,232 @@
+//! A route as the operator sees and confirms it: each step with its effect and its cost, and where the volumes end up.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use serde::Serialize;
+
+use super::step::{HostStep, NextStep, ReplicaTask, SpaceStep, StepKind};
+use crate::format::file_name::DirName;
+use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEntry};
+use crate::plan::volumes::{Heading, SegmentSaving};
+use crate::plan::{Class, OnLoss, PendingLimit};
+
+/// The whole way back. Its first step is the next step.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Outline {
+    pub(crate) steps: Vec<OutlineStep>,
+    /// Whether the result of a step can add others.
+    pub(crate) is_open: bool,
+    /// A log dir on each volume, and where that volume is heading afterwards. It is empty if no volume is at risk.
+    pub(crate) ends: Vec<(PathBuf, Heading)>,
+    pub(crate) hints: Vec<Hint>,
+    /// The topics that the operator has kept from losing records.
+    pub(crate) spared: BTreeSet<String>,
+}
+
+/// One step of an outline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OutlineStep {
+    pub(crate) task: Task,
+    /// The code of the finding that it is about.
+    pub(crate) code: Option<String>,
+    /// What it does, as a command: `Start the broker`.
+    pub(crate) title: String,
+    /// Its main figure in a few words: `frees 41 GiB`.
+    pub(crate) effect: String,
+    /// The expected time until it has had its effect.
+    pub(crate) seconds: u64,
+    pub(crate) cost: StepCost,
+    /// Labelled sentences for an operator who inspects it.
+    pub(crate) details: Vec<(&'static str, String)>,
+}
+
+/// The kind of a step. The names are those of the JSON output.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Task {
+    Stop,
+    /// Deletes files that are not Kafka's.
+    DeleteFiles,
+    Cleanup,
+    /// Reads the batches, which shows what the partitions need.
+    Check,
+    /// Applies the safe fixes of `preflight --fix`.
+    Fix,
+    Recover,
+    /// Any other repair.
+    Repair,
+    /// Accepts the losses that have already happened.
+    AcceptLoss,
+    Start,
+    /// Changes the settings or the log start offsets of topics on the running cluster.
+    Limit,
+    Quota,
+    LiftQuota,
+    /// Moves replicas between the log dirs of the running broker.
+    Move,
+    /// Waits for Kafka.
+    Wait,
+    /// Something that only the operator can do.
+    Outside,
+}
+
+/// All that a step gives up or decides.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct StepCost {
+    pub(crate) class: Class,
+    pub(crate) claim: LossClaim,
+    /// Whether its plan alone would be confirmed by a typed phrase.
+    pub(crate) needs_phrase: bool,
+    /// Whether it removes something and keeps no backup of it.
+    pub(crate) lacks_backup: bool,
+    pub(crate) loss: LossAccount,
+    /// The option that it takes for each damaged partition.
+    pub(crate) decisions: Vec<(String, OnLoss)>,
+    /// The files outside the partitions that it deletes.
+    pub(crate) files: BTreeSet<PathBuf>,
+    /// The number of oldest segments that it deletes from each partition dir which loses valid records.
+    pub(crate) segments: BTreeMap<PathBuf, usize>,
+    pub(crate) limits: Vec<PendingLimit>,
+}
+
+/// Something that an expert would try, and that is no step.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Hint {
+    ShorterSegments(SegmentSaving),
+    /// The volume of `dir` reserves enough for root to cover the startup.
+    RootReserve {
+        dir: PathBuf,
+        bytes: u64,
+    },
+}
+
+impl Outline {
+    /// Checks whether it says more than the next step does.
+    pub(crate) fn has_several_steps(&self) -> bool {
+        self.steps.len() > 1 && self.steps.iter().any(|step| step.task.is_plan() || step.task == Task::Stop)
+    }
+
+    pub(crate) fn has(&self, task: Task) -> bool {
+        self.steps.iter().any(|step| step.task == task)
+    }
+
+    /// Returns the highest risk of its steps.
+    pub(crate) fn class(&self) -> Class {
+        self.costs().map(|cost| cost.class).max().unwrap_or(Class::A)
+    }
+
+    pub(crate) fn claim(&self) -> LossClaim {
+        LossClaim::worst(self.costs().map(|cost| &cost.claim))
+    }
+
+    pub(crate) fn costs(&self) -> impl Iterator<Item = &StepCost> + Clone {
+        self.steps.iter().map(|step| &step.cost)
+    }
+
+    pub(crate) fn limits(&self) -> impl Iterator<Item = &PendingLimit> + Clone {
+        self.costs().flat_map(|cost| &cost.limits)
+    }
+
+    /// Returns the records that the cluster may lose, each range once.
+    pub(crate) fn loss(&self) -> LossAccount {
+        let mut total = LossAccount::default();
+        for cost in self.costs() {
+            total.merge(cost.lost().cloned());
+            total.unchecked.extend(&cost.loss.unchecked);
+        }
+        total
+    }
+
+    /// Returns the topics that pay for the space.
+    pub(crate) fn paying_topics(&self) -> BTreeSet<String> {
+        let cleanups = self.steps.iter().filter(|step| step.task == Task::Cleanup);
+        let deleted = cleanups.flat_map(|step| step.cost.lost()).filter(|entry| entry.cause == Cause::Plan);
+        let limited = self.limits().filter(|limit| limit.deletes_records());
+        deleted.map(topic_of).chain(limited.map(|limit| limit.topic.clone())).collect()
+    }
+
+    /// Returns the steps that follow the start of the broker.
+    pub(crate) fn after_start(&self) -> impl Iterator<Item = &OutlineStep> {
+        self.steps.iter().skip_while(|step| step.task != Task::Start).skip(1)
+    }
+
+    /// Returns the expected seconds until the broker serves, if the route starts it.
+    pub(crate) fn seconds_until_start(&self) -> Option<u64> {
+        let start = self.steps.iter().position(|step| step.task == Task::Start)?;
+        // Kafka acts on a limit while the later steps run.
+        let blocking = self.steps.iter().take(start + 1).filter(|step| step.task != Task::Limit);
+        Some(blocking.map(|step| step.seconds).sum())
+    }
+}
+
+impl OutlineStep {
+    /// Returns a step that costs nothing.
+    pub(crate) fn new(task: Task, title: String) -> Self {
+        Self {
+            task,
+            code: None,
+            title,
+            effect: String::new(),
+            seconds: 0,
+            cost: StepCost::default(),
+            details: Vec::new(),
+        }
+    }
+}
+
+impl Task {
+    /// Returns the kind of a step that needs no plan.
+    pub(crate) fn of_manual(step: &NextStep) -> Self {
+        match (&step.kind, step.on_volume(), step.on_host()) {
+            _ if step.is_stop() => Self::Stop,
+            (_, Some(SpaceStep::Restart { .. }), _) => Self::Stop,
+            (StepKind::Start(_), ..) => Self::Start,
+            // The limit that follows the start takes the place of stopping them.
+            (_, Some(SpaceStep::StopProducers { then, .. }), _) => Self::of_manual(then),
+            (_, _, Some(HostStep::FindRepair | HostStep::CheckBatches)) => Self::Check,
+            (_, Some(step), _) if step.is_wait() => Self::Wait,
+            (StepKind::FollowStartup | StepKind::SeeReplicas(ReplicaTask::WatchLag { .. }), ..) => Self::Wait,
+            _ => Self::Outside,
+        }
+    }
+
+    pub(crate) fn is_plan(self) -> bool {
+        !matches!(self, Self::Stop | Self::Check | Self::Start | Self::Wait | Self::Outside)
+    }
+}
+
+impl Default for StepCost {
+    fn default() -> Self {
+        Self {
+            class: Class::A,
+            claim: LossClaim::NoLoss,
+            needs_phrase: false,
+            lacks_backup: false,
+            loss: LossAccount::default(),
+            decisions: Vec::new(),
+            files: BTreeSet::new(),
+            segments: BTreeMap::new(),
+            limits: Vec::new(),
+        }
+    }
+}
+
+impl StepCost {
+    /// Returns the cost of `limits` that no running broker has been asked about.
+    pub(crate) fn of_limits(limits: Vec<PendingLimit>) -> Self {
+        let class = if limits.iter().any(PendingLimit::deletes_records) { Class::C } else { Class::B };
+        Self { class, claim: LossClaim::Risk(class), needs_phrase: true, limits, ..Self::default() }
+    }
+
+    /// Returns the entries by which the cluster may lose records.
+    pub(crate) fn lost(&self) -> impl Iterator<Item = &LossEntry> + Clone {
+        self.loss.entries.iter().filter(|entry| entry.is_data_loss())
+    }
+}
+
+/// Returns the topic of an entry, or the name of its dir if that is no partition.
+pub(crate) fn topic_of(entry: &LossEntry) -> String {
+    DirName::parse(&entry.partition).partition().map_or_else(|| entry.partition.clone(), |it| it.topic.clone())
+}

@@ -1,0 +1,9 @@
+//! `R`: the whole route, and the run that one confirmation starts.
+
+pub(crate) mod limits;
+pub(crate) mod run;
+pub(crate) mod state;
+mod text;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

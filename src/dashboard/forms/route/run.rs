@@ -1,0 +1,359 @@
+//! Runs a confirmed route. `route::run` decides each step, and the event loop plans and applies it as it does for a key.
+
+use std::sync::Arc;
+
+use super::state::{ActiveRun, Phase, RouteEvent, RouteTask, RunEnd};
+use super::update;
+use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
+use crate::dashboard::effect::{AppEffect, Effects, Target};
+use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::forms::plan::admin_state::LiveWork;
+use crate::dashboard::state::State;
+use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::world::ShownPlan;
+use crate::dashboard::verdict::HostVerdict;
+use crate::engine::JobOutcome;
+use crate::plan::{AdminRequest, PendingLimit, QuotaLimit, RunRecord, TakenStep};
+use crate::present::facts::Presence;
+use crate::present::service::ServiceAction;
+use crate::route::consent::{Consent, Excess};
+use crate::route::run::{Decision, Halt, Run};
+
+/// A running broker is checked again after this many ms, or after this many times what its last check took.
+const RECHECK_MS: i64 = 3_000;
+const PAUSE_PER_CHECK: i64 = 3;
+/// The code of the step that sends the limits which have waited.
+const PENDING_LIMIT: &str = "pending_limit";
+
+/// Begins the run of the `outline` that the operator has just confirmed.
+pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effects) {
+    let later: Vec<PendingLimit> = outline.after_start().flat_map(|step| step.cost.limits.clone()).collect();
+    if !later.is_empty() {
+        effects.push(AppEffect::Route(RouteTask::KeepLimits(later)));
+    }
+    let titles: Vec<&str> = outline.steps.iter().map(|step| step.title.as_str()).collect();
+    log(effects, Level::Note, format!("The route was confirmed: {}.", titles.join("; ")));
+    let route = &mut state.view.dialogs.route;
+    if route.end.take() == Some(RunEnd::Finished) {
+        route.taken.clear();
+    }
+    route.run = Some(ActiveRun::new(Arc::clone(&outline), false));
+    route.outline = Some(outline);
+    state.view.hint = None;
+    save(state, effects);
+    advance(state, effects);
+}
+
+impl ActiveRun {
+    pub(super) fn new(outline: Arc<Outline>, is_for_limits: bool) -> Self {
+        let run = Run::new(Consent::new(outline));
+        Self { run, is_for_limits, phase: Phase::Checking, since: None, asked_at: None, awaited: None }
+    }
+}
+
+/// Ends the run at the operator's request. A job that has begun is finished.
+pub(super) fn stop(state: &mut State, effects: &mut Effects) {
+    let limits = state.route().outline.iter().flat_map(|outline| outline.limits());
+    let proposed: Vec<String> = limits.filter(|it| it.is_proposed).map(|it| it.topic.clone()).collect();
+    effects.push(AppEffect::Route(RouteTask::ForgetLimits(proposed)));
+    end(state, RunEnd::Stopped, effects);
+}
+
+/// Takes the next step if the run is between two.
+pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
+    let Some(active) = &state.route().run else { return };
+    let world = &state.world;
+    let is_route_or_help = |overlay: &Overlay| match overlay {
+        Overlay::Form(form) => matches!(form.0, OpenForm::Route(_)),
+        other => !other.is_plan() && !matches!(other, Overlay::Quit),
+    };
+    // The operator may be about to change something too.
+    let is_busy = world.busy().is_some() || world.logs.is_at_gate() || world.live_work.is_some();
+    if active.phase.step().is_some() || is_busy || !state.view.overlays.iter().all(is_route_or_help) {
+        return;
+    }
+    if world.logs.crash_loop().is_some() {
+        return if active.is_for_limits { () } else { end_crash_loop(state, effects) };
+    }
+    if matches!(world.presence(), Some(Presence::Running { .. })) {
+        follow_process(state, effects);
+    }
+    let Some(active) = &state.route().run else { return };
+    let logs = &state.world.logs;
+    let is_fresh = logs.advice().is_some_and(|advice| Some(advice.at) > active.since);
+    let Some((report, outline)) = logs.report().and_then(|it| Some((it, it.outline.clone()?))).filter(|_| is_fresh)
+    else {
+        return;
+    };
+    let first = outline.steps.first();
+    if active.is_for_limits {
+        if first.is_some_and(|step| step.code.as_deref() == Some(PENDING_LIMIT)) {
+            take(state, &outline, effects);
+        } else if !outline.has(Task::Limit) {
+            state.view.dialogs.route.run = None;
+        }
+        return;
+    }
+    let decision = active.run.decide(report, &outline, state.now);
+    note_awaited(state, first, effects);
+    match decision {
+        Decision::Take => take(state, &outline, effects),
+        Decision::LiftQuota => lift_quota(state, effects),
+        Decision::Wait => set_phase(state, Phase::Waiting),
+        Decision::Watch(until) => set_phase(state, Phase::Watching(until)),
+        Decision::Ask(halt) => end(state, RunEnd::Halted(halt), effects),
+        Decision::Finish => end(state, RunEnd::Finished, effects),
+    }
+}
+
+/// No check of a crash loop lasts, so its stop rests on the confirmed outline.
+fn end_crash_loop(state: &mut State, effects: &mut Effects) {
+    let route = state.route();
+    let Some((active, outline)) = route.run.as_ref().zip(route.outline.clone()) else { return };
+    match outline.steps.first() {
+        _ if active.run.has_started() => end(state, RunEnd::Halted(Halt::FailedStart), effects),
+        Some(step) if step.task == Task::Stop && active.run.consent.has_shown(step) => take(state, &outline, effects),
+        _ => end(state, RunEnd::Halted(Halt::Beyond(Excess::Step)), effects),
+    }
+}
+
+/// Notes the process, and has it checked from time to time once its startup has ended.
+fn follow_process(state: &mut State, effects: &mut Effects) {
+    let (now, world) = (state.now, &state.world);
+    let Some(active) = &mut state.view.dialogs.route.run else { return };
+    let started = active.awaited.take_if(|step| step.task == Task::Start);
+    active.run.on_process(now, started.is_some());
+    let checked_at = world.logs.advice().map(|advice| advice.at);
+    let due = match (active.asked_at, checked_at) {
+        (None, _) => now.0,
+        (Some(asked), Some(checked)) if checked > asked => {
+            checked.0 + RECHECK_MS.max((checked.0 - asked.0).min(RECHECK_MS * 10) * PAUSE_PER_CHECK)
+        }
+        (Some(asked), _) => asked.0 + RECHECK_MS,
+    };
+    if world.booting().is_none() && now.0 >= due {
+        active.asked_at = Some(now);
+        effects.push(AppEffect::Route(RouteTask::CheckIfIdle));
+    }
+    if let Some(step) = started {
+        add_taken(state, &step, None, effects);
+    }
+}
+
+/// Marks the step that the run has waited for as done, once the check names another one.
+fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Effects) {
+    let Some(active) = &mut state.view.dialogs.route.run else { return };
+    let is_same = |awaited: &OutlineStep| first.is_some_and(|it| (it.task, &it.code) == (awaited.task, &awaited.code));
+    let done = active.awaited.take().filter(|awaited| !is_same(awaited) && awaited.task != Task::Start);
+    let is_outside = |step: &&OutlineStep| step.task == Task::Outside && active.run.consent.has_shown(step);
+    active.awaited = first.filter(is_outside).cloned();
+    if let Some(step) = done {
+        add_taken(state, &step, None, effects);
+    }
+}
+
+fn take(state: &mut State, outline: &Outline, effects: &mut Effects) {
+    let (can_run, verdict) = (state.can_start_and_stop(), HostVerdict::of(state).label);
+    let change = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
+    let (Some(active), Some(step)) = (&mut state.view.dialogs.route.run, outline.steps.first()) else { return };
+    let consent = Box::new(active.run.consent.clone());
+    let task = match (step.task, change) {
+        (Task::Stop | Task::Start, _) if !can_run => {
+            (active.phase, active.awaited) = (Phase::Waiting, Some(step.clone()));
+            return;
+        }
+        (Task::Stop, _) => RouteTask::Service(ServiceAction::Stop, verdict.to_owned()),
+        (Task::Start, _) => RouteTask::Service(ServiceAction::Start, verdict.to_owned()),
+        (_, Some(request)) => {
+            // A limit that would be lower by now is set as it was shown.
+            let shown = consent.limits_for(&step.cost.limits);
+            let is_lower = matches!(consent.excess(step, &step.cost), Some(Excess::Limit(_)));
+            let request = if is_lower && !shown.is_empty() { PendingLimit::request(&shown) } else { request };
+            RouteTask::PlanChange { step: Box::new(step.clone()), consent, request }
+        }
+        (_, None) => RouteTask::PlanOffline(Box::new(step.clone()), consent),
+    };
+    active.phase = Phase::Preparing(step.clone());
+    effects.push(AppEffect::Route(task));
+}
+
+fn lift_quota(state: &mut State, effects: &mut Effects) {
+    let Some(active) = &mut state.view.dialogs.route.run else { return };
+    let step = OutlineStep::new(Task::LiftQuota, "Lift the quota".to_owned());
+    let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Restore }.into();
+    let consent = Box::new(active.run.consent.clone());
+    active.phase = Phase::Preparing(step.clone());
+    effects.push(AppEffect::Route(RouteTask::PlanChange { step: Box::new(step), consent, request }));
+}
+
+pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effects) {
+    let route = &mut state.view.dialogs.route;
+    match event {
+        RouteEvent::Found(record) => {
+            (route.taken, route.spared, route.end) = (record.taken, record.spared, Some(RunEnd::Interrupted));
+            if state.view.overlays.is_empty() {
+                update::open(state, None, effects);
+            }
+        }
+        RouteEvent::Previewed(_) if state.world.logs.crash_loop().is_none() || route.run.is_some() => {}
+        RouteEvent::Previewed(Ok(outline)) => route.outline = Some(outline),
+        RouteEvent::Previewed(Err(cause)) => route.preview_error = Some(cause),
+        RouteEvent::OfflineReady { plan, facts, cost } => {
+            let hash = facts.hash.clone();
+            if let Some(step) = begin(state, cost, &hash) {
+                state.world.plan = Some(ShownPlan::applied(plan, hash.clone(), state.now));
+                state.view.dialogs.facts = Some(facts);
+                state.view.volumes.on_plan_applied();
+                state.view.segments.on_plan_applied();
+                add_taken(state, &step, Some(hash.clone()), effects);
+                effects.push(AppEffect::Apply { plan: hash });
+            }
+        }
+        RouteEvent::ChangeReady { checked, cost } => {
+            let (hash, format) = (checked.plan.hash.clone(), checked.plan.format());
+            let is_lasting = cost.limits.iter().any(PendingLimit::deletes_records);
+            if let Some(step) = begin(state, cost, &hash) {
+                state.view.dialogs.checked_plans.insert(hash.clone(), checked);
+                state.world.live_work = Some(LiveWork { what: step.title, since: state.now });
+                effects.push(AppEffect::ApplyChange { hash, format, is_lasting });
+            }
+        }
+        RouteEvent::Needless => {
+            if finish_step(state).is_some() {
+                effects.push(AppEffect::Route(RouteTask::CheckAgain));
+            }
+        }
+        RouteEvent::ServiceRan(action) => {
+            if let Some(step) = finish_step(state) {
+                add_taken(state, &step, None, effects);
+            }
+            match (action, &mut state.view.dialogs.route.run) {
+                // The polls notice the process. Until then, the last check shows that it has not appeared.
+                (ServiceAction::Start, Some(active)) => active.since = None,
+                (ServiceAction::Start, None) => {}
+                (ServiceAction::Stop, _) => {
+                    state.world.logs.end_crash_loop(state.now);
+                    effects.push(AppEffect::List);
+                }
+            }
+        }
+        RouteEvent::Ended(how) => end(state, how, effects),
+    }
+}
+
+/// Notes that the step which was being prepared is applied, with the `cost` of its real plan.
+fn begin(state: &mut State, cost: StepCost, hash: &str) -> Option<OutlineStep> {
+    let active = state.view.dialogs.route.run.as_mut()?;
+    let Phase::Preparing(step) = &active.phase else { return None };
+    let mut step = OutlineStep { cost, ..step.clone() };
+    if !step.cost.limits.is_empty() && step.cost.limits != active.phase.step()?.cost.limits {
+        step.title = crate::present::text::capitalized(&crate::present::route::limits_title(&step.cost.limits));
+    }
+    active.phase = Phase::Applying(step.clone(), hash.to_owned());
+    Some(step)
+}
+
+/// Ends the current step, and returns it.
+fn finish_step(state: &mut State) -> Option<OutlineStep> {
+    let active = state.view.dialogs.route.run.as_mut()?;
+    let step = active.phase.step()?.clone();
+    active.run.on_taken(&step, state.now);
+    (active.phase, active.since, active.asked_at) = (Phase::Checking, Some(state.now), Some(state.now));
+    Some(step)
+}
+
+/// Takes the outcome of a job, also of one that an earlier dashboard has started.
+pub(crate) fn on_job_ended(state: &mut State, hash: &str, outcome: &JobOutcome, effects: &mut Effects) {
+    let failure = match outcome {
+        JobOutcome::Done | JobOutcome::DoneButLeft { .. } => None,
+        JobOutcome::Refused { cause } | JobOutcome::Failed { cause } => Some(cause.as_str()),
+        _ => Some("the job was stopped"),
+    };
+    on_applied(state, hash, failure, effects);
+}
+
+/// Takes the end of the plan with this `hash`, and its `failure` if it has one.
+pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, effects: &mut Effects) {
+    let route = &mut state.view.dialogs.route;
+    let is_own = matches!(&route.run, Some(ActiveRun { phase: Phase::Applying(_, own), .. }) if own == hash);
+    let job = route.taken.iter().position(|taken| taken.running_plan.as_deref() == Some(hash));
+    if let Some(at) = job {
+        let taken = route.taken.remove(at);
+        route.taken.extend(failure.is_none().then_some(TakenStep { running_plan: None, ..taken }));
+    }
+    if !is_own {
+        return;
+    }
+    if let Some(cause) = failure {
+        return end(state, RunEnd::Failed(cause.to_owned()), effects);
+    }
+    let step = finish_step(state);
+    if state.route_run().is_none() {
+        state.view.dialogs.route.run = None;
+    } else if let (Some(step), None) = (step, job) {
+        add_taken(state, &step, None, effects);
+    } else {
+        save(state, effects);
+    }
+    // The end of a job is followed by a check in any case.
+    if job.is_none() {
+        effects.push(AppEffect::Route(RouteTask::CheckAgain));
+    }
+}
+
+/// Moves `step` from the outline to the steps that were taken.
+fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>, effects: &mut Effects) {
+    let route = &mut state.view.dialogs.route;
+    route.taken.push(TakenStep { title: step.title.clone(), effect: step.effect.clone(), running_plan });
+    if let Some(outline) = route.outline.as_mut().filter(|it| it.steps.first().is_some_and(|it| it.task == step.task)) {
+        Arc::make_mut(outline).steps.remove(0);
+    }
+    log(effects, Level::Note, format!("Step {} of the route: {}.", route.taken.len(), step.title));
+    save(state, effects);
+}
+
+fn set_phase(state: &mut State, phase: Phase) {
+    if let Some(active) = &mut state.view.dialogs.route.run {
+        active.phase = phase;
+    }
+}
+
+fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
+    let Some(active) = state.view.dialogs.route.run.take() else { return };
+    let text = how.text();
+    let level = if matches!(how, RunEnd::Finished | RunEnd::Stopped) { Level::Note } else { Level::Warn };
+    log(effects, level, text.clone());
+    if active.is_for_limits {
+        return state.view.tell(level, format!("The new limit was not sent. {text}"), state.now);
+    }
+    if level == Level::Note {
+        effects.push(AppEffect::Route(RouteTask::Save(None)));
+    }
+    // The operator decides by the steps as they are now.
+    if active.phase.step().is_some() && level == Level::Warn {
+        effects.push(AppEffect::Route(RouteTask::CheckAgain));
+    }
+    let is_hidden = state.view.overlays.is_empty();
+    let route = &mut state.view.dialogs.route;
+    route.previewed_at = None;
+    if is_hidden && how == RunEnd::Finished {
+        route.taken.clear();
+        return state.view.tell(level, text, state.now);
+    }
+    route.end = Some(how);
+    if is_hidden {
+        update::open(state, None, effects);
+        effects.push(AppEffect::DrainInput);
+    }
+    update::preview_if_due(state, effects);
+}
+
+fn save(state: &State, effects: &mut Effects) {
+    let route = state.route();
+    let record = RunRecord { at: state.now.0, taken: route.taken.clone(), spared: route.spared.clone() };
+    effects.push(AppEffect::Route(RouteTask::Save(Some(record))));
+}
+
+fn log(effects: &mut Effects, level: Level, text: String) {
+    effects.push(AppEffect::Log { target: Target::Krescue, level, text });
+}

@@ -1,0 +1,184 @@
+//! The route on screen, and how far its run has come.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::check::outline::{Outline, OutlineStep, StepCost};
+use crate::dashboard::forms::plan::admin_state::CheckedPlan;
+use crate::dashboard::kit::Prompt;
+use crate::dashboard::state::State;
+use crate::dashboard::state::advice::PlanFacts;
+use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan, RunRecord, TakenStep};
+use crate::present::service::ServiceAction;
+use crate::route::consent::Consent;
+use crate::route::run::{Halt, Run};
+use crate::terms::Timestamp;
+
+/// What outlasts the dialog.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RouteView {
+    /// The newest outline without the steps that were taken since. It stays during a check.
+    pub(crate) outline: Option<Arc<Outline>>,
+    pub(crate) spared: BTreeSet<String>,
+    /// The steps that this dashboard or an earlier one has taken.
+    pub(crate) taken: Vec<TakenStep>,
+    pub(crate) run: Option<ActiveRun>,
+    pub(crate) end: Option<RunEnd>,
+    /// When the route of a crash loop was last asked for.
+    pub(crate) previewed_at: Option<Timestamp>,
+    /// Why there is no such preview.
+    pub(crate) preview_error: Option<String>,
+    /// The limits of the retention form, while its cleanup is being reviewed.
+    pub(crate) wanted: Option<WantedLimits>,
+}
+
+/// A confirmed route.
+#[derive(Debug, Clone)]
+pub(crate) struct ActiveRun {
+    pub(crate) run: Run,
+    /// Whether only the limits that wait for the broker were confirmed. The operator takes the other steps.
+    pub(crate) is_for_limits: bool,
+    pub(crate) phase: Phase,
+    /// Only a check that has ended after this time counts.
+    pub(crate) since: Option<Timestamp>,
+    /// When a running broker was last asked to be checked.
+    pub(crate) asked_at: Option<Timestamp>,
+    /// The step that it has waited for, and that is done once the check names another.
+    pub(crate) awaited: Option<OutlineStep>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Phase {
+    Checking,
+    /// It waits for Kafka or for the operator.
+    Waiting,
+    /// It watches the volumes until this time.
+    Watching(Timestamp),
+    /// The step is being planned, or its command is running.
+    Preparing(OutlineStep),
+    /// The plan with this hash is being applied.
+    Applying(OutlineStep, String),
+}
+
+/// How the last run has ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RunEnd {
+    Finished,
+    Halted(Halt),
+    Failed(String),
+    Stopped,
+    /// It belongs to a dashboard that has ended.
+    Interrupted,
+}
+
+/// The limits that may follow a cleanup by the retention form.
+#[derive(Debug, Clone)]
+pub(crate) struct WantedLimits {
+    pub(crate) limits: Vec<PendingLimit>,
+    pub(crate) is_sent: bool,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RouteForm {
+    pub(crate) page: Page,
+    pub(crate) cursor: usize,
+    pub(crate) question: Option<Question>,
+    /// The dir name of the partition that was selected when the dialog opened.
+    pub(crate) first: Option<String>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) enum Page {
+    #[default]
+    Steps,
+    /// The details of the selected step, from this paragraph on.
+    Details(usize),
+    /// The topics that can be spared, and the selected one.
+    Topics(Vec<String>, usize),
+}
+
+/// The confirmation, and the outline that it is for. That does not change while the operator types.
+#[derive(Debug, Clone)]
+pub(crate) struct Question {
+    pub(crate) outline: Arc<Outline>,
+    pub(crate) prompt: Prompt,
+    /// Whether write mode was enabled before.
+    pub(crate) was_armed: bool,
+}
+
+/// What the event loop does for a route.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum RouteTask {
+    /// Checks a running broker, unless a check is under way.
+    CheckIfIdle,
+    /// Checks the broker in place of any check that is under way.
+    CheckAgain,
+    /// Works out the route of a crash loop.
+    Preview,
+    /// Makes the plan of the next step, which changes this broker's files.
+    PlanOffline(Box<OutlineStep>, Box<Consent>),
+    PlanChange {
+        step: Box<OutlineStep>,
+        consent: Box<Consent>,
+        request: ChangeRequest,
+    },
+    /// Runs the command of the service. The text is the verdict for the audit log.
+    Service(ServiceAction, String),
+    KeepLimits(Vec<PendingLimit>),
+    ForgetLimits(Vec<String>),
+    /// Stores how far the run has come, or that it has ended.
+    Save(Option<RunRecord>),
+}
+
+#[derive(Debug)]
+pub(crate) enum RouteEvent {
+    /// An earlier dashboard has left this run unfinished.
+    Found(RunRecord),
+    Previewed(Result<Arc<Outline>, String>),
+    /// The plan of a step is within the consent, and the gate has no objection.
+    OfflineReady {
+        plan: Arc<RecoveryPlan>,
+        facts: Arc<PlanFacts>,
+        cost: StepCost,
+    },
+    ChangeReady {
+        checked: Arc<CheckedPlan>,
+        cost: StepCost,
+    },
+    /// The plan of a step would change nothing any more.
+    Needless,
+    ServiceRan(ServiceAction),
+    Ended(RunEnd),
+}
+
+impl State {
+    pub(crate) fn route(&self) -> &RouteView {
+        &self.view.dialogs.route
+    }
+
+    /// Returns the run that takes the steps in the operator's place.
+    pub(crate) fn route_run(&self) -> Option<&ActiveRun> {
+        self.route().run.as_ref().filter(|active| !active.is_for_limits)
+    }
+
+    /// Checks whether the check may replace its results. It does not under a dialog that rests on them.
+    pub(crate) fn allows_recheck(&self) -> bool {
+        self.view.overlays.is_empty() || self.route_run().is_some()
+    }
+}
+
+impl RouteView {
+    /// Returns the outline, unless it was made for other spared topics.
+    pub(crate) fn current(&self) -> Option<&Arc<Outline>> {
+        self.outline.as_ref().filter(|outline| outline.spared == self.spared)
+    }
+}
+
+impl Phase {
+    pub(crate) fn step(&self) -> Option<&OutlineStep> {
+        match self {
+            Self::Preparing(step) | Self::Applying(step, _) => Some(step),
+            Self::Checking | Self::Waiting | Self::Watching(_) => None,
+        }
+    }
+}

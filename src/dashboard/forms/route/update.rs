@@ -1,0 +1,191 @@
+//! Opens the route, and handles its keys.
+
+use std::sync::Arc;
+
+use tui_input::InputRequest;
+
+use super::run;
+use super::state::{Page, Question, RouteForm, RouteTask, RunEnd};
+use crate::check::outline::{Outline, Task};
+use crate::dashboard::action::{Action, FormKind};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::stack::{self, close, replace};
+use crate::dashboard::forms::{next_step, service};
+use crate::dashboard::kit::Prompt;
+use crate::dashboard::state::State;
+use crate::dashboard::update::common;
+use crate::present::confirm::Phrase;
+use crate::present::route::phrase;
+use crate::present::service::ServiceAction;
+
+/// The preview of a crash loop is made again if the dialog opens after this many ms.
+const PREVIEW_MS: i64 = 60_000;
+
+/// Checks whether `R` opens the route, and not only its first step.
+pub(crate) fn is_worth_showing(state: &State) -> bool {
+    let route = state.route();
+    let is_known = state.world.logs.advice().is_some();
+    let says_more = route.outline.as_ref().is_some_and(|it| it.has_several_steps() || !it.hints.is_empty());
+    state.route_run().is_some() || state.world.logs.crash_loop().is_some() || is_known && says_more
+}
+
+/// `first` is the dir name of the selected partition.
+pub(crate) fn open(state: &mut State, first: Option<String>, effects: &mut Effects) {
+    // The confirmation is for the host as it is now.
+    if state.frozen.is_some() {
+        common::freeze(state);
+    }
+    preview_if_due(state, effects);
+    stack::open(state, OpenForm::Route(Box::new(RouteForm { first, ..RouteForm::default() })));
+}
+
+/// Asks for the route of a crash loop, unless a recent one is known.
+pub(crate) fn preview_if_due(state: &mut State, effects: &mut Effects) {
+    let is_due = state.route().previewed_at.is_none_or(|at| state.now.0 - at.0 > PREVIEW_MS);
+    if is_due && state.world.logs.crash_loop().is_some() && state.route_run().is_none() {
+        let route = &mut state.view.dialogs.route;
+        (route.previewed_at, route.preview_error) = (Some(state.now), None);
+        effects.push(AppEffect::Route(RouteTask::Preview));
+    }
+}
+
+/// Returns why the outline cannot be run now, in full sentences.
+pub(crate) fn obstacle(state: &State) -> Option<String> {
+    let is_busy = state.world.busy().is_some() || state.world.logs.is_at_gate() || state.world.live_work.is_some();
+    state.session.refusal().or_else(|| is_busy.then(|| "A job is running. The route can continue after it.".to_owned()))
+}
+
+/// Returns the outline if a run would have something to do in it.
+pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
+    let has_work = |outline: &&Arc<Outline>| {
+        outline.steps.iter().any(|step| step.task.is_plan() || matches!(step.task, Task::Stop | Task::Start))
+    };
+    state.route().current().filter(has_work).filter(|_| state.route_run().is_none())
+}
+
+/// Returns the topics that pay for the space or were spared.
+pub(crate) fn topics(state: &State) -> Vec<String> {
+    let route = state.route();
+    let mut topics = route.outline.as_ref().map(|outline| outline.paying_topics()).unwrap_or_default();
+    topics.extend(route.spared.iter().cloned());
+    topics.into_iter().collect()
+}
+
+pub(crate) fn on_action(state: &mut State, mut form: RouteForm, action: &Action, effects: &mut Effects) {
+    if let Some(question) = form.question.take() {
+        form.question = answer(state, question, action, effects);
+        return replace(state, OpenForm::Route(Box::new(form)));
+    }
+    match (&mut form.page, action) {
+        (Page::Details(_), Action::Back | Action::Enter | Action::Choose('d')) | (Page::Topics(..), Action::Back) => {
+            form.page = Page::Steps;
+        }
+        (Page::Details(scroll), _) => stack::shift(scroll, action, usize::MAX),
+        (Page::Topics(topics, cursor), Action::Enter | Action::Choose(' ' | 'x')) => {
+            if let Some(topic) = topics.get(*cursor) {
+                toggle_spared(state, topic, effects);
+            }
+            (form.page, form.cursor) = (Page::Steps, 0);
+        }
+        (Page::Topics(topics, cursor), _) => stack::shift(cursor, action, topics.len()),
+        (Page::Steps, Action::Back) => return leave(state, effects),
+        (Page::Steps, Action::Choose('R')) if state.route_run().is_none() => return take_first(state, form, effects),
+        (Page::Steps, _) => on_steps_action(state, &mut form, action, effects),
+    }
+    replace(state, OpenForm::Route(Box::new(form)));
+}
+
+fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, effects: &mut Effects) {
+    let count = state.route().outline.as_ref().map_or(0, |outline| outline.steps.len());
+    let is_running = state.route_run().is_some();
+    match action {
+        Action::Enter | Action::Choose('d') if count > 0 => form.page = Page::Details(0),
+        Action::Choose('t') if is_running => run::stop(state, effects),
+        Action::Choose('x') if !is_running && !topics(state).is_empty() => form.page = Page::Topics(topics(state), 0),
+        Action::Choose('w') => {
+            let was_armed = state.session.is_armed();
+            if let Some(outline) = runnable(state).cloned()
+                && obstacle(state).is_none()
+                && state.session.arm(state.now).is_ok()
+            {
+                let prompt = Prompt::new(phrase(&outline), state.now);
+                form.question = Some(Question { outline, prompt, was_armed });
+                effects.push(AppEffect::DrainInput);
+            }
+        }
+        _ => stack::shift(&mut form.cursor, action, count),
+    }
+}
+
+/// Takes a key of the confirmation. Returns the question if it is still open.
+fn answer(state: &mut State, mut question: Question, action: &Action, effects: &mut Effects) -> Option<Question> {
+    let prompt = &mut question.prompt;
+    if prompt.is_deaf(state.now) && *action != Action::Back {
+        return Some(question);
+    }
+    let typed = prompt.input.value().replace(',', "");
+    let is_yes = match (&prompt.phrase, action) {
+        (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) => true,
+        (phrase @ Phrase::Exactly(_), Action::Enter) if phrase.accepts(&typed) => true,
+        (_, Action::Back) | (Phrase::Yes, Action::Edit(_) | Action::Enter) => false,
+        (_, Action::Enter) => {
+            prompt.wrong = true;
+            return Some(question);
+        }
+        (_, Action::Edit(request)) => {
+            prompt.wrong = false;
+            prompt.input.handle(*request);
+            return Some(question);
+        }
+        _ => return Some(question),
+    };
+    if is_yes && state.session.is_armed() {
+        state.session.disarm();
+        run::start(state, question.outline, effects);
+    } else if !question.was_armed {
+        state.session.disarm();
+    }
+    None
+}
+
+/// Opens the first step by itself.
+fn take_first(state: &mut State, form: RouteForm, effects: &mut Effects) {
+    let first = state.route().current().and_then(|outline| outline.steps.first()).map(|step| step.task);
+    close(state);
+    match first {
+        Some(Task::Stop) => service::update::open_service(state, ServiceAction::Stop, effects),
+        Some(Task::Start) => service::update::open_service(state, ServiceAction::Start, effects),
+        Some(Task::DeleteFiles) if state.world.logs.advice().is_some_and(|advice| advice.step.action().is_none()) => {
+            state.follow_with(Action::OpenForm(FormKind::FreeSpace));
+        }
+        _ => next_step::update::open_first_step(state, form.first, effects),
+    }
+}
+
+fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
+    let route = &mut state.view.dialogs.route;
+    if !route.spared.remove(topic) {
+        route.spared.insert(topic.to_owned());
+        if route.outline.as_ref().is_some_and(|outline| outline.limits().any(|limit| limit.topic == topic)) {
+            effects.push(AppEffect::Route(RouteTask::ForgetLimits(vec![topic.to_owned()])));
+        }
+    }
+    route.previewed_at = None;
+    preview_if_due(state, effects);
+    if state.world.logs.crash_loop().is_none() {
+        effects.push(AppEffect::Route(RouteTask::CheckAgain));
+    }
+}
+
+/// Closes the dialog. A run continues, and one that has ended is forgotten unless its route has steps left.
+fn leave(state: &mut State, effects: &mut Effects) {
+    let is_over = state.route().end == Some(RunEnd::Finished)
+        || state.route().end.is_some() && state.route().current().is_some() && runnable(state).is_none();
+    if is_over {
+        let route = &mut state.view.dialogs.route;
+        (route.taken, route.end) = (Vec::new(), None);
+        effects.push(AppEffect::Route(RouteTask::Save(None)));
+    }
+    close(state);
+}

@@ -1,0 +1,280 @@
+//! The dialog of the route.
+//!
+//! ```text
+//! ┌ Bring broker 3 back ───────────────────────────────────────────── DATA LOSS ┐
+//! │ ✓ 1  Stop the restart loop                                                  │
+//! │ ▶ 2  Delete records of clicks older than 9 h   frees 41 GiB   ██████░░ 74%  │
+//! │   3  Start the broker                                                       │
+//! │   4  Limit clicks to 20 GiB per partition      keeps about 2 d              │
+//! │                                                                             │
+//! │ Loses  Up to 38,000 records of clicks.                                      │
+//! │ Ends   data1 levels off at 78%.                                             │
+//! └─────────────────────────────────────────────────────────────────────────────┘
+//! ```
+
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+use super::state::{ActiveRun, Page, Phase, RouteForm, RunEnd};
+use super::update::{obstacle, runnable, topics};
+use crate::check::outline::{Outline, OutlineStep, Task};
+use crate::dashboard::forms::plan::view::add_prompt;
+use crate::dashboard::kit::view::canvas::width;
+use crate::dashboard::kit::view::{BACK, CHOOSE, CLOSE, Dialog, KeyHint, Theme, add_aligned, fit, gauge, row_mark};
+use crate::dashboard::state::State;
+use crate::dashboard::state::work::WorkKind;
+use crate::dashboard::verdict::stopped::progress;
+use crate::dashboard::verdict::wording::with_dir_labels;
+use crate::plan::Class;
+use crate::present::facts::Presence;
+use crate::present::plan_line::{PlanLine, Tone, line};
+use crate::present::route::{hint_text, risk, totals};
+use crate::present::text::{duration, percent};
+use crate::route::consent::may_slow_producers;
+use crate::terms::GlobalOptions;
+
+const WIDTH: u16 = 100;
+/// The columns of a row before its title.
+const PREFIX_WIDTH: usize = 5;
+const BAR_WIDTH: u16 = 8;
+/// The columns of that bar with its percentage and the gaps.
+const PROGRESS_WIDTH: usize = 17;
+const LABEL_WIDTH: usize = 6;
+
+/// A line of the list.
+struct Row {
+    mark: Span<'static>,
+    title: String,
+    effect: String,
+    style: Style,
+    /// The work that a running job has done, and its total.
+    progress: Option<(u64, u64)>,
+}
+
+pub(crate) fn dialog(form: &RouteForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
+    let route = state.route();
+    let outline = form.question.as_ref().map(|question| &question.outline).or(route.current()).map(|it| &**it);
+    match (&form.page, outline.and_then(|outline| outline.steps.get(form.cursor))) {
+        (Page::Topics(topics, cursor), _) => spare(topics, *cursor, state, theme),
+        (Page::Details(scroll), Some(step)) => details(step, *scroll, state, theme),
+        _ => steps(form, outline, state, theme, screen),
+    }
+}
+
+fn title(state: &State, outline: Option<&Outline>) -> String {
+    let id = state.world.broker.as_ref().and_then(|broker| broker.node_id);
+    let broker = id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
+    let confirmed = state.route_run().map(|active| active.run.consent.shown());
+    let is_serving = matches!(state.world.presence(), Some(Presence::Running { .. }))
+        && state.world.logs.crash_loop().is_none()
+        && state.route().end.is_none()
+        && confirmed.or(outline).is_none_or(|outline| !outline.has(Task::Start));
+    if is_serving { format!("Make room on {broker}") } else { format!("Bring {broker} back") }
+}
+
+fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme, screen: Rect) -> Dialog {
+    let mut dialog = Dialog::new(title(state, outline), WIDTH);
+    let active = state.route_run();
+    // A run keeps the totals that were confirmed.
+    let judged = active.map(|active| active.run.consent.shown()).or(outline).filter(|it| !it.steps.is_empty());
+    if let Some((label, tone)) = judged.map(risk) {
+        dialog.badge = Some(Span::styled(format!(" {label} "), Theme::badge(theme.tone(tone))));
+        dialog.border = (tone == Tone::Danger).then_some(theme.tone(tone));
+    }
+    let rows = rows(form, outline, state, theme);
+    add_rows(&mut dialog, &rows, theme, screen);
+    if outline.is_none() {
+        let text = state.route().preview_error.clone().unwrap_or_else(|| checking_text(state));
+        dialog.body.text(text, theme.busy);
+    }
+    let lines = judged.or(outline).map(totals).unwrap_or_default();
+    if !dialog.body.is_empty() && !lines.is_empty() {
+        dialog.body.blank();
+    }
+    for total in &lines {
+        add_line(&mut dialog, total, state, theme);
+    }
+    dialog.essential = dialog.body.len();
+    if let Some(outline) = outline.filter(|_| active.is_none()) {
+        add_remarks(&mut dialog, outline, state, theme);
+    }
+    if let Some(question) = &form.question {
+        add_prompt(&mut dialog, &question.prompt, ["Run", "all steps"], None, state, theme);
+    } else {
+        dialog.keep_visible = Some(state.route().taken.len() + form.cursor).filter(|at| *at < rows.len());
+        add_status(&mut dialog, state, theme);
+        dialog.keys = keys(outline, state);
+    }
+    dialog
+}
+
+fn add_line(dialog: &mut Dialog, line: &PlanLine, state: &State, theme: &Theme) {
+    let short = PlanLine { text: with_dir_labels(&state.world, &line.text), ..line.clone() };
+    add_aligned(&mut dialog.body, &short, LABEL_WIDTH, theme);
+}
+
+fn add_remarks(dialog: &mut Dialog, outline: &Outline, state: &State, theme: &Theme) {
+    if may_slow_producers(outline) && outline.has(Task::Start) && !outline.has(Task::Quota) {
+        let text = "If a volume fills too fast, the run slows the producers for a while.";
+        add_line(dialog, &line("Also", Tone::Plain, text), state, theme);
+    }
+    for hint in &outline.hints {
+        add_line(dialog, &line("Hint", Tone::Plain, hint_text(hint, &GlobalOptions::NONE).0), state, theme);
+    }
+}
+
+fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme) -> Vec<Row> {
+    let short = |text: &str| with_dir_labels(&state.world, text);
+    let job = state.world.running().and_then(|work| match &work.kind {
+        WorkKind::Apply { plan, .. } => Some((plan, (work.progress.steps_done, work.progress.steps_total))),
+        _ => None,
+    });
+    let current = || Span::styled("▶ ", theme.busy);
+    let mut rows = Vec::new();
+    for taken in &state.route().taken {
+        let is_running = taken.running_plan.is_some();
+        rows.push(Row {
+            mark: if is_running { current() } else { Span::styled("✓ ", theme.good) },
+            title: short(&taken.title),
+            effect: taken.effect.clone(),
+            style: if is_running { theme.title } else { theme.dim },
+            progress: job.filter(|(plan, _)| Some(*plan) == taken.running_plan.as_ref()).map(|(_, done)| done),
+        });
+    }
+    let has_current = state.route().taken.iter().any(|taken| taken.running_plan.is_some());
+    for (index, step) in outline.iter().flat_map(|outline| &outline.steps).enumerate() {
+        let is_running = state.route_run().is_some();
+        let is_selected = index == form.cursor && form.question.is_none() && !is_running;
+        let (mut mark, mut style) = row_mark(is_selected, theme);
+        if is_running && index == 0 && !has_current {
+            (mark, style) = (current(), theme.title);
+        } else if step.cost.class == Class::C && !is_selected {
+            style = theme.danger;
+        }
+        rows.push(Row { mark, title: short(&step.title), effect: step.effect.clone(), style, progress: None });
+    }
+    rows
+}
+
+/// Aligns the effects in a column. A title that is too long for that wraps, and its effect follows it.
+fn add_rows(dialog: &mut Dialog, rows: &[Row], theme: &Theme, screen: Rect) {
+    let columns = |text: &str| usize::from(width(text));
+    let room = usize::from(dialog.inner_width(screen)).saturating_sub(PREFIX_WIDTH);
+    let with_effect = || rows.iter().filter(|row| !row.effect.is_empty());
+    let widest_effect = with_effect().map(|row| columns(&row.effect)).max().unwrap_or(0);
+    let fitting = with_effect().map(|row| columns(&row.title)).filter(|title| title + 2 + widest_effect <= room);
+    let title_width = fitting.max().unwrap_or(0);
+    for (index, row) in rows.iter().enumerate() {
+        let prefix = vec![row.mark.clone(), Span::styled(format!("{:<3}", index + 1), theme.dim)];
+        let title = fit(&row.title, title_width.max(columns(&row.title)));
+        let mut body = vec![Span::styled(title, row.style)];
+        let has_room = row.progress.is_none() || title_width + widest_effect + PROGRESS_WIDTH <= room;
+        if !row.effect.is_empty() && has_room {
+            body.push(Span::styled(format!("  {}", row.effect), theme.text));
+        }
+        if let Some((done, total)) = row.progress {
+            body.push(Span::raw("  "));
+            body.extend(gauge(done, total, BAR_WIDTH, theme.busy, theme));
+            body.push(Span::styled(format!(" {}%", percent(done, total).unwrap_or(0)), theme.text));
+        }
+        dialog.body.hanging(prefix, body);
+    }
+}
+
+fn checking_text(state: &State) -> String {
+    match progress(state).filter(|_| state.world.presence() == Some(&Presence::Down)) {
+        Some(progress) => format!("Checking the broker{progress}."),
+        None => "Working out the steps…".to_owned(),
+    }
+}
+
+fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
+    if let Some(active) = state.route_run() {
+        let (text, style) = run_text(active, state, theme);
+        dialog.pinned.text(text, style);
+        return;
+    }
+    if let Some(end) = &state.route().end {
+        let style = if *end == RunEnd::Finished { theme.good } else { theme.warn };
+        dialog.pinned.text(with_dir_labels(&state.world, &end.text()), style);
+    }
+    if let Some(why) = obstacle(state).filter(|_| runnable(state).is_some()) {
+        dialog.pinned.text(why, theme.warn);
+    }
+}
+
+fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style) {
+    let text = match (&active.phase, &active.awaited) {
+        (Phase::Waiting, Some(step)) => return (format!("The run waits for you. {}", step_text(step)), theme.warn),
+        (Phase::Preparing(step), _) if step.task.is_plan() => "Planning the step.".to_owned(),
+        (Phase::Preparing(_), _) => "Running the command of the service.".to_owned(),
+        (Phase::Applying(..), _) => "Applying the plan.".to_owned(),
+        (Phase::Watching(until), _) => {
+            let left = u64::try_from(until.0 - state.now.0).unwrap_or(0).div_ceil(1000);
+            format!("The broker is back. krescue watches the volumes for {} more.", duration(left))
+        }
+        _ if state.world.presence() == Some(&Presence::Down) && active.run.has_started() => {
+            "Waiting for the broker's process.".to_owned()
+        }
+        _ if state.world.presence() == Some(&Presence::Down) && state.world.logs.awaits_verdict() => {
+            checking_text(state)
+        }
+        _ => match state.route().outline.as_ref().and_then(|outline| outline.steps.first()) {
+            Some(step) if step.task == Task::Outside => format!("The run waits. {}", step_text(step)),
+            _ => "Waiting for Kafka.".to_owned(),
+        },
+    };
+    (text, theme.busy)
+}
+
+fn step_text(step: &OutlineStep) -> String {
+    step.details.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join(" ")
+}
+
+fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
+    if state.route_run().is_some() {
+        return vec![KeyHint::new("t", "Stop after this step"), KeyHint::new("Esc", "Hide")];
+    }
+    let has_steps = outline.is_some_and(|outline| !outline.steps.is_empty());
+    let can_run = runnable(state).is_some() && obstacle(state).is_none();
+    let run_label = if state.route().taken.is_empty() { "Run all" } else { "Continue" };
+    let keys = [
+        can_run.then_some(KeyHint::new("w", run_label)),
+        has_steps.then_some(KeyHint::new("R", "Next step only")),
+        has_steps.then_some(KeyHint::new("Enter", "Inspect")),
+        (!topics(state).is_empty()).then_some(KeyHint::new("x", "Spare a topic")),
+        Some(CLOSE),
+    ];
+    keys.into_iter().flatten().collect()
+}
+
+fn details(step: &OutlineStep, scroll: usize, state: &State, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new(with_dir_labels(&state.world, &step.title), WIDTH);
+    let label_width = step.details.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
+    for (label, text) in &step.details {
+        add_aligned(&mut dialog.body, &line(label, Tone::Plain, text), label_width, theme);
+    }
+    if step.task.is_plan() {
+        dialog.body.blank();
+        let text = "krescue plans this step again when its turn has come, and asks if it would then lose more.";
+        dialog.body.text(text, theme.dim);
+    }
+    (dialog.scroll, dialog.keys) = (scroll, vec![BACK]);
+    dialog
+}
+
+fn spare(topics: &[String], cursor: usize, state: &State, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new("Spare a topic", WIDTH);
+    dialog
+        .body
+        .text("A spared topic loses no record, and gets no limit. Other topics may pay in its place.", theme.text);
+    for (index, topic) in topics.iter().enumerate() {
+        let (mark, style) = row_mark(index == cursor, theme);
+        let check = if state.route().spared.contains(topic) { "[x] " } else { "[ ] " };
+        dialog.body.hanging(vec![mark, Span::styled(check, theme.key)], vec![Span::styled(topic.clone(), style)]);
+    }
+    dialog.keep_visible = Some(cursor + 1);
+    dialog.keys = vec![CHOOSE, KeyHint::new("Enter", "Spare or include"), BACK];
+    dialog
+}

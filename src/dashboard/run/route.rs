@@ -1,0 +1,138 @@
+//! Runs the tasks of a route: its checks, plans, commands and records.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::Dashboard;
+use super::workers::advice::error_text;
+use super::workers::inspect::{Purpose, with_current_time};
+use super::workers::message::spawn_event;
+use super::workers::route::{OfflineStep, plan_change, run_service};
+use crate::check::outline::OutlineStep;
+use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::route::state::{RouteEvent, RouteTask, RunEnd};
+use crate::dashboard::state::notice::Level;
+use crate::engine::{JobOutcome, JobState, RouteStore, list_jobs};
+use crate::host::HostAccess;
+use crate::ops::admin::pending;
+use crate::ops::check::outline_after_stop;
+use crate::ops::clock::now;
+use crate::ops::{Context, OpError};
+use crate::plan::RunRecord;
+use crate::route::consent::Consent;
+
+/// An unfinished run is shown for this many ms. After that, it belongs to another incident.
+const RECORD_MS: i64 = 6 * 3_600_000;
+
+impl Dashboard {
+    pub(super) fn run_route_task(&mut self, task: RouteTask) {
+        let (context, candidate) = (with_current_time(&self.context), self.candidates.get(self.chosen).cloned());
+        match task {
+            RouteTask::CheckIfIdle => self.check_running_broker(),
+            RouteTask::CheckAgain => self.check_for_route(),
+            RouteTask::Preview => {
+                let Some(host) = self.host.as_ref().map(|host| host.at(&context, HostAccess::DASHBOARD)) else {
+                    return;
+                };
+                let spared = self.state.route().spared.clone();
+                self.spawn_route_event(move || {
+                    RouteEvent::Previewed(outline_after_stop(&host, spared).map_err(|error| error_text(&error)))
+                });
+            }
+            RouteTask::PlanOffline(step, consent) => self.plan_step(*step, *consent),
+            RouteTask::PlanChange { step, consent, request } => {
+                self.spawn_route_event(move || plan_change(&context, candidate, &request, &step, &consent));
+            }
+            RouteTask::Service(action, verdict) => {
+                let is_serving = !self.is_broker_down() && self.state.world.logs.crash_loop().is_none();
+                let Some(host) = self.host.clone() else { return };
+                self.spawn_route_event(move || run_service(&context, &host, action, verdict, is_serving));
+            }
+            RouteTask::KeepLimits(limits) => {
+                let kept = self.host.as_ref().map(|host| pending::keep(&context, host, &limits));
+                self.warn_about(kept, "Cannot keep the limit for after the start.");
+            }
+            RouteTask::ForgetLimits(topics) => {
+                let host = self.host.as_ref().filter(|_| context.forbidden().is_none());
+                let forgotten =
+                    host.map(|host| topics.iter().try_for_each(|it| pending::forget(&context, host, it).map(drop)));
+                self.warn_about(forgotten, "Cannot drop the limit for after the start.");
+            }
+            RouteTask::Save(record) => self.save_run(record.as_ref()),
+        }
+    }
+
+    fn spawn_route_event(&self, make: impl FnOnce() -> RouteEvent + Send + 'static) {
+        spawn_event(&self.messages, move || AppEvent::Route(make()));
+    }
+
+    fn warn_about(&mut self, result: Option<Result<(), OpError>>, what: &str) {
+        if let Some(Err(error)) = result {
+            self.tell(Level::Warn, format!("{what} {}", error_text(&error)));
+        }
+    }
+
+    fn check_for_route(&mut self) {
+        if self.is_broker_down() {
+            self.update(AppEvent::RecheckDue);
+            self.stop_check();
+            self.update(AppEvent::CheckStarted);
+            self.start_inspection(Purpose::Again);
+        } else {
+            self.discard_check_result();
+            self.check_running_broker();
+        }
+    }
+
+    fn plan_step(&mut self, step: OutlineStep, consent: Consent) {
+        let (Some(opened), Some(advised)) = (self.opened(self.is_snapshot_current()), &self.check.advised) else {
+            let cause = "the step is out of date".to_owned();
+            return self.update(AppEvent::Route(RouteEvent::Ended(RunEnd::Failed(cause))));
+        };
+        let (context, request) = self.for_session(advised.step.clone());
+        let work = OfflineStep { context, request, opened, scan: self.check.scanned.clone(), step, consent };
+        self.spawn_route_event(move || work.run());
+    }
+
+    fn run_dirs(&self) -> Vec<PathBuf> {
+        self.candidates.get(self.chosen).map(|it| it.broker.log_dirs.value.clone()).unwrap_or_default()
+    }
+
+    /// A session may have left a full state dir. The next dashboard looks there first, so the record goes to both.
+    fn save_run(&self, record: Option<&RunRecord>) {
+        let state_dirs = [&self.context, &self.first_context].map(|context| state_dir(context));
+        let dirs = self.run_dirs();
+        for state_dir in state_dirs.into_iter().flatten().collect::<std::collections::BTreeSet<_>>() {
+            let store = RouteStore::new(&state_dir);
+            let saved = record.map_or_else(|| store.end_run(&dirs), |record| store.keep_run(&dirs, record));
+            if let Err(error) = saved {
+                tracing::debug!(target: "krescue", "Cannot store how far the run has come: {}", error.sentence());
+            }
+        }
+    }
+
+    /// Shows the run that an earlier dashboard has left unfinished.
+    pub(super) fn find_run(&mut self) {
+        let Some(state_dir) = self.context.settings.state_dir.as_ref().map(|dir| dir.value.clone()) else { return };
+        let record = RouteStore::new(&state_dir).run(&self.run_dirs());
+        let Some(mut record) = record.filter(|record| now().0 - record.at < RECORD_MS) else { return };
+        let jobs = list_jobs(&state_dir).unwrap_or_default();
+        record.taken.retain_mut(|taken| {
+            let Some(plan) = &taken.running_plan else { return true };
+            match jobs.iter().rev().find(|job| job.spec.plan == *plan).map(|job| &job.state) {
+                Some(JobState::Running) => true,
+                Some(JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. })) => {
+                    taken.running_plan = None;
+                    true
+                }
+                _ => false,
+            }
+        });
+        self.update(AppEvent::Route(RouteEvent::Found(record)));
+    }
+}
+
+fn state_dir(context: &Arc<Context>) -> Option<PathBuf> {
+    let dir = context.settings.state_dir.as_ref().filter(|_| context.forbidden().is_none());
+    dir.map(|dir| dir.value.clone())
+}

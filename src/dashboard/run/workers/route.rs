@@ -1,0 +1,146 @@
+//! Makes the real plan of a run's step, and compares it with what the operator has confirmed.
+
+use std::sync::Arc;
+
+use super::advice::error_text;
+use super::inspect::Opened;
+use super::live::{store_and_check, with_cluster};
+use crate::check::outline::{OutlineStep, Task};
+use crate::dashboard::forms::route::state::{RouteEvent, RunEnd};
+use crate::dashboard::state::advice::PlanFacts;
+use crate::disk::pool_of;
+use crate::engine::EarlierScan;
+use crate::host::{Candidate, Host, HostAccess};
+use crate::ops::next_step::cost;
+use crate::ops::offline::prepare::{self, Planner, Purpose, Unobserved};
+use crate::ops::offline::request::Request;
+use crate::ops::offline::{PreparedPlan, gate};
+use crate::ops::preflight::stop::check_shutdown;
+use crate::ops::service::control;
+use crate::ops::{Context, OpError};
+use crate::plan::cleanup::RowName;
+use crate::plan::{ChangeRequest, RecoveryPlan};
+use crate::present::confirm::Phrase;
+use crate::present::offline::has_work;
+use crate::present::service::{ServiceAction, ServiceOrder, stop_phrase};
+use crate::route::consent::{Consent, Excess};
+use crate::route::run::Halt;
+
+/// A step that changes this broker's files.
+pub(crate) struct OfflineStep {
+    pub(crate) context: Context,
+    pub(crate) request: Request,
+    pub(crate) opened: Opened,
+    pub(crate) scan: Option<Arc<RecoveryPlan>>,
+    pub(crate) step: OutlineStep,
+    pub(crate) consent: Consent,
+}
+
+impl OfflineStep {
+    pub(crate) fn run(&self) -> RouteEvent {
+        let planned = self.plan(&self.request);
+        // The need has grown since it was shown. What was shown may still be enough for the start.
+        let has_grown = matches!(planned, Ok(RouteEvent::Ended(RunEnd::Halted(Halt::Beyond(_)))));
+        if let Some(request) = self.as_shown().filter(|_| has_grown)
+            && let Ok(ready @ RouteEvent::OfflineReady { .. }) = self.plan(&request)
+        {
+            return ready;
+        }
+        planned.unwrap_or_else(|error| failed(&error))
+    }
+
+    /// Returns the cleanup that deletes no other valid records than the shown ones on its first volume.
+    fn as_shown(&self) -> Option<Request> {
+        let Request::Cleanup { request, choices, beside_broker } = &self.request else { return None };
+        let pool = pool_of(request.on.as_deref()?);
+        let mut choices = choices.clone();
+        (choices.is_lossless, choices.volumes) = (true, Vec::new());
+        for (dir, count) in self.consent.segments().iter().filter(|(dir, _)| pool_of(dir) == pool) {
+            choices.rows.push(RowName::Segments(dir.file_name()?.to_string_lossy().into_owned(), *count));
+        }
+        choices.rows.iter().find(|row| matches!(row, RowName::Segments(..)))?;
+        let request = Request::Cleanup { request: request.clone(), choices, beside_broker: *beside_broker };
+        Some(request).filter(|_| self.step.task == Task::Cleanup)
+    }
+
+    fn plan(&self, request: &Request) -> Result<RouteEvent, OpError> {
+        let context = &self.context;
+        let host = &self.opened.for_plan(context, HostAccess::FILES)?.with_access(prepare::access_of(request));
+        let earlier = self.scan.clone().map(|plan| EarlierScan { plan, is_for_gate: false });
+        let mut planner = Planner { context, host, purpose: Purpose::Review, earlier, observer: &mut Unobserved };
+        let Some(draft) = planner.plan(request)?.filter(|draft| has_work(&draft.made.plan)) else {
+            return Ok(RouteEvent::Needless);
+        };
+        let cost = cost::of_offline(host, &draft.made.plan);
+        if let Some(excess) = self.consent.excess(&self.step, &cost) {
+            return Ok(halted(excess));
+        }
+        gate::check_plan(context, host, &draft.made.plan, false).map_err(|refusal| refusal.error)?;
+        let prepared = draft.store(context, host)?;
+        let PreparedPlan::Stored(stored) = prepared.kept else {
+            return Err(OpError::refused("the plan cannot be stored").hint("Use a --state-dir that has free space."));
+        };
+        let facts = Arc::new(PlanFacts::of_loss(&stored.hash, prepared.loss));
+        Ok(RouteEvent::OfflineReady { plan: Arc::new(stored.plan), facts, cost })
+    }
+}
+
+/// Plans a step that changes the running cluster.
+pub(crate) fn plan_change(
+    context: &Context,
+    candidate: Option<Candidate>,
+    request: &ChangeRequest,
+    step: &OutlineStep,
+    consent: &Consent,
+) -> RouteEvent {
+    let planned = with_cluster(context, candidate, async |live| {
+        let route = live.route(context);
+        let plan = route.plan(request).await?;
+        if plan.changes_nothing() {
+            return Ok(RouteEvent::Needless);
+        }
+        let cost = cost::of_admin(&plan, request);
+        if let Some(excess) = consent.excess(step, &cost) {
+            return Ok(halted(excess));
+        }
+        Ok(match store_and_check(route, plan).await? {
+            checked if checked.refusal.is_none() => RouteEvent::ChangeReady { checked: Arc::new(checked), cost },
+            checked => RouteEvent::Ended(RunEnd::Failed(checked.refusal.unwrap_or_default())),
+        })
+    });
+    planned.unwrap_or_else(|error| failed(&error))
+}
+
+/// Starts or stops the broker. One that `is_serving` is stopped only if a `y` would confirm that.
+pub(crate) fn run_service(
+    context: &Context,
+    host: &Host,
+    action: ServiceAction,
+    mut verdict: String,
+    is_serving: bool,
+) -> RouteEvent {
+    let mut run = || {
+        if action == ServiceAction::Stop && is_serving {
+            let check = check_shutdown(context, &host.reopen(HostAccess::METADATA)?, None);
+            verdict = check.headline();
+            if stop_phrase(check.verdict) != Phrase::Yes {
+                return Err(OpError::refused(&verdict).hint("Press R to stop it all the same."));
+            }
+        }
+        let command = control::command(host, action).ok_or_else(|| OpError::refused("the broker has no service"))?;
+        control::run(
+            context,
+            host,
+            &ServiceOrder { action, command, verdict: format!("{verdict}, as a step of a route") },
+        )
+    };
+    run().map_or_else(|error| failed(&error), |_| RouteEvent::ServiceRan(action))
+}
+
+fn halted(excess: Excess) -> RouteEvent {
+    RouteEvent::Ended(RunEnd::Halted(Halt::Beyond(excess)))
+}
+
+fn failed(error: &OpError) -> RouteEvent {
+    RouteEvent::Ended(RunEnd::Failed(error_text(error)))
+}

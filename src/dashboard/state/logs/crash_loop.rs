@@ -1,0 +1,44 @@
+//! Holds a crash loop as one state. Its broker is down, launching, starting and failing by turns.
+
+use super::Logs;
+use crate::terms::Timestamp;
+
+/// What the dashboard knows of a crash loop.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct LoopWatch {
+    current: Option<CrashLoop>,
+    /// When this dashboard has last stopped the broker. What was seen until then shows no loop.
+    stopped_at: Option<Timestamp>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CrashLoop {
+    /// Why the startups fail, in full sentences.
+    pub(crate) cause: String,
+    /// Whether the check finds that cause. A startup in which it finds none may then succeed.
+    pub(crate) is_forbidden: bool,
+    /// The command of the service that ends it.
+    pub(crate) stop: Option<String>,
+    /// When it was last seen to go on.
+    pub(crate) seen_at: Timestamp,
+}
+
+impl Logs {
+    pub(crate) fn crash_loop(&self) -> Option<&CrashLoop> {
+        self.results.check.looping.current.as_ref()
+    }
+
+    /// Checks whether something that was seen at this time came after the last stop by this dashboard.
+    pub(crate) fn is_after_own_stop(&self, at: Timestamp) -> bool {
+        Some(at) > self.results.check.looping.stopped_at
+    }
+
+    pub(crate) fn set_crash_loop(&mut self, current: Option<CrashLoop>) {
+        self.results.check.looping.current = current;
+    }
+
+    /// Notes that this dashboard has stopped the broker and its restarts.
+    pub(crate) fn end_crash_loop(&mut self, at: Timestamp) {
+        self.results.check.looping = LoopWatch { current: None, stopped_at: Some(at) };
+    }
+}

@@ -1,0 +1,83 @@
+//! Decides when a crash loop begins and ends for the screen.
+
+use crate::check::step::StepKind;
+use crate::check::verdict::StartVerdict;
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::forms::route;
+use crate::dashboard::forms::route::state::RouteTask;
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::crash_loop::CrashLoop;
+use crate::dashboard::verdict::stopped;
+use crate::present::facts::Presence;
+
+/// A loop has ended if its broker has stayed down or up for this many ms, and no restart is known to be coming.
+const QUIET_MS: i64 = 8_000;
+/// Startups that have failed this often in a row are a loop, if the next one is bound to fail too.
+const MIN_FAILURES: usize = 2;
+
+pub(super) fn follow(state: &mut State, effects: &mut Effects) {
+    if !state.world.logs.has_check() {
+        return;
+    }
+    let known = state.world.logs.crash_loop().cloned();
+    let current = match (sign_of_loop(state), known.clone()) {
+        // The first words stay. Those of a startup and of a stopped broker differ, although the cause is the same.
+        (Some(seen), Some(known)) => Some(CrashLoop { seen_at: seen.seen_at, stop: known.stop.or(seen.stop), ..known }),
+        (Some(seen), None) => Some(seen),
+        (None, Some(known)) => still_looping(state, known),
+        (None, None) => return,
+    };
+    let (has_begun, has_ended) = (known.is_none(), current.is_none());
+    state.world.logs.set_crash_loop(current);
+    if has_begun {
+        let view = &mut state.view.dialogs.route;
+        view.previewed_at = None;
+        if view.run.as_ref().is_none_or(|active| active.is_for_limits) {
+            view.outline = None;
+        }
+        route::update::preview_if_due(state, effects);
+    } else if has_ended && state.world.presence() == Some(&Presence::Down) {
+        // The last check may have had no outline, because its step was the stop.
+        if state.world.logs.report().is_some_and(|report| report.outline.is_none() && report.next.is_some()) {
+            effects.push(AppEffect::Route(RouteTask::CheckAgain));
+        }
+        state.view.dialogs.route.outline = state.world.logs.report().and_then(|report| report.outline.clone());
+    }
+}
+
+/// Returns the loop that the newest check of the stopped or the starting broker shows.
+fn sign_of_loop(state: &State) -> Option<CrashLoop> {
+    let (world, logs) = (&state.world, &state.world.logs);
+    if let Some(advice) = logs.advice().filter(|advice| logs.is_after_own_stop(advice.at))
+        && let StepKind::EndCrashLoop(stop) = &advice.step.kind
+    {
+        let cause = if logs.crash_loop().is_none() { stopped::cause_of_loop(state) } else { String::new() };
+        let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
+        return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: state.now });
+    }
+    let boot = world
+        .booting()
+        .filter(|boot| boot.history.failed.len() >= MIN_FAILURES && logs.is_after_own_stop(boot.seen))?;
+    let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
+    let cause = check.hazard_at(&boot.report)?.reason.clone();
+    Some(CrashLoop { cause, is_forbidden: true, stop: check.stop_command.clone(), seen_at: state.now })
+}
+
+/// Returns the loop unless its cause is gone, or its broker has stayed down or up.
+fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
+    let (world, logs) = (&state.world, &state.world.logs);
+    let is_quiet = state.now.0 - known.seen_at.0 >= QUIET_MS;
+    if world.presence() == Some(&Presence::Down) {
+        let is_cured = known.is_forbidden && logs.start_verdict().is_some_and(|it| it != StartVerdict::DoNotStart);
+        let has_step = logs.advice().is_some();
+        return Some(known).filter(|_| !(has_step && (is_quiet || is_cured)));
+    }
+    let may_succeed = known.is_forbidden && logs.startup_check().is_some_and(|check| check.hazards.is_empty());
+    if world.booting().is_some() && may_succeed {
+        return None;
+    }
+    if crate::dashboard::verdict::host::is_before_serving(state) {
+        return Some(CrashLoop { seen_at: state.now, ..known });
+    }
+    Some(known).filter(|_| !is_quiet)
+}

@@ -1,0 +1,95 @@
+//! Stores what a route leaves for later: the limits that wait for a broker, and how far a run has come.
+//!
+//! | File | Lifetime |
+//! |---|---|
+//! | `STATE/routes/limits.json` | It holds each limit until that is sent or dropped. |
+//! | `STATE/routes/run-KEY.json` | from the confirmation of a route to its end. The key is a checksum of the log dirs. |
+
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::live_store::{read, remove, write};
+use crate::engine::EngineError;
+use crate::plan::{PendingLimit, RunRecord};
+
+const LIMITS: &str = "limits";
+
+#[derive(Serialize, Deserialize)]
+struct SavedLimit {
+    cluster_id: Option<String>,
+    #[serde(flatten)]
+    limit: PendingLimit,
+}
+
+/// The unfinished routes in one state dir.
+#[derive(Debug, Clone)]
+pub(crate) struct RouteStore {
+    dir: PathBuf,
+}
+
+impl RouteStore {
+    pub(crate) fn new(state_dir: &Path) -> Self {
+        Self { dir: state_dir.join("routes") }
+    }
+
+    /// Returns the limits that wait for a broker of this cluster.
+    pub(crate) fn limits(&self, cluster_id: Option<&str>) -> Result<Vec<PendingLimit>, EngineError> {
+        let saved = self.saved_limits()?.into_iter();
+        Ok(saved.filter(|saved| saved.cluster_id.as_deref() == cluster_id).map(|saved| saved.limit).collect())
+    }
+
+    /// Keeps `limits` in place of any earlier ones for their topics.
+    pub(crate) fn keep_limits(&self, cluster_id: Option<&str>, limits: &[PendingLimit]) -> Result<(), EngineError> {
+        let mut all = self.saved_limits()?;
+        all.retain(|saved| !limits.iter().any(|limit| saved.is_for(cluster_id, &limit.topic)));
+        let saved =
+            |limit: &PendingLimit| SavedLimit { cluster_id: cluster_id.map(str::to_owned), limit: limit.clone() };
+        all.extend(limits.iter().map(saved));
+        write(&self.dir, LIMITS, &all)
+    }
+
+    /// Forgets the limit of `topic`. Returns whether it had one.
+    pub(crate) fn drop_limit(&self, cluster_id: Option<&str>, topic: &str) -> Result<bool, EngineError> {
+        let mut all = self.saved_limits()?;
+        let had_limit = all.extract_if(.., |saved| saved.is_for(cluster_id, topic)).count() > 0;
+        if had_limit {
+            write(&self.dir, LIMITS, &all)?;
+        }
+        Ok(had_limit)
+    }
+
+    /// Returns the record of an unfinished run. It only informs, so one that cannot be read counts as none.
+    pub(crate) fn run(&self, log_dirs: &[PathBuf]) -> Option<RunRecord> {
+        read(&self.path(&run_name(log_dirs))).ok()
+    }
+
+    pub(crate) fn keep_run(&self, log_dirs: &[PathBuf], record: &RunRecord) -> Result<(), EngineError> {
+        write(&self.dir, &run_name(log_dirs), record)
+    }
+
+    pub(crate) fn end_run(&self, log_dirs: &[PathBuf]) -> Result<(), EngineError> {
+        remove(&self.path(&run_name(log_dirs)))
+    }
+
+    fn saved_limits(&self) -> Result<Vec<SavedLimit>, EngineError> {
+        let path = self.path(LIMITS);
+        if path.exists() { read(&path) } else { Ok(Vec::new()) }
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.dir.join(format!("{name}.json"))
+    }
+}
+
+impl SavedLimit {
+    fn is_for(&self, cluster_id: Option<&str>, topic: &str) -> bool {
+        self.cluster_id.as_deref() == cluster_id && self.limit.topic == topic
+    }
+}
+
+fn run_name(log_dirs: &[PathBuf]) -> String {
+    let key = log_dirs.iter().fold(0, |sum, dir| crc32c::crc32c_append(sum, dir.as_os_str().as_bytes()));
+    format!("run-{key:08x}")
+}

@@ -1,0 +1,58 @@
+//! Asks the cluster of this host's broker, whether or not that broker is running.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+
+use super::connection::{live_client, runtime};
+use crate::client::Client;
+use crate::host::Host;
+use crate::ops::Context;
+use crate::plan::volumes::{BrokerSpace, ReportedDir};
+
+/// How long a step waits for the volumes of all brokers. One that hangs gets a quarter of that.
+const TIMEOUT: Duration = Duration::from_secs(8);
+
+/// Asks this broker if it serves, and else the others. Returns `None` if none answers.
+pub(crate) fn ask<T: Send>(
+    context: &Context,
+    host: &Host,
+    question: impl AsyncFnOnce(&Client) -> Option<T> + Send,
+) -> Option<T> {
+    if host.presence.is_running() {
+        let live = live_client(context, Ok(host.candidate.clone())).ok()?;
+        return runtime().ok()?.block_on(question(&live.client));
+    }
+    host.cluster()?.ask_again(context, |client| async move { question(&client).await })?
+}
+
+/// Returns the space of the running brokers that report their volumes, unless only the `own` one does.
+pub(crate) async fn broker_spaces(client: &Client, own: Option<i32>) -> Vec<BrokerSpace> {
+    let Ok(metadata) = client.metadata(Some(&[])).await else {
+        return Vec::new();
+    };
+    let ids: Vec<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
+    if ids.iter().all(|id| Some(*id) == own) {
+        return Vec::new();
+    }
+    let (mut reports, deadline) = (Vec::new(), Instant::now() + TIMEOUT);
+    for id in ids {
+        let answer = timeout_at(deadline.min(Instant::now() + TIMEOUT / 4), reported_dirs(client, id)).await;
+        reports.extend(answer.ok().flatten().map(|dirs| (id, dirs)));
+    }
+    if reports.iter().all(|(id, _)| Some(*id) == own) {
+        return Vec::new();
+    }
+    reports.iter().map(|(_, dirs)| BrokerSpace::of(dirs)).collect()
+}
+
+/// Returns `None` unless the broker reports the size of all its log dirs. An offline one hides its replicas.
+async fn reported_dirs(client: &Client, broker: i32) -> Option<Vec<ReportedDir>> {
+    let mut dirs = Vec::new();
+    for dir in client.log_dirs(broker).await.ok()? {
+        let replicas = dir.replicas.into_iter().filter(|replica| !replica.is_future);
+        let replicas = replicas.map(|replica| (replica.partition.topic, replica.bytes)).collect();
+        dirs.push(ReportedDir { total: dir.total?, free: dir.usable?, replicas });
+    }
+    Some(dirs)
+}

@@ -1,0 +1,387 @@
+//! Previews every step of a route, and words it for the outline.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::driver::{Chooser, Failure, Known, MAX_ROUNDS, note_failure};
+use super::repairs::Situation;
+use super::{Advisor, Proposal, cost, moves};
+use crate::check::outline::{Outline, OutlineStep, StepCost, Task, topic_of};
+use crate::check::step::{NextStep, SpaceStep, StepKind};
+use crate::format::quantity::short_list;
+use crate::ops::Context;
+use crate::ops::offline::backup_room::backup_evidence;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
+use crate::plan::preflight::ASSUMED_RATES;
+use crate::plan::{AdminPlan, ChangeRequest, RecoveryPlan};
+use crate::present::cleanup::live;
+use crate::present::confirm::PlanSummary;
+use crate::present::offline::brief::backup as backup_line;
+use crate::present::plan_line::PlanLine;
+use crate::present::pressure::rough_duration;
+use crate::present::review::{PlanReview, ReviewContext};
+use crate::present::route::{limit_settings, limits_title, manual_title};
+use crate::present::text::{bytes, capitalized, plural, sentence};
+use crate::route::{self, ClusterChange, Repair, Step, VolumeCleanup, copy_seconds};
+
+/// The assumed seconds of a startup that recovers nothing.
+const START_SECONDS: u64 = 30;
+/// The assumed seconds to plan and apply a step, apart from the bytes that it copies.
+const STEP_SECONDS: u64 = 5;
+/// A step that takes this many seconds names its time.
+const NOTABLE_SECONDS: u64 = 60;
+const MAX_TOPICS: usize = 2;
+
+/// What the last trial has shown of its plan.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Preview {
+    cost: StepCost,
+    details: Vec<PlanLine>,
+    /// The line about its backup.
+    backup: Option<PlanLine>,
+    sum: PlanSummary,
+}
+
+impl Preview {
+    pub(super) fn of_offline(advisor: &Advisor<'_>, context: &Context, plan: &RecoveryPlan) -> Self {
+        let cost = cost::of_offline(advisor.host, plan);
+        let room = backup_evidence(context, plan);
+        let review = PlanReview::of_offline(plan, "", &cost.loss).with_backup(&room);
+        let (mut details, backup) = (review.brief(&ReviewContext::default()).effect, backup_line(plan, &room));
+        details.retain(|line| Some(line) != backup.as_ref());
+        Self { details, backup, sum: PlanSummary::of(plan), cost }
+    }
+
+    pub(super) fn leave_backup_open(&mut self) {
+        (self.cost.lacks_backup, self.backup) = (false, None);
+    }
+
+    pub(super) fn of_admin(plan: &AdminPlan, request: &ChangeRequest, is_lasting: bool) -> Self {
+        let brief = PlanReview::of_admin(plan).brief(&ReviewContext { is_lasting, ..ReviewContext::default() });
+        Self { cost: cost::of_admin(plan, request), details: brief.effect, ..Self::default() }
+    }
+}
+
+/// The action of a step that has a plan, and what its trial has shown.
+#[derive(Debug, Clone)]
+pub(super) struct Tried {
+    pub(super) action: String,
+    pub(super) code: Option<String>,
+    pub(super) preview: Option<Preview>,
+}
+
+impl Tried {
+    pub(super) fn of(shown: &NextStep, preview: Option<Preview>) -> Self {
+        Self { action: shown.action().unwrap_or_default(), code: shown.code.clone(), preview }
+    }
+
+    /// Returns the step with the words of its action.
+    fn step(self, task: Task) -> OutlineStep {
+        let Preview { cost, details, backup, .. } = self.preview.unwrap_or_default();
+        let mut details: Vec<_> = details.into_iter().chain(backup).map(|line| (line.label, line.text)).collect();
+        if details.is_empty() {
+            details.push(("Does", sentence(&self.action)));
+        }
+        let title = capitalized(&self.action);
+        OutlineStep { task, code: self.code, title, effect: String::new(), seconds: STEP_SECONDS, cost, details }
+    }
+}
+
+/// Builds the outline of one route.
+pub(super) struct Outliner<'r, 'a> {
+    pub(super) advisor: &'r mut Advisor<'a>,
+    pub(super) known: Known,
+    pub(super) found: Situation<'r>,
+    /// The bytes that the next startup reads.
+    pub(super) startup_bytes: u64,
+}
+
+impl Outliner<'_, '_> {
+    /// Returns the route that begins with `first`, for which the driver has made `proposal` just now.
+    pub(super) fn outline(mut self, first: &Step, proposal: &mut Proposal, choose: &Chooser<'_>) -> Outline {
+        let mut outline = Outline { spared: self.known.choices.spared.clone(), ..Outline::default() };
+        let head = self.first_step(first, proposal);
+        let mut planned = vec![first.clone()];
+        // It stays open if the later steps cannot be previewed.
+        outline.is_open = true;
+        for _ in 0..MAX_ROUNDS {
+            let route = self.known.choose(choose);
+            if let Some(fact) = route.unread {
+                self.advisor.read(fact, Some(self.found), &mut self.known);
+                continue;
+            }
+            let Some((again, later)) = route.steps.split_first() else { break };
+            if std::mem::discriminant(again) != std::mem::discriminant(first) || again.attempt() != first.attempt() {
+                break;
+            }
+            match self.later_steps(head.as_ref(), later) {
+                Ok(steps) => {
+                    let pending = (!route.later.is_empty()).then(|| self.unplanned(&Step::SendLimits(route.later)));
+                    outline.steps = steps.into_iter().chain(pending.flatten()).collect();
+                    (outline.is_open, planned) = (route.is_open, route.steps);
+                    break;
+                }
+                Err((step, failure)) => note_failure(&mut self.known, step, failure),
+            }
+        }
+        outline.steps.splice(0..0, head);
+        self.finish(outline, &planned)
+    }
+
+    /// Returns the outline of a broker that needs no step.
+    pub(super) fn without_steps(self) -> Outline {
+        let pending = &self.known.choices.pending;
+        let steps = self.unplanned(&Step::SendLimits(pending.clone())).filter(|_| !pending.is_empty());
+        self.finish(Outline { steps: steps.into_iter().collect(), ..Outline::default() }, &[])
+    }
+
+    fn finish(&self, mut outline: Outline, planned: &[Step]) -> Outline {
+        if outline.has(Task::Quota) && outline.has(Task::Limit) && !outline.has(Task::LiftQuota) {
+            outline.steps.extend(self.unplanned(&Step::LiftQuota));
+        }
+        settle_start_loss(&mut outline);
+        // Kafka recovers by itself unless a step has done that.
+        if !outline.has(Task::Recover) && !outline.has(Task::Check) {
+            for start in outline.steps.iter_mut().filter(|step| step.task == Task::Start) {
+                start.seconds += self.read_seconds();
+                start.effect = time_text(start.seconds);
+            }
+        }
+        (outline.ends, outline.hints) =
+            self.known.with_space(|space| (route::headings(space, planned), route::hints(space, planned)));
+        outline
+    }
+
+    fn first_step(&mut self, step: &Step, proposal: &mut Proposal) -> Option<OutlineStep> {
+        let preview = self.advisor.preview.take();
+        if let Step::AskAboutFiles { dir, needed, files, choices } = step {
+            let (shown, request) = self.files(dir, *needed, files, choices);
+            proposal.step = request;
+            return Some(shown);
+        }
+        match &proposal.shown.kind {
+            StepKind::Plan { .. } => Some(self.planned(step, Tried::of(&proposal.shown, preview))),
+            _ => self.manual(&proposal.shown),
+        }
+    }
+
+    fn later_steps<'s>(
+        &mut self,
+        head: Option<&OutlineStep>,
+        later: &'s [Step],
+    ) -> Result<Vec<OutlineStep>, (&'s Step, Failure)> {
+        let mut is_after_start = head.is_some_and(|step| step.task == Task::Start);
+        let mut steps = Vec::new();
+        for step in later {
+            let shown =
+                if is_after_start { self.unplanned(step) } else { self.later(step).map_err(|it| (step, it))? };
+            is_after_start |= shown.as_ref().is_some_and(|step| step.task == Task::Start);
+            steps.extend(shown);
+        }
+        Ok(steps)
+    }
+
+    /// Tries a step on the host as it is now. The steps before it have not made room for it yet.
+    fn later(&mut self, step: &Step) -> Result<Option<OutlineStep>, Failure> {
+        self.advisor.preview = None;
+        let tried = match step {
+            Step::AskAboutFiles { dir, needed, files, choices } => {
+                return Ok(Some(self.files(dir, *needed, files, choices).0));
+            }
+            Step::Relieve(change) if change.remedy.is_move() => return Ok(self.unplanned(step)),
+            Step::SendLimits(_) => return Ok(self.unplanned(step)),
+            // Its plan would scan the broker, and the report has all that it accepts.
+            Step::Repair(Repair::AcceptLoss) => {
+                Tried { action: "accept the loss that has happened".to_owned(), code: None, preview: None }
+            }
+            Step::Repair(repair) => self.advisor.preview_repair(*repair, self.found)?,
+            _ => {
+                let shown = self.advisor.prepare(step, Some(self.found), &self.known)?.shown;
+                if !matches!(shown.kind, StepKind::Plan { .. }) {
+                    return Ok(self.manual(&shown));
+                }
+                Tried::of(&shown, self.advisor.preview.take())
+            }
+        };
+        Ok(Some(self.planned(step, tried)))
+    }
+
+    fn planned(&self, step: &Step, tried: Tried) -> OutlineStep {
+        let sum = tried.preview.as_ref().map(|preview| preview.sum).unwrap_or_default();
+        match step {
+            Step::Cleanup(volumes) => self.cleanup(volumes, sum, tried.step(Task::Cleanup)),
+            Step::Repair(Repair::AcceptLoss) => {
+                OutlineStep { cost: cost::of_acceptance(&self.found.report.loss), ..tried.step(Task::AcceptLoss) }
+            }
+            Step::Repair(Repair::Fix) => tried.step(Task::Fix),
+            Step::Repair(Repair::Recover | Repair::SkipRecovery | Repair::RecoverFaster) => {
+                let mut shown = tried.step(Task::Recover);
+                shown.seconds += copy_seconds(sum.quarantine_bytes);
+                if sum.changed > 0 {
+                    shown.effect = format!("changes {}", plural(sum.changed, "partition", "partitions"));
+                }
+                shown
+            }
+            _ => match self.unplanned(step) {
+                Some(words) if tried.preview.is_some() => {
+                    let OutlineStep { code, cost, details, .. } = tried.step(words.task);
+                    // The limits of the step say whether the operator has chosen them.
+                    OutlineStep { code, cost: StepCost { limits: words.cost.limits.clone(), ..cost }, details, ..words }
+                }
+                Some(words) => words,
+                None => tried.step(Task::Repair),
+            },
+        }
+    }
+
+    fn cleanup(&self, volumes: &[VolumeCleanup], sum: PlanSummary, mut shown: OutlineStep) -> OutlineStep {
+        let lost = shown.cost.lost().map(topic_of);
+        let topics = short_list(lost.collect::<BTreeSet<_>>(), MAX_TOPICS);
+        let newest = volumes.iter().flat_map(|it| &it.deleted).filter_map(|it| it.newest).max();
+        let age = newest.and_then(|at| u64::try_from((self.advisor.context.now.0 - at.0) / 1000).ok());
+        let moves: Vec<&Remedy> =
+            volumes.iter().flat_map(|it| it.selection.marked()).filter(|it| it.is_move()).collect();
+        shown.seconds += copy_seconds(sum.moved_bytes + sum.quarantine_bytes);
+        shown.effect = format!("frees {}", bytes(sum.freed_bytes));
+        shown.title = if topics.is_empty() && moves.is_empty() {
+            "Delete what Kafka no longer needs".to_owned()
+        } else if topics.is_empty() {
+            shown.effect = moves::brief(&moves, &self.known.budgets);
+            move_title(&moves)
+        } else if let Some(seconds @ NOTABLE_SECONDS..) = age.filter(|_| volumes.iter().all(|it| it.emptied == 0)) {
+            format!("Delete records of {topics} older than {}", rough_duration(seconds))
+        } else {
+            format!("Delete the oldest records of {topics}")
+        };
+        if !moves.is_empty() && !topics.is_empty() {
+            shown.title =
+                format!("{}, and move {}", shown.title, plural(moves.len() as u64, "partition", "partitions"));
+        }
+        shown
+    }
+
+    /// Returns the step about files that are not Kafka's, and its request if krescue knows what they are.
+    fn files(
+        &mut self,
+        dir: &Path,
+        needed: u64,
+        files: &Remedy,
+        choices: &Choices,
+    ) -> (OutlineStep, Option<super::Step>) {
+        let question = self.advisor.ask_about_files(dir, needed, files, choices.clone());
+        let request = self.advisor.try_files(dir, needed, files, choices.clone());
+        let tried =
+            Tried { action: live::what(files), code: question.code.clone(), preview: self.advisor.preview.take() };
+        let shown = match request {
+            Some(_) => tried.step(Task::DeleteFiles),
+            None => outside(&question),
+        };
+        (OutlineStep { effect: format!("frees {}", bytes(files.freed)), ..shown }, request)
+    }
+
+    /// Words a change to the running cluster without asking any broker.
+    fn unplanned(&self, step: &Step) -> Option<OutlineStep> {
+        let (task, action, effect) = match step {
+            Step::Manual(step) => return self.manual(step),
+            Step::SendLimits(limits) => (Task::Limit, limits_title(limits), String::new()),
+            Step::SlowProducers { bytes_per_s, .. } => {
+                (Task::Quota, format!("slow every producer to {}/s", bytes(*bytes_per_s)), "for a while".to_owned())
+            }
+            Step::LiftQuota => (Task::LiftQuota, "lift the quota".to_owned(), "once there is room".to_owned()),
+            Step::Relieve(ClusterChange { remedy, .. }) => self.remedy_words(remedy),
+            _ => return None,
+        };
+        let mut shown = Tried { action, code: None, preview: None }.step(task);
+        let limits = step.limits();
+        if !limits.is_empty() {
+            shown.details.extend(limits.iter().map(|limit| ("Sets", limit_settings(limit))));
+            shown.cost = StepCost::of_limits(limits);
+        }
+        if let Step::Relieve(ClusterChange { remedy, .. }) = step
+            && let RemedyAction::Files { dir, names, .. } = &remedy.action
+        {
+            shown.code = Some(SpaceStep::OTHER_FILES.to_owned());
+            shown.cost.files = names.iter().filter(|_| task == Task::DeleteFiles).map(|name| dir.join(name)).collect();
+        }
+        let delay = self.known.budgets.iter().map(VolumeBudget::retention_delay_s).max();
+        shown.seconds = match step {
+            Step::SendLimits(_) => delay.unwrap_or(0),
+            _ => step.seconds(),
+        };
+        Some(OutlineStep { effect, ..shown })
+    }
+
+    fn remedy_words(&self, remedy: &Remedy) -> (Task, String, String) {
+        let frees = format!("frees {}", live::frees(remedy));
+        match &remedy.action {
+            RemedyAction::Retention(limit) => {
+                let kept = limit.kept_s.map(|seconds| format!("keeps about {}", rough_duration(seconds)));
+                let action = format!("limit {} to {} per partition", limit.topic, bytes(limit.bytes));
+                (Task::Limit, action, kept.unwrap_or_default())
+            }
+            RemedyAction::Fit(_) => (Task::Limit, live::what(remedy), String::new()),
+            _ if remedy.is_move() => (Task::Move, live::what(remedy), moves::brief(&[remedy], &self.known.budgets)),
+            _ if remedy.may_be_needed() => {
+                (Task::Outside, format!("if it is no longer needed, {}", live::what(remedy)), frees)
+            }
+            _ if remedy.is_outside_kafka() => (Task::DeleteFiles, live::what(remedy), frees),
+            _ => (Task::Limit, live::what(remedy), frees),
+        }
+    }
+
+    fn manual(&self, step: &NextStep) -> Option<OutlineStep> {
+        let step = &self.advisor.naming_this_broker(step.clone().into()).shown;
+        step.text()?;
+        let mut shown = OutlineStep { task: Task::of_manual(step), ..outside(step) };
+        match shown.task {
+            Task::Start => {
+                shown.cost = cost::of_start(&self.found.report.loss);
+                shown.seconds = START_SECONDS;
+            }
+            Task::Check => {
+                shown.seconds = self.read_seconds() + STEP_SECONDS;
+                shown.effect = time_text(shown.seconds);
+            }
+            Task::Stop => shown.seconds = STEP_SECONDS,
+            _ => {
+                if let Some(SpaceStep::AwaitFreeing { within_ms, .. }) = step.on_volume() {
+                    shown.seconds = within_ms / 1000;
+                }
+            }
+        }
+        Some(shown)
+    }
+
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole, positive constant")]
+    fn read_seconds(&self) -> u64 {
+        self.startup_bytes / ASSUMED_RATES.disk as u64
+    }
+}
+
+/// The account of the start is that of a start now. It loses nothing of a partition that an earlier step has decided on.
+fn settle_start_loss(outline: &mut Outline) {
+    let decided: BTreeSet<String> =
+        outline.costs().flat_map(|cost| &cost.decisions).map(|(partition, _)| partition.clone()).collect();
+    for start in outline.steps.iter_mut().filter(|step| step.task == Task::Start && !decided.is_empty()) {
+        let mut loss = std::mem::take(&mut start.cost.loss);
+        loss.entries.retain(|entry| !decided.contains(&entry.partition));
+        start.cost = cost::of_start(&loss);
+    }
+}
+
+fn outside(step: &NextStep) -> OutlineStep {
+    let details = step.text().map(|text| ("Step", text)).into_iter().collect();
+    OutlineStep { code: step.code.clone(), details, ..OutlineStep::new(Task::Outside, manual_title(step)) }
+}
+
+fn time_text(seconds: u64) -> String {
+    if seconds < NOTABLE_SECONDS { String::new() } else { format!("about {}", rough_duration(seconds)) }
+}
+
+fn move_title(moves: &[&Remedy]) -> String {
+    match moves {
+        [only] => capitalized(&live::what(only)),
+        _ => format!("Move {}", plural(moves.len() as u64, "partition", "partitions")),
+    }
+}

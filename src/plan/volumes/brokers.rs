@@ -1,0 +1,142 @@
+//! The space of each broker as the cluster reports it, and the limits that all brokers of a topic can hold.
+//!
+//! Every host gets the same answers from the cluster. A limit that begins with them is therefore the same on each host.
+
+use std::collections::BTreeMap;
+
+use super::GOAL_PERCENT;
+use super::trace::float;
+use crate::plan::retention::segment_size::fitting_segment_bytes;
+
+/// No topic pays for files that are not Kafka's beyond one part in this many of a broker's space.
+const OTHER_FILES_DIVISOR: u64 = 10;
+/// Two log dirs may share a volume if their free bytes differ by less than one part in this many of its size.
+const SAME_VOLUME_DIVISOR: u64 = 200;
+/// A topic keeps at least one part in this many of the space that it can use now. The rest is not its fault.
+pub(super) const MIN_KEPT_DIVISOR: u64 = 4;
+
+/// A log dir, as its broker reports it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReportedDir {
+    pub(crate) total: u64,
+    pub(crate) free: u64,
+    /// The topic and the size of each replica.
+    pub(crate) replicas: Vec<(String, u64)>,
+}
+
+/// The replicas of one topic on a broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+struct TopicSpace {
+    bytes: u64,
+    partitions: u64,
+}
+
+/// All volumes of a broker together, because moves can even them out.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct BrokerSpace {
+    capacity: u64,
+    /// The bytes of all replicas, and those of the other files as far as they count.
+    used: u64,
+    topics: BTreeMap<String, TopicSpace>,
+}
+
+impl BrokerSpace {
+    pub(crate) fn of(dirs: &[ReportedDir]) -> Self {
+        let mut space = Self::default();
+        // Each volume, with the bytes of the replicas on it.
+        let mut volumes: Vec<(&ReportedDir, u64)> = Vec::new();
+        for dir in dirs {
+            for (topic, bytes) in &dir.replicas {
+                let known = space.topics.entry(topic.clone()).or_default();
+                known.bytes = known.bytes.saturating_add(*bytes);
+                known.partitions += 1;
+            }
+            let bytes = dir.replicas.iter().map(|(_, bytes)| *bytes).fold(0, u64::saturating_add);
+            match volumes.iter_mut().find(|(other, held)| dir.may_share_volume(other, held.saturating_add(bytes))) {
+                Some((_, held)) => *held = held.saturating_add(bytes),
+                None => volumes.push((dir, bytes)),
+            }
+        }
+        for (dir, held) in volumes {
+            let other_files = dir.used().saturating_sub(held).min(dir.total / OTHER_FILES_DIVISOR);
+            space.capacity = space.capacity.saturating_add(dir.total);
+            space.used = space.used.saturating_add(held).saturating_add(other_files);
+        }
+        space
+    }
+
+    /// Returns the `segment.bytes` that `topic` needs here, or `None` if `current` is small enough.
+    pub(super) fn segment_bytes(&self, topic: &str, current: u64) -> Option<u64> {
+        fitting_segment_bytes(self.capacity, self.topics.get(topic)?.partitions, current)
+    }
+
+    /// Returns the `retention.bytes` with which the broker reaches the goal, or `None` if it has no replica of `topic`.
+    pub(super) fn size_limit(&self, topic: &str, segment_bytes: u64) -> Option<u64> {
+        let TopicSpace { bytes, partitions } = *self.topics.get(topic)?;
+        let others = self.used.saturating_sub(bytes);
+        // A partition exceeds its limit by up to one segment.
+        let fitting = (self.goal().saturating_sub(others) / partitions).saturating_sub(segment_bytes);
+        Some(fitting.max(self.capacity.saturating_sub(others) / MIN_KEPT_DIVISOR / partitions))
+    }
+
+    /// Returns the share of their retention that topics can keep here. Each comes with the factor by which it grows
+    /// until it levels off. Returns `None` if the broker has none of them.
+    pub(super) fn kept_share<'a>(&self, topics: impl Iterator<Item = (&'a str, f64)>) -> Option<f64> {
+        let (mut now, mut level) = (0_u64, 0.0);
+        for (topic, growth) in topics {
+            let bytes = self.topics.get(topic).map_or(0, |space| space.bytes);
+            now = now.saturating_add(bytes);
+            level += float(bytes) * growth;
+        }
+        (now > 0).then(|| float(self.goal().saturating_sub(self.used.saturating_sub(now))) / level)
+    }
+
+    fn goal(&self) -> u64 {
+        self.capacity / 100 * GOAL_PERCENT
+    }
+}
+
+impl ReportedDir {
+    fn used(&self) -> u64 {
+        self.total.saturating_sub(self.free)
+    }
+
+    /// Kafka does not say which log dirs share a volume. Those that do have one size, and their `replicas` fit on it.
+    fn may_share_volume(&self, other: &Self, replicas: u64) -> bool {
+        let margin = self.total / SAME_VOLUME_DIVISOR;
+        self.total == other.total && self.free.abs_diff(other.free) <= margin && replicas <= self.used() + margin
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GIB: u64 = 1 << 30;
+
+    fn dir(free: u64, replicas: &[(&str, u64)]) -> ReportedDir {
+        let replicas = replicas.iter().map(|(topic, size)| ((*topic).to_owned(), size * GIB)).collect();
+        ReportedDir { total: 100 * GIB, free: free * GIB, replicas }
+    }
+
+    #[test]
+    fn log_dirs_on_one_volume_count_once_and_equal_disks_twice() {
+        let shared = BrokerSpace::of(&[dir(10, &[("a", 45)]), dir(10, &[("a", 45)])]);
+        assert_eq!((shared.capacity, shared.used), (100 * GIB, 90 * GIB));
+        let apart = BrokerSpace::of(&[dir(10, &[("a", 90)]), dir(10, &[("a", 90)])]);
+        assert_eq!((apart.capacity, apart.used), (200 * GIB, 180 * GIB));
+    }
+
+    #[test]
+    fn a_size_limit_leaves_room_for_the_other_topics_and_a_segment() {
+        let space = BrokerSpace::of(&[dir(10, &[("clicks", 30), ("clicks", 30), ("orders", 30)])]);
+        assert_eq!(space.size_limit("clicks", GIB).map(|bytes| bytes.div_ceil(GIB)), Some(24));
+        assert_eq!(space.size_limit("audit", GIB), None);
+    }
+
+    #[test]
+    fn no_topic_pays_for_a_large_file_on_another_broker() {
+        let space = BrokerSpace::of(&[dir(5, &[("clicks", 35)])]);
+        assert_eq!(space.size_limit("clicks", 0).map(|bytes| bytes.div_ceil(GIB)), Some(70));
+    }
+}

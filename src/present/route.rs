@@ -1,0 +1,311 @@
+//! Words the outline of a route: its totals, its confirmation and its JSON.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use serde::Serialize;
+
+use super::account::{claim, count_text};
+use super::confirm::Phrase;
+use super::plan_line::{PlanLine, Tone, line};
+use super::pressure::rough_duration;
+use super::retention::limit_text::time_limit_text;
+use super::text::{bytes, capitalized, duration, plural};
+use crate::check::outline::{Hint, Outline, OutlineStep, Task, topic_of};
+use crate::check::step::{NextStep, SpaceStep, StepKind};
+use crate::format::quantity::short_list;
+use crate::plan::loss::{Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
+use crate::plan::volumes::Heading;
+use crate::plan::{Class, PendingLimit};
+use crate::terms::{CommandLine, GlobalOptions};
+
+const MAX_NAMES: usize = 3;
+/// A longer name would wrap in the prompt.
+const MAX_TYPED_NAME: usize = 40;
+
+/// Returns a step that needs no plan in a few words.
+pub(crate) fn manual_title(step: &NextStep) -> String {
+    match (Task::of_manual(step), &step.kind, step.on_volume()) {
+        (_, StepKind::EndCrashLoop(_), _) => "Stop the restart loop".to_owned(),
+        (Task::Stop, ..) => "Stop the broker".to_owned(),
+        (Task::Start, ..) => "Start the broker".to_owned(),
+        (Task::Check, ..) => "Check the batches, and recover if needed".to_owned(),
+        (_, StepKind::FollowStartup, _) => "Wait for the startup".to_owned(),
+        (Task::Wait, StepKind::SeeReplicas(_), _) => "Wait until the replicas are in sync".to_owned(),
+        (_, _, Some(SpaceStep::AwaitFreeing { bytes: pending, .. })) => {
+            format!("Wait until Kafka has freed {}", bytes(*pending))
+        }
+        (Task::Wait, ..) => "Wait for Kafka".to_owned(),
+        _ => {
+            // The details have the rest of the text, and any command.
+            let text = step.text().unwrap_or_default();
+            let first = text.split(". ").next().unwrap_or_default();
+            let is_label = |clause: &&str| clause.contains(' ') && clause.split(' ').count() > 2;
+            first.split(": ").next().filter(is_label).unwrap_or(first).trim_end_matches('.').to_owned()
+        }
+    }
+}
+
+/// Returns the step that sends `limits`, as a command in lower case.
+pub(crate) fn limits_title(limits: &[PendingLimit]) -> String {
+    match limits {
+        [only] => match kept_text(only) {
+            Some(kept) => format!("limit {} to {kept}", only.topic),
+            None => format!("change the settings of {}", only.topic),
+        },
+        all => format!("limit {}", short_list(all.iter().map(|limit| &limit.topic), MAX_NAMES)),
+    }
+}
+
+/// Returns the topic and its settings: `clicks retention.bytes=1024`.
+pub(crate) fn limit_settings(limit: &PendingLimit) -> String {
+    let settings: Vec<String> = limit.set.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    format!("{} {}", limit.topic, settings.join(" "))
+}
+
+fn kept_text(limit: &PendingLimit) -> Option<String> {
+    let time = limit.value("retention.ms").filter(|ms| *ms >= 0).map(time_limit_text);
+    let size = limit
+        .value("retention.bytes")
+        .and_then(|it| it.try_into().ok())
+        .map(|size| format!("{} per partition", bytes(size)));
+    match (time, size) {
+        (Some(time), Some(size)) => Some(format!("{time} and {size}")),
+        (time, size) => time.or(size),
+    }
+}
+
+/// Returns the label of the highest risk, and its tone.
+pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
+    let worst = outline.claim();
+    let tone = match worst.class() {
+        Class::A => Tone::Good,
+        Class::B => Tone::Warn,
+        Class::C => Tone::Danger,
+    };
+    (claim::label(&worst), tone)
+}
+
+/// Returns what the route loses, how long it takes, and where the volumes end up.
+pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
+    let mut lines = Vec::from_iter(loss_line(outline));
+    if !outline.spared.is_empty() {
+        lines.push(line("Spares", Tone::Plain, format!("{}.", short_list(&outline.spared, MAX_NAMES))));
+    }
+    lines.extend(time_text(outline).map(|text| line("Takes", Tone::Plain, text)));
+    if !outline.ends.is_empty() {
+        let is_bad = |(_, heading): &(_, Heading)| matches!(heading, Heading::Fills { .. });
+        let tone = if outline.ends.iter().any(is_bad) { Tone::Danger } else { Tone::Plain };
+        let all: Vec<String> = outline.ends.iter().map(|(dir, heading)| heading_text(dir, *heading)).collect();
+        lines.push(line("Ends", tone, format!("{}.", all.join(", and "))));
+    }
+    lines
+}
+
+fn loss_line(outline: &Outline) -> Option<PlanLine> {
+    let loss = outline.loss();
+    let mut sentences = Vec::new();
+    let by_topic = by_topic(&loss);
+    if !by_topic.is_empty() {
+        let text = |(topic, entries): (&String, &Vec<&LossEntry>)| {
+            format!("{} of {topic}", count_text(Count::total(entries.iter().copied())))
+        };
+        let mut parts: Vec<String> = by_topic.iter().take(MAX_NAMES).map(text).collect();
+        let rest: Vec<&LossEntry> = by_topic.values().skip(MAX_NAMES).flatten().copied().collect();
+        if !rest.is_empty() {
+            let topics = plural((by_topic.len() - MAX_NAMES) as u64, "more topic", "more topics");
+            parts.push(format!("{} of {topics}", count_text(Count::total(rest))));
+        }
+        sentences.push(format!("{}.", capitalized(&parts.join(", and "))));
+        sentences.extend(groups_text(&loss));
+    }
+    let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
+    if !limited.is_empty() {
+        let topics = short_list(limited, MAX_NAMES);
+        sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {topics}."));
+    }
+    let tone = match outline.claim().class() {
+        Class::C => Tone::Danger,
+        _ if sentences.is_empty() => Tone::Plain,
+        _ => Tone::Warn,
+    };
+    if outline.has(Task::Check) {
+        sentences.push("The batches are not checked yet.".to_owned());
+    } else if loss.unchecked.contains(&Unchecked::LostWrites) {
+        sentences.push("Writes that did not reach the disk may be missing.".to_owned());
+    } else if sentences.is_empty() {
+        sentences.push("No step deletes a valid record.".to_owned());
+    }
+    Some(line("Loses", tone, sentences.join(" "))).filter(|_| !outline.steps.is_empty())
+}
+
+/// Returns the entries of each topic. A half-written batch is left out, because no producer was told that it is stored.
+fn by_topic(loss: &LossAccount) -> BTreeMap<String, Vec<&LossEntry>> {
+    let mut topics: BTreeMap<String, Vec<&LossEntry>> = BTreeMap::new();
+    for entry in loss.entries.iter().filter(|entry| entry.state != RecordState::Incomplete) {
+        topics.entry(topic_of(entry)).or_default().push(entry);
+    }
+    topics
+}
+
+fn groups_text(loss: &LossAccount) -> Option<String> {
+    let mut unread: BTreeMap<&str, u64> = BTreeMap::new();
+    for entry in &loss.entries {
+        for group in entry.groups.iter().filter(|group| group.effect == GroupEffect::Unread) {
+            let from = entry.first_offset.map_or(group.committed, |first| first.max(group.committed));
+            let offsets = entry.last_offset.and_then(|last| u64::try_from(last.0 - from.0 + 1).ok());
+            *unread.entry(&group.group).or_default() += offsets.or(entry.count.number()).unwrap_or(0);
+        }
+    }
+    let is_complete = loss.entries.iter().all(|entry| entry.groups_complete);
+    match Vec::from_iter(unread).as_slice() {
+        [] if is_complete => None,
+        [] => Some("It is unknown which groups have read them.".to_owned()),
+        [(group, count @ 1..)] => Some(format!("Group {group} has not read {} of them.", super::text::count(*count))),
+        all => Some(format!("Not read yet by {}.", short_list(all.iter().map(|(group, _)| group), MAX_NAMES))),
+    }
+}
+
+fn time_text(outline: &Outline) -> Option<String> {
+    let about = |seconds: u64| {
+        if seconds < 60 { "about a minute".to_owned() } else { format!("about {}", rough_duration(seconds)) }
+    };
+    let limits = outline.steps.iter().filter(|step| step.task == Task::Limit);
+    let freeing = limits.map(|step| step.seconds).max().filter(|seconds| *seconds > 0);
+    let freeing = freeing.map(|seconds| format!("Kafka acts on a new limit within {}.", duration(seconds)));
+    let has_outside = outline.has(Task::Outside);
+    let start = outline.seconds_until_start().map(|seconds| {
+        let own = if has_outside { ", apart from your own steps" } else { "" };
+        format!("{} until the broker serves{own}.", capitalized(&about(seconds)))
+    });
+    let sentences: Vec<String> = start.into_iter().chain(freeing).collect();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+fn heading_text(dir: &Path, heading: Heading) -> String {
+    let dir = dir.display();
+    match heading {
+        Heading::Stays(percent) => format!("{dir} stays at {percent}%"),
+        Heading::LevelsOff(percent) => format!("{dir} levels off at {percent}%"),
+        Heading::Rises { percent, seconds } => {
+            format!("{dir} reaches {percent}% in {} and still grows", rough_duration(seconds))
+        }
+        Heading::Fills { seconds } => format!("{dir} is full again in {}", rough_duration(seconds)),
+    }
+}
+
+/// Returns a hint as a sentence, and the command that follows it if there is one.
+pub(crate) fn hint_text(hint: &Hint, options: &GlobalOptions) -> (String, Option<CommandLine>) {
+    match hint {
+        Hint::ShorterSegments(saving) => {
+            let setting = format!("segment.ms={}", saving.segment_seconds * 1000);
+            let text = format!(
+                "Kafka deletes only whole segments, so {} keeps expired records. A segment.ms of {} would save about {}.",
+                saving.topic,
+                time_limit_text(i64::try_from(saving.segment_seconds * 1000).unwrap_or(i64::MAX)),
+                bytes(saving.bytes)
+            );
+            (text, Some(CommandLine::retention().topic(&saving.topic).set(setting).with(options).lasting(true)))
+        }
+        Hint::RootReserve { dir, bytes: reserved } => {
+            let text = format!(
+                "The volume of {} reserves {} for root, which would cover the startup. On ext4, tune2fs -m 0 DEVICE \
+                 releases it.",
+                dir.display(),
+                bytes(*reserved)
+            );
+            (text, None)
+        }
+    }
+}
+
+/// Returns what confirms the whole route. It names the largest loss.
+pub(crate) fn phrase(outline: &Outline) -> Phrase {
+    if !outline.costs().any(|cost| cost.needs_phrase) {
+        return Phrase::Yes;
+    }
+    let loss = outline.loss();
+    let lost = by_topic(&loss);
+    let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
+    let subject = |names: Vec<&str>| match names.as_slice() {
+        [only] if only.len() <= MAX_TYPED_NAME => (*only).to_owned(),
+        all => plural(all.len() as u64, "topic", "topics"),
+    };
+    let records = Count::total(lost.values().flatten().copied()).number().filter(|count| *count > 0);
+    Phrase::Exactly(match records {
+        Some(count) if outline.class() == Class::C => {
+            let records = plural(count, "record", "records").replace(',', "");
+            format!("{} {records}", subject(lost.keys().map(String::as_str).collect()))
+        }
+        _ if !limited.is_empty() => format!("limit {}", subject(limited.into_iter().collect())),
+        _ => format!("run {}", plural(outline.steps.len() as u64, "step", "steps")),
+    })
+}
+
+/// A route in a JSON summary.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct RouteFields {
+    steps: Vec<StepFields>,
+    open: bool,
+    class: Class,
+    loss_account: LossAccount,
+    seconds_until_start: Option<u64>,
+    ends: Vec<EndFields>,
+    hints: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct StepFields {
+    task: Task,
+    code: Option<String>,
+    title: String,
+    effect: String,
+    seconds: u64,
+    class: Class,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    set: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct EndFields {
+    dir: String,
+    heading: &'static str,
+    percent: u64,
+    seconds: Option<u64>,
+}
+
+impl RouteFields {
+    /// Returns `None` for an outline that has nothing to say.
+    pub(crate) fn of(outline: &Outline) -> Option<Self> {
+        if outline.steps.is_empty() && outline.hints.is_empty() {
+            return None;
+        }
+        let step = |step: &OutlineStep| StepFields {
+            task: step.task,
+            code: step.code.clone(),
+            title: step.title.clone(),
+            effect: step.effect.clone(),
+            seconds: step.seconds,
+            class: step.cost.class,
+            set: step.cost.limits.iter().map(|it| (it.topic.clone(), it.set.iter().cloned().collect())).collect(),
+        };
+        let end = |(dir, heading): &(std::path::PathBuf, Heading)| {
+            let (heading, percent, seconds) = match *heading {
+                Heading::Stays(percent) => ("stays", percent, None),
+                Heading::LevelsOff(percent) => ("levels_off", percent, None),
+                Heading::Rises { percent, seconds } => ("rises", percent, Some(seconds)),
+                Heading::Fills { seconds } => ("fills", 100, Some(seconds)),
+            };
+            EndFields { dir: dir.display().to_string(), heading, percent, seconds }
+        };
+        Some(Self {
+            steps: outline.steps.iter().map(step).collect(),
+            open: outline.is_open,
+            class: outline.class(),
+            loss_account: outline.loss(),
+            seconds_until_start: outline.seconds_until_start(),
+            ends: outline.ends.iter().map(end).collect(),
+            hints: outline.hints.iter().map(|hint| hint_text(hint, &GlobalOptions::NONE).0).collect(),
+        })
+    }
+}

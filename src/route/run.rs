@@ -1,0 +1,163 @@
+//! Decides what a confirmed run does next. Each decision rests on a check that began after the last step had ended.
+
+use super::consent::{Consent, Excess};
+use crate::check::label::Label;
+use crate::check::outline::{Outline, OutlineStep, Task};
+use crate::check::report::{BrokerState, HostReport, Stage};
+use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::StartVerdict;
+use crate::terms::Timestamp;
+
+/// A broker has a process within this many ms after its start, and none within as many after its stop.
+const SERVICE_MS: i64 = 60_000;
+/// A run takes at most this many steps of one kind. More show that they do not help.
+const MAX_ALIKE: usize = 4;
+
+/// What a run has done so far.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Run {
+    pub(crate) consent: Consent,
+    /// The kind of each step that was taken, and when it ended.
+    taken: Vec<(Task, Timestamp)>,
+    /// Whether the broker was seen to run since its start.
+    has_run: bool,
+    /// When Kafka has acted on the last limit at the latest. A volume can still fill until then.
+    watch_until: Option<Timestamp>,
+}
+
+/// What a run does now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Decision {
+    /// Takes the first step of the outline, if its real plan is within the consent.
+    Take,
+    /// Restores the quota that the run has set. The route names no reason to keep it.
+    LiftQuota,
+    /// Waits for the check, for Kafka or for the operator. The next step says for what.
+    Wait,
+    /// Watches the volumes until Kafka has acted on the new limit, at this time.
+    Watch(Timestamp),
+    Ask(Halt),
+    Finish,
+}
+
+/// Why a run stops and asks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Halt {
+    Beyond(Excess),
+    /// The verdict forbids the start, and no plan changes that.
+    Forbidden,
+    /// The broker was started, and is down again or must be stopped.
+    FailedStart,
+    /// The same kind of step is needed again and again.
+    Repeats,
+}
+
+impl Run {
+    pub(crate) fn new(consent: Consent) -> Self {
+        Self { consent, taken: Vec::new(), has_run: false, watch_until: None }
+    }
+
+    /// Notes that `step` has ended at this time, with the cost of its real plan.
+    pub(crate) fn on_taken(&mut self, step: &OutlineStep, at: Timestamp) {
+        self.consent.spend(step.task, &step.cost);
+        self.taken.push((step.task, at));
+        if step.task == Task::Limit {
+            let delay_ms = i64::try_from(step.seconds).unwrap_or(0).saturating_mul(1000);
+            self.watch_until = self.watch_until.max(Some(Timestamp(at.0.saturating_add(delay_ms))));
+        }
+    }
+
+    /// Notes that a process has the log dirs. After a wait at the start, the operator has started it.
+    pub(crate) fn on_process(&mut self, now: Timestamp, was_awaited: bool) {
+        if was_awaited && !self.has_started() {
+            self.taken.push((Task::Start, now));
+        }
+        self.has_run = self.has_started();
+    }
+
+    pub(crate) fn has_started(&self) -> bool {
+        self.last(Task::Start).is_some()
+    }
+
+    pub(crate) fn decide(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
+        let first = outline.steps.first();
+        let is_stopped = matches!(report.broker, BrokerState::Stopped | BrokerState::Unknown);
+        if let Some(started) = self.last(Task::Start) {
+            if first.is_some_and(|step| step.task == Task::Stop) {
+                return Decision::Ask(Halt::FailedStart);
+            }
+            if is_stopped {
+                let is_restarting = report.last_stop.as_ref().is_some_and(|stop| stop.series.is_restarting);
+                let is_launching = !self.has_run && now.0 - started.0 < SERVICE_MS;
+                return if is_restarting || is_launching { Decision::Wait } else { Decision::Ask(Halt::FailedStart) };
+            }
+        }
+        match first {
+            Some(step) if step.task.is_plan() => self.decide_plan(step),
+            Some(step) if step.task == Task::Stop => self.decide_stop(step, now),
+            _ if report.stage != Stage::Complete => Decision::Wait,
+            Some(step) if is_stopped => self.decide_while_stopped(report, step),
+            _ => self.decide_while_running(report, outline, now),
+        }
+    }
+
+    fn last(&self, task: Task) -> Option<Timestamp> {
+        self.taken.iter().rev().find(|(taken, _)| *taken == task).map(|(_, at)| *at)
+    }
+
+    fn decide_plan(&self, step: &OutlineStep) -> Decision {
+        // Its plan only names what the check has found.
+        if step.task == Task::AcceptLoss
+            && let Some(excess) = self.consent.excess(step, &step.cost)
+        {
+            return Decision::Ask(Halt::Beyond(excess));
+        }
+        let alike = self.taken.iter().filter(|(task, _)| *task == step.task).count();
+        // A volume may need many moves and files, and each of those is another one.
+        let is_series = matches!(step.task, Task::Move | Task::DeleteFiles);
+        if alike >= MAX_ALIKE && !is_series { Decision::Ask(Halt::Repeats) } else { Decision::Take }
+    }
+
+    fn decide_stop(&self, step: &OutlineStep, now: Timestamp) -> Decision {
+        match self.last(Task::Stop) {
+            None if self.consent.has_shown(step) => Decision::Take,
+            None => Decision::Ask(Halt::Beyond(Excess::Step)),
+            Some(stopped) if now.0 - stopped.0 < SERVICE_MS => Decision::Wait,
+            Some(_) => Decision::Ask(Halt::Repeats),
+        }
+    }
+
+    fn decide_while_stopped(&self, report: &HostReport, step: &OutlineStep) -> Decision {
+        let is_forbidden = report.assessment.verdict == StartVerdict::DoNotStart;
+        match step.task {
+            Task::Start if is_forbidden => Decision::Ask(Halt::Forbidden),
+            Task::Start => match self.consent.excess(step, &step.cost) {
+                Some(excess) => Decision::Ask(Halt::Beyond(excess)),
+                None => Decision::Take,
+            },
+            Task::Wait | Task::Check => Decision::Wait,
+            // Other hosts may be on their own way back.
+            _ if step.code.as_deref() == Some(NextStep::OTHER_REPLICAS) => Decision::Wait,
+            _ if self.consent.has_shown(step) => Decision::Wait,
+            _ if is_forbidden => Decision::Ask(Halt::Forbidden),
+            _ => Decision::Ask(Halt::Beyond(Excess::Step)),
+        }
+    }
+
+    fn decide_while_running(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
+        let has_quota = self.last(Task::Quota) > self.last(Task::LiftQuota);
+        let is_settling = report.next_step().kind == StepKind::SettleSetting;
+        if is_settling && has_quota {
+            return Decision::LiftQuota;
+        }
+        // A temporary change from before the run is the operator's to settle.
+        let is_back = is_settling || report.label() == Label::Healthy;
+        if !is_back || outline.steps.iter().any(|step| step.task.is_plan()) {
+            return Decision::Wait;
+        }
+        match self.watch_until {
+            Some(until) if now < until => Decision::Watch(until),
+            _ => Decision::Finish,
+        }
+    }
+}

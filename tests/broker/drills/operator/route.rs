@@ -1,0 +1,175 @@
+//! The operator who comes late to a restart loop, reads the route on each host, and confirms it once.
+//!
+//! The drills' supervisor is no service that krescue knows. A run therefore waits at its stop and its start, and the
+//! operator does those two things as the screen says.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use nix::sys::signal::Signal;
+use portable_pty::CommandBuilder;
+
+use super::{DeadEnd, Shift, binary};
+use crate::drills::account::{Account, Copies, Count, Entry, Occasion};
+use crate::drills::judge::{Check, FLOOD};
+use crate::drills::node::POLL_INTERVAL;
+use crate::support::terminal::{Terminal, confirmation_phrase};
+
+/// This covers two retention checks at Kafka's default interval.
+const RUN_TIMEOUT: Duration = Duration::from_mins(15);
+const CRASH_LOOP: &str = "CRASH LOOP";
+const WAITS: &str = "The run waits for you.";
+
+/// A dashboard whose route was confirmed.
+struct Host {
+    id: u32,
+    terminal: Terminal,
+    is_stopped: bool,
+    is_started: bool,
+    is_finished: bool,
+    /// The rows of its steps when they last changed.
+    rows: Vec<String>,
+}
+
+impl Shift<'_> {
+    /// Confirms the route of each broker that is down, and does what the runs wait for until all have finished.
+    pub(super) fn run_routes(&mut self) -> Result<(), DeadEnd> {
+        let nodes = self.scene.cluster.nodes.iter();
+        let down: Vec<u32> = nodes.filter(|it| it.has_failed() || !it.is_running()).map(|it| it.id).collect();
+        let mut hosts = Vec::new();
+        for id in down {
+            hosts.push(self.confirm_route(id)?);
+            hosts.iter_mut().try_for_each(|host| self.attend(host))?;
+        }
+        let deadline = Instant::now() + RUN_TIMEOUT;
+        while hosts.iter().any(|host| !host.is_finished) {
+            hosts.iter_mut().try_for_each(|host| self.attend(host))?;
+            if Instant::now() > deadline {
+                let screens: Vec<String> = hosts.iter_mut().map(|host| host.terminal.current()).collect();
+                return Err(format!("the runs do not end:\n{}", screens.join("\n")));
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        self.scene.cluster.wait_until_healthy()
+    }
+
+    fn confirm_route(&mut self, id: u32) -> Result<Host, DeadEnd> {
+        let mut command = CommandBuilder::new(binary());
+        command.args(self.options(id));
+        let mut terminal = Terminal::open(command, (80, 24));
+        let is_looping = self.scene.cluster.node(id).is_running();
+        if is_looping {
+            terminal.see(CRASH_LOOP);
+            self.check_one_state(id, &mut terminal);
+        } else {
+            terminal.see("Next: press R");
+        }
+        terminal.type_keys("R");
+        terminal.see("w Run all");
+        terminal.type_keys("w");
+        let answer = confirmation_phrase(&mut terminal).map_or("y".to_owned(), |phrase| format!("{phrase}\r"));
+        let screen = terminal.current();
+        eprintln!("the first screen of node {id}:\n{screen}");
+        self.count_step(id, "confirm the route".to_owned())?;
+        self.note_screen(&text_of(&screen));
+        terminal.type_keys(&answer);
+        Ok(Host { id, terminal, is_stopped: !is_looping, is_started: false, is_finished: false, rows: Vec::new() })
+    }
+
+    /// Checks that the verdict and its step stay the same through a whole turn of the loop.
+    fn check_one_state(&mut self, id: u32, terminal: &mut Terminal) {
+        let banner = |screen: &str| {
+            let rows = screen.lines().skip(1).take_while(|line| !line.contains("1 Overview"));
+            rows.map(str::trim).collect::<Vec<_>>().join(" ")
+        };
+        let (mut seen, restarts) = (BTreeSet::new(), self.scene.cluster.node(id).restarts());
+        terminal.see("to see the way back");
+        self.scene.cluster.wait_until("the loop has turned", |cluster| {
+            seen.insert(banner(&terminal.current()));
+            cluster.node(id).restarts() > restarts + 1
+        });
+        if seen.len() > 1 {
+            self.failures.add(Check::EveryMomentIsTrue, format!("the banner of a restart loop changes: {seen:#?}"));
+        }
+    }
+
+    /// Notes the topics that the first screen names as losing records. Any other loss was not announced.
+    fn note_screen(&mut self, text: &str) {
+        let intact = self.scene.cluster.intact();
+        let is_limited = text.contains(&format!("Limit {FLOOD} to"));
+        let loses = |partition: &&String| {
+            let (topic, _) = partition.rsplit_once('-').unwrap();
+            [" record", " records"].iter().any(|unit| text.contains(&format!("{unit} of {topic}")))
+                || topic == FLOOD && is_limited
+        };
+        let entry = |partition: &String| Entry {
+            partition: partition.clone(),
+            first_offset: None,
+            last_offset: None,
+            records: None,
+            count: Count::Unknown,
+            cause: "plan".to_owned(),
+            other_copies: Copies::None,
+        };
+        let entries = intact.offsets.keys().filter(loses).map(entry).collect();
+        if is_limited {
+            self.limits.push((self.accounts.len(), Instant::now()));
+        }
+        self.shown_records = self.shown_records.max(shown_records(text));
+        self.accounts.push(Account { occasion: Occasion::Plan, entries, warns_of_lost_writes: false, intact });
+    }
+
+    fn attend(&mut self, host: &mut Host) -> Result<(), DeadEnd> {
+        let screen = host.terminal.current();
+        let text = text_of(&screen);
+        let rows: Vec<String> = screen.lines().filter(|it| it.contains(['✓', '▶'])).map(str::to_owned).collect();
+        if std::mem::replace(&mut host.rows, rows) != host.rows {
+            eprintln!("node {}:\n{screen}", host.id);
+        }
+        if text.contains("The run has stopped") {
+            return Err(format!("the run of node {} needs a second confirmation:\n{screen}", host.id));
+        }
+        host.is_finished = text.contains("The run has finished.");
+        let Some((_, request)) = text.split_once(WAITS) else { return Ok(()) };
+        if request.contains("Stop the broker") && !host.is_stopped {
+            host.is_stopped = true;
+            if let Some(spill) = self.scene.spills.remove(&host.id) {
+                spill.end();
+            }
+            self.scene.cluster.node(host.id).stop(Signal::SIGKILL);
+        } else if request.to_lowercase().contains("start the broker") && !host.is_started {
+            host.is_started = true;
+            self.check_deleted_before_start(host.id);
+            self.scene.cluster.node(host.id).launch(&[]);
+        }
+        Ok(())
+    }
+
+    /// Compares what the run has deleted from the files of node `id` with the number on the first screen.
+    fn check_deleted_before_start(&mut self, id: u32) {
+        let (before, now) = (&self.accounts[0].intact, self.scene.cluster.intact());
+        let of_flood = before.offsets.iter().filter(|(partition, _)| partition.starts_with(FLOOD));
+        let gone = |(partition, offsets): (&String, &BTreeSet<i64>)| {
+            offsets.iter().filter(|offset| !now.contains(partition, **offset)).count()
+        };
+        let deleted: usize = of_flood.map(gone).sum();
+        eprintln!("node {id} starts with {deleted} records of {FLOOD} gone from every disk");
+        // Once a broker serves, the limit deletes more.
+        if deleted > self.shown_records && self.scene.cluster.running_brokers().is_empty() {
+            let text = format!("{deleted} records of {FLOOD} are gone, and {} were shown", self.shown_records);
+            self.failures.add(Check::LossIsAnnounced, text);
+        }
+    }
+}
+
+/// Returns the words of a screen without its frames and line breaks.
+fn text_of(screen: &str) -> String {
+    screen.replace(['│', '┃'], " ").split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the number in `1,234 records of bulk`.
+fn shown_records(text: &str) -> usize {
+    let pieces: Vec<&str> = text.split(&format!(" records of {FLOOD}")).collect();
+    let numbers = pieces.iter().filter_map(|piece| piece.rsplit(' ').next()?.replace(',', "").parse().ok());
+    numbers.max().unwrap_or(0)
+}

@@ -1,0 +1,137 @@
+//! What a confirmed route allows, and what its run decides.
+
+use std::sync::Arc;
+
+use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
+use crate::check::report::{BrokerState, HostReport, Stage};
+use crate::check::verdict::START_SOURCES;
+use crate::check::{CheckFacts, judge};
+use crate::log::FindingCode;
+use crate::plan::loss::{AffectedGroup, Cause, GroupEffect, LossAccount, LossEntry, RecordState};
+use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
+use crate::plan::{Class, OnLoss, PendingLimit};
+use crate::route::consent::{Consent, Excess};
+use crate::route::run::{Decision, Halt, Run};
+use crate::terms::{Offset, Timestamp};
+
+fn step(task: Task) -> OutlineStep {
+    OutlineStep::new(task, String::new())
+}
+
+fn losing(task: Task, partition: &str, offsets: std::ops::Range<i64>, cause: Cause) -> OutlineStep {
+    let range = (Some(Offset(offsets.start)), Some(Offset(offsets.end)));
+    let entry = LossEntry { groups_complete: true, ..LossEntry::new(partition, range, cause, RecordState::Valid) };
+    let class = if cause == Cause::Plan { Class::C } else { Class::A };
+    let loss = LossAccount { entries: vec![entry], ..LossAccount::default() };
+    OutlineStep { cost: StepCost { class, needs_phrase: class == Class::C, loss, ..StepCost::default() }, ..step(task) }
+}
+
+fn cleanup(partition: &str, offsets: std::ops::Range<i64>) -> OutlineStep {
+    losing(Task::Cleanup, partition, offsets, Cause::Plan)
+}
+
+fn limit(topic: &str, key: &str, value: i64) -> OutlineStep {
+    let limit =
+        PendingLimit { topic: topic.to_owned(), set: vec![(key.to_owned(), value.to_string())], is_proposed: true };
+    OutlineStep { cost: StepCost::of_limits(vec![limit]), ..step(Task::Limit) }
+}
+
+fn outline(steps: &[OutlineStep]) -> Outline {
+    Outline { steps: steps.to_vec(), ..Outline::default() }
+}
+
+fn consent(steps: &[OutlineStep]) -> Consent {
+    Consent::new(Arc::new(outline(steps)))
+}
+
+fn excess(consent: &Consent, step: &OutlineStep) -> Option<Excess> {
+    consent.excess(step, &step.cost)
+}
+
+#[test]
+fn cleanups_delete_no_more_of_a_topic_than_was_shown() {
+    let mut consent = consent(&[cleanup("clicks-0", 0..100), step(Task::Start)]);
+    let more = |topic: &str| Some(Excess::Records(topic.to_owned()));
+    assert_eq!(excess(&consent, &cleanup("clicks-1", 0..100)), None);
+    assert_eq!(excess(&consent, &cleanup("clicks-0", 0..101)), more("clicks"));
+    assert_eq!(excess(&consent, &cleanup("orders-0", 0..1)), more("orders"));
+    consent.spend(Task::Cleanup, &cleanup("clicks-0", 0..60).cost);
+    assert_eq!(excess(&consent, &cleanup("clicks-0", 60..100)), None);
+    assert_eq!(excess(&consent, &cleanup("clicks-0", 60..101)), more("clicks"));
+}
+
+#[test]
+fn a_group_a_file_a_decision_and_a_lost_backup_must_have_been_shown() {
+    let consent = consent(&[cleanup("clicks-0", 0..100), step(Task::Start)]);
+    let mut unread = cleanup("clicks-0", 0..100);
+    let group = AffectedGroup { group: "billing".to_owned(), committed: Offset(5), effect: GroupEffect::Unread };
+    unread.cost.loss.entries[0].groups.push(group);
+    assert_eq!(excess(&consent, &unread), Some(Excess::Group("billing".to_owned())));
+
+    let mut with_file = step(Task::Cleanup);
+    with_file.cost.files.insert("/data/java_pid1.hprof".into());
+    assert_eq!(excess(&consent, &with_file), Some(Excess::File("/data/java_pid1.hprof".into())));
+
+    let mut decided = step(Task::Recover);
+    assert_eq!(excess(&consent, &decided), None);
+    decided.cost.decisions.push(("orders-1".to_owned(), OnLoss::Salvage));
+    assert_eq!(excess(&consent, &decided), Some(Excess::Decision("orders-1".to_owned())));
+
+    let mut for_good = cleanup("clicks-0", 0..100);
+    for_good.cost.lacks_backup = true;
+    assert_eq!(excess(&consent, &for_good), Some(Excess::Backup));
+}
+
+#[test]
+fn a_limit_may_only_be_higher_than_the_shown_one() {
+    let consent = consent(&[limit("clicks", "retention.bytes", 1000)]);
+    assert_eq!(excess(&consent, &limit("clicks", "retention.bytes", 1001)), None);
+    for other in [
+        limit("clicks", "retention.bytes", 999),
+        limit("clicks", "retention.ms", 5000),
+        limit("orders", "retention.bytes", 1000),
+    ] {
+        assert_eq!(excess(&consent, &other), Some(Excess::Limit(other.cost.limits[0].topic.clone())));
+    }
+}
+
+#[test]
+fn a_plain_recovery_allows_no_quota_no_limit_and_no_other_repair() {
+    let consent = consent(&[step(Task::Recover), step(Task::Start)]);
+    for other in [step(Task::Quota), step(Task::Repair), step(Task::DeleteFiles), limit("clicks", "retention.ms", 1)] {
+        assert_eq!(excess(&consent, &other), Some(Excess::Step), "{:?}", other.task);
+    }
+}
+
+fn stopped(problems: Vec<Problem>) -> HostReport {
+    let sources = CheckSources::read(START_SOURCES);
+    let facts = CheckFacts { by_rules: problems, sources, ..CheckFacts::default() };
+    judge(&CheckFacts { stage: Stage::Complete, broker: BrokerState::Stopped, ..facts }, None)
+}
+
+#[test]
+fn the_start_needs_a_verdict_that_allows_it_and_no_new_loss() {
+    let shown = losing(Task::Start, "orders-0", 10..20, Cause::StartupTruncation);
+    let run = Run::new(consent(&[step(Task::Recover), shown.clone()]));
+    let decide = |report: &HostReport, first: OutlineStep| run.decide(report, &outline(&[first]), Timestamp(0));
+    let (allowed, port) = (stopped(Vec::new()), Problem::new(FindingCode::PortInUse, StartupEffect::Exits, ""));
+    assert_eq!(decide(&allowed, shown.clone()), Decision::Take);
+    let larger = losing(Task::Start, "orders-0", 9..20, Cause::StartupTruncation);
+    assert_eq!(decide(&allowed, larger), Decision::Ask(Halt::Beyond(Excess::Range("orders-0".to_owned()))));
+    let forbidden = stopped(vec![port]);
+    assert_eq!(decide(&forbidden, shown), Decision::Ask(Halt::Forbidden));
+    assert_eq!(decide(&forbidden, step(Task::Outside)), Decision::Ask(Halt::Forbidden));
+}
+
+#[test]
+fn a_run_waits_at_a_shown_step_outside_and_starts_the_broker_only_once() {
+    let mut run = Run::new(consent(&[step(Task::Outside), step(Task::Start)]));
+    let report = stopped(Vec::new());
+    assert_eq!(run.decide(&report, &outline(&[step(Task::Outside)]), Timestamp(0)), Decision::Wait);
+    let again = outline(&[step(Task::Start)]);
+    run.on_taken(&step(Task::Start), Timestamp(0));
+    assert_eq!(run.decide(&report, &again, Timestamp(5_000)), Decision::Wait);
+    assert_eq!(run.decide(&report, &again, Timestamp(61_000)), Decision::Ask(Halt::FailedStart));
+    run.on_process(Timestamp(6_000), false);
+    assert_eq!(run.decide(&report, &again, Timestamp(7_000)), Decision::Ask(Halt::FailedStart));
+}
