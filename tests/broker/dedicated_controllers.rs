@@ -82,7 +82,7 @@ fn recover_after_kill(broker: &mut Broker, admin: &mut Admin) {
 
     let mut terminal = dashboard(broker);
     terminal.see_wrapped("press R");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("w Enable changes");
     confirm(&mut terminal);
     terminal.see("SAFE TO START");

@@ -311,6 +311,8 @@ def check_full_claim(broker):
         terminal.expect("DO NOT START|DISK FULL")
         proposed = float(terminal.expect(r"Next: press R to free ([\d.]+) MiB")[1])
         terminal.press("R")
+        terminal.expect("R Next step only")
+        terminal.press("R")
         announced = int(terminal.expect(r"clicks-0 \(offsets 0 to ([\d,]+)")[1].replace(",", "")) + 1
         terminal.press("w")
         terminal.type(terminal.expect(r"To confirm, type: +(.*?) *│\n.*> ▏ +│")[1])

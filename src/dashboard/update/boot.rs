@@ -69,7 +69,11 @@ pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut
         };
         state.view.table.touch();
         let text = text::sentence(&status::ended_by(&end, kernel.as_ref()));
-        notify(state, effects, level, &text);
+        if state.world.logs.crash_loop().is_some() {
+            effects.push(AppEffect::Log { target: Target::Krescue, level, text });
+        } else {
+            notify(state, effects, level, &text);
+        }
         effects.push(AppEffect::List);
     }
 }

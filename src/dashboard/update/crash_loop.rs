@@ -7,7 +7,9 @@ use crate::dashboard::forms::route;
 use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::crash_loop::CrashLoop;
+use crate::dashboard::state::notice::Level;
 use crate::dashboard::verdict::stopped;
+use crate::dashboard::verdict::wording::dir_label;
 use crate::present::facts::Presence;
 
 /// A loop has ended if its broker has stayed down or up for this many ms, and no restart is known to be coming.
@@ -30,6 +32,8 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
     let (has_begun, has_ended) = (known.is_none(), current.is_none());
     state.world.logs.set_crash_loop(current);
     if has_begun {
+        // The notice of the last failure would repeat the verdict.
+        state.view.notice.take_if(|notice| notice.level == Level::Error);
         let view = &mut state.view.dialogs.route;
         view.previewed_at = None;
         if view.run.as_ref().is_none_or(|active| active.is_for_limits) {
@@ -59,7 +63,10 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
         .booting()
         .filter(|boot| boot.history.failed.len() >= MIN_FAILURES && logs.is_after_own_stop(boot.seen))?;
     let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
-    let cause = check.hazard_at(&boot.report)?.reason.clone();
+    let hazard = check.hazard_at(&boot.report)?;
+    let full = world.volumes.iter().flat_map(|it| &it.report.rows).find(|row| row.is_exhausted());
+    let cause = full
+        .map_or_else(|| hazard.reason.clone(), |row| format!("Log dir {} is full.", dir_label(world, &row.facts.dir)));
     Some(CrashLoop { cause, is_forbidden: true, stop: check.stop_command.clone(), seen_at: state.now })
 }
 

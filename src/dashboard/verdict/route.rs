@@ -15,7 +15,8 @@ use crate::present::text::duration;
 const MIN_COUNTED_STEPS: usize = 3;
 
 pub(super) fn of_crash_loop(state: &State, found: &CrashLoop) -> HostVerdict {
-    let verdict = HostVerdict::new(Label::CrashLoop, "The broker keeps failing and restarting.").before(&found.cause);
+    let verdict = HostVerdict::new(Label::CrashLoop, "The broker keeps restarting.");
+    let verdict = if found.cause.is_empty() { verdict } else { verdict.after(&found.cause) };
     if state.can_start_and_stop() {
         verdict
             .with_words(format!("press R to see the way back, or press {STOP_KEY} to stop the broker now."), Some('R'))

@@ -46,7 +46,7 @@ pub(crate) fn of_disk(state: &State) -> HostVerdict {
     let (world, progress) = (state.shown(), progress(state));
     let (logs, job) = (&world.logs, jobs::unfinished(world));
     if let Some(held) = logs.held_verdict() {
-        return held.clone().before(&format!("Checking again{}.", progress.unwrap_or_default()));
+        return held.clone().before(&format!("Still checking{}.", progress.unwrap_or_default()));
     }
     let so_far = logs.start_verdict();
     let label = |progress| Label::of_check(so_far, progress);

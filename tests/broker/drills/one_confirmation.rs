@@ -25,6 +25,10 @@ drill!(@tests all_voters, Quorum, Outage, [route_4_4_0], |scene| {
 });
 
 fn fill(scene: &mut Scene, ids: &[u32]) {
+    // As in production, a startup recovers only the newest segments. It can empty no others.
+    for id in ids {
+        scene.cluster.node(*id).set("log.flush.offset.checkpoint.interval.ms", "1000");
+    }
     scene.use_busy_volumes(ids);
     scene.start_supervised();
     scene.flood(99);

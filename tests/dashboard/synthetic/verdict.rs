@@ -122,12 +122,13 @@ fn log_lines(session: &mut Session) -> Vec<String> {
 }
 
 #[test]
-fn an_automatic_recheck_keeps_a_ban_but_no_all_clear() {
-    for (scan, label) in [(plan(), "DO NOT START"), (plan_of_nothing(), "CHECKING")] {
+fn an_automatic_recheck_keeps_the_verdict_and_says_so() {
+    for (scan, label) in [(plan(), "DO NOT START"), (plan_of_nothing(), "SAFE TO START")] {
         let mut session = checked(scan);
         session.event(AppEvent::RecheckDue);
         begin_check(&mut session, Vec::new());
         assert_label(&session, label);
+        assert!(HostVerdict::of(&session.state).reason().contains("Still checking"));
         end_check(&mut session, plan_of_nothing());
         assert_label(&session, "SAFE TO START");
     }

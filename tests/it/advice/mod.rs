@@ -22,6 +22,7 @@ mod lost_metadata;
 mod no_data_loss;
 mod other_files;
 mod replicas;
+mod route;
 mod space;
 mod stale_dirs;
 mod states;

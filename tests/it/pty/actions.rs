@@ -19,7 +19,7 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.see("DO NOT START");
-    terminal.type_keys("R");
+    terminal.open_step();
     let screen = terminal.see("Enter Review the plan");
     let kafka = screen.lines().find(|it| it.contains("Do what Kafka would"));
     assert!(kafka.unwrap().contains(" 781  Deletes 80.2 KiB"), "{screen}");
@@ -67,7 +67,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     let words = [&words[..], &["--kafka-version", "4.4.0"]].concat();
     let mut terminal = open_terminal(&words, temp.path(), (120, 32));
     terminal.see("DO NOT START");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("Repair payments-1");
     terminal.type_keys("j");
     terminal.see("› Truncate only the damaged segment");

@@ -42,7 +42,7 @@ fn the_repair_dialog_leads_to_a_donor() {
     let words = [&words[..], &["--state-dir", state.to_str().unwrap()]].concat();
     let mut terminal = open_terminal(&words, &tree.path("."), (80, 24));
     terminal.see("DO NOT START");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("f From a donor");
     terminal.type_keys("f");
     terminal.see(":salvage t-0 --from");

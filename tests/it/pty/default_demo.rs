@@ -44,7 +44,11 @@ fn verdict(screen: &str) -> Option<&str> {
 
 /// Opens a plan or the dialog of the service with `keys`, and confirms it.
 fn apply(terminal: &mut Terminal, keys: &str) {
-    terminal.type_keys(keys);
+    if keys == "R" {
+        terminal.open_step();
+    } else {
+        terminal.type_keys(keys);
+    }
     terminal.see("w Enable changes");
     confirm(terminal);
 }
@@ -81,7 +85,7 @@ fn command(temp: &TempDir, line: &str) -> crate::support::program::RunOutput {
 /// Recovers the broker with the option that `keys` select.
 fn recover(terminal: &mut Terminal, keys: &str) {
     terminal.see("Next: press R");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("(best)");
     terminal.type_keys(&format!("{keys}\r"));
     terminal.see("w Enable changes");

@@ -52,7 +52,7 @@ fn the_demo_opens_on_the_overview() {
 
 #[test]
 fn the_retention_demo_opens_on_segments() {
-    assert_opens_on(&["retention"], &["┌ 3 Segments"], "the simulated broker running.");
+    assert_opens_on(&["retention"], &["┌ 3 Segments"], "waits for the simulated broker.");
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or press F to choose.");
+    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or F to choose.");
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn the_help_describes_each_scenario() {
 fn the_lost_metadata_log_of_the_demo_is_rebuilt() {
     let (_temp, mut terminal) = demo(&["metadata"], (120, 32));
     terminal.see("DO NOT START");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see_wrapped("ACLs");
     confirm(&mut terminal);
     terminal.see("START WITH CARE  Kafka will start, with 1 warning. Retention");
@@ -214,7 +214,7 @@ fn folder_of(temp: &TempDir, terminal: &Terminal) -> PathBuf {
 
 fn apply_next_step(terminal: &mut Terminal, step: &str) {
     terminal.see(&format!("Next: press R to {step}"));
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("w Enable changes");
     confirm(terminal);
 }
@@ -293,7 +293,7 @@ fn the_recovery_pane_shows_the_losses_of_the_repair_dialog() {
     assert!(pane.contains("Do what Kafka would do             loses 781"), "{pane}");
     let option = "Truncate only the damaged segment";
     let in_pane = number_after(&pane, &format!("{option}  loses"));
-    terminal.type_keys("R");
+    terminal.open_step();
     let dialog = terminal.see("(best)");
     assert_eq!((in_pane, number_after(&dialog, option)), (Some(123), Some(123)), "{dialog}");
     terminal.type_keys("\x03");
@@ -357,7 +357,7 @@ fn the_plan_and_the_segment_map_count_the_same_expired_bytes() {
     // The oldest segment of telemetry-0 is before its log start offset.
     let screen = terminal.see("Kafka also deletes 23.4 KiB");
     assert!(screen.contains("─ retention will delete 281 KiB"), "{screen}");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("(best)");
     terminal.type_keys("\r");
     terminal.see("w Enable changes");
@@ -399,7 +399,7 @@ fn the_truncation_form_does_not_take_damage_for_the_log_end() {
 fn the_records_of_an_election_show_the_loss_that_the_verdict_names() {
     let (_temp, mut terminal) = demo(&["no-leader"], (160, 45));
     terminal.see("Next: press R");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("w Enable changes");
     terminal.type_keys("V");
     terminal.see("The loss from offset 857 on is not shown");

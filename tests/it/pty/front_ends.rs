@@ -154,7 +154,7 @@ fn assert_same_options(case: &Case, printed: &str, terminal: &mut Terminal) {
     let rows = table(printed, "Repair options for ");
     assert_eq!(rows.len(), case.options.len() + 1, "{printed}");
     terminal.cancel_dialog();
-    terminal.type_keys("R");
+    terminal.open_step();
     let screen = terminal.see("(best)");
     let mut lines = screen.lines();
     for (row, (option, lost)) in rows[1..].iter().zip(case.options) {
@@ -217,7 +217,7 @@ fn assert_same(case: &Case) {
     assert_eq!(printed.contains("This plan cannot be applied"), case.refusal.is_some(), "{both}");
     assert_eq!(screen.contains("w Enable changes"), case.refusal.is_none(), "{both}");
     if case.way_on.is_some() {
-        terminal.type_keys("R");
+        terminal.open_step();
         let screen = terminal.see("w Enable changes");
         assert!(shows_whole(&screen, case.loss) && screen.contains("cannot be undone"), "{screen}");
     }

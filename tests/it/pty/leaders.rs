@@ -28,7 +28,7 @@ fn the_next_step_of_a_worse_leader_is_the_election() {
     let cluster = leaderless([100, 5000]);
     let mut terminal = open(&cluster);
     terminal.see("Next: press R to elect");
-    terminal.type_keys("R");
+    terminal.open_step();
     elect(&mut terminal, &cluster);
 }
 

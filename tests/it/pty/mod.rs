@@ -17,6 +17,7 @@ mod next_step;
 mod one_number;
 mod records;
 mod retention;
+mod route;
 mod service;
 mod startup;
 mod tasks;

@@ -20,7 +20,7 @@ const START_WITH_CARE: &str = "Next: press 2 for details, or start the broker";
 /// Presses R and accepts what is preselected, up to the plan. Returns the screen with the plan.
 fn open_next_step(terminal: &mut Terminal) -> String {
     terminal.see("Next: press R to ");
-    terminal.type_keys("R");
+    terminal.open_step();
     let is_plan = |screen: &str| screen.contains("c Show command");
     let mut answered = None;
     loop {
@@ -195,8 +195,8 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
     terminal.see("w Enable changes");
     let plan = apply(&mut terminal);
     assert!(shows_whole(&plan, "records of clicks-0 ("), "{plan}");
-    assert!(plan.contains("Unchanged: that needs a running broker."), "{plan}");
-    terminal.see_wrapped("The setting is unchanged: start the broker, then press W.");
+    assert!(plan.contains("Unchanged."), "{plan}");
+    terminal.see_wrapped("The setting is unchanged.");
     terminal.see("Next: press B");
     terminal.wait_for("freed space", |it| it.contains("Freed ") && it.contains("SAFE TO START"));
     quit(terminal);
@@ -301,7 +301,7 @@ fn an_unknown_version_is_asked_for_and_the_step_follows() {
     hide_release(&home.path().join("data1"));
     let mut terminal = open(home.path(), &[]);
     terminal.see("Next: press R to enter the broker's Kafka version.");
-    terminal.type_keys("R");
+    terminal.open_step();
     type_version(&mut terminal);
     terminal.see("› Salvage the damaged batches (best)");
     terminal.type_keys("\r");
@@ -333,7 +333,8 @@ fn a_key_that_is_pressed_during_the_check_opens_its_step() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo", "metadata"], temp.path(), SIZE);
     terminal.see("STOPPED");
-    terminal.type_keys("rR");
+    terminal.type_keys("r");
+    terminal.open_step();
     terminal.see("┌ Repair the metadata log");
     quit(terminal);
 }

@@ -86,9 +86,14 @@ fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
 fn every_screen_gives_the_cut_one_count() {
     let (_temp, mut terminal) = demo(&[], SIZE);
     assert_counts_the_cut(&terminal.see("Next: press R"));
-    for (keys, awaited) in
-        [("2", "› payments-1"), ("R", "(best)"), ("jj\r", "w Enable changes"), ("d", "d Hide"), ("V", "OFFSET")]
-    {
+    for (keys, awaited) in [
+        ("2", "› payments-1"),
+        ("R", "R Next step only"),
+        ("R", "(best)"),
+        ("jj\r", "w Enable changes"),
+        ("d", "d Hide"),
+        ("V", "OFFSET"),
+    ] {
         terminal.type_keys(keys);
         assert_counts_the_cut(&terminal.see(awaited));
     }
@@ -129,7 +134,7 @@ fn the_step_the_form_the_plan_and_the_result_free_the_same_size() {
     terminal.type_keys("F");
     assert_eq!(size_after(&terminal.see("Frees "), "Frees "), size);
     terminal.cancel_dialog();
-    terminal.type_keys("R");
+    terminal.open_step();
     assert_eq!(size_after(&terminal.see("w Enable changes"), "┌ Free "), size);
     terminal.see("7 expired segments");
     assert!(first.contains("and lose only expired records"), "{first}");
@@ -164,7 +169,7 @@ fn the_retention_form_and_its_plan_agree() {
 fn a_plan_shows_its_own_loss_and_folds_the_others() {
     let (_temp, mut terminal) = demo(&[], (80, 24));
     terminal.see("Next: press R");
-    terminal.type_keys("R");
+    terminal.open_step();
     terminal.see("(best)");
     terminal.type_keys("\r");
     let plan = terminal.see("w Enable changes");

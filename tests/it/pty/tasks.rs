@@ -56,6 +56,7 @@ impl User {
 
     fn recover(&mut self) {
         self.follow("Next: press R", "R");
+        self.follow("R Next step only", "R");
         self.follow("Enter Review the plan", ENTER);
         self.apply();
         self.terminal.see("SAFE TO START");

@@ -166,6 +166,21 @@ impl Terminal {
         }
     }
 
+    /// Opens the next step by itself. If it begins a route, that takes a second `R`. Returns the number of keys.
+    pub(crate) fn open_step(&mut self) -> usize {
+        const OF_ROUTE: &str = "R Next step only";
+        const OF_STEP: [&str; 5] = ["c Show command", "(best)", "a Best option", "Enter Continue", "No plan was made"];
+        self.type_keys("R");
+        let screen = self
+            .wait_for("a route or a step", |it| it.contains(OF_ROUTE) || OF_STEP.iter().any(|hint| it.contains(hint)));
+        if !screen.contains(OF_ROUTE) {
+            return 1;
+        }
+        self.type_keys("R");
+        self.wait_for("the step", |it| !it.contains(OF_ROUTE));
+        2
+    }
+
     /// Returns the screen after all that the program has written so far.
     pub(crate) fn current(&mut self) -> String {
         while let Ok(bytes) = self.output.try_recv() {

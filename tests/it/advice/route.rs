@@ -1,0 +1,71 @@
+//! The steps that `preflight` and `status` list, and the limits that wait for a broker.
+
+use serde_json::{Value, json};
+
+use super::broker::Broker;
+use crate::support::namespace::inside;
+
+fn tasks(summary: &Value) -> Vec<&str> {
+    summary["route"]["steps"].as_array().unwrap().iter().map(|step| step["task"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn a_full_disk_has_a_route_from_the_cleanup_to_the_start() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    broker.fill_volume(0);
+    for summary in [broker.verdict(), broker.result("status")] {
+        let tasks = tasks(&summary);
+        let start = tasks.iter().position(|task| *task == "start");
+        assert!(start > Some(0), "{summary}");
+        assert_eq!(summary["route"]["steps"][0]["code"], summary["next_code"], "{summary}");
+    }
+}
+
+#[test]
+fn a_limit_waits_as_the_last_step_until_it_is_dropped() {
+    let broker = Broker::sole();
+    let kept = broker.run("retention plain --set retention.bytes=1MiB --after-start --json").exits(0);
+    assert_eq!(kept.lines()[0]["limits"], json!([{"topic": "plain", "set": {"retention.bytes": "1048576"}}]));
+    let status = broker.result("status");
+    assert!(status["in_force"][0].as_str().unwrap().contains("plain retention.bytes=1048576"), "{status}");
+    for summary in [status, broker.verdict()] {
+        assert!(tasks(&summary).ends_with(&["start", "limit"]), "{summary}");
+        assert_eq!(summary["route"]["class"], "C");
+    }
+    broker.run("retention plain --restore --after-start").exits(0);
+    assert_eq!(broker.result("status")["in_force"], json!([]));
+    assert!(!tasks(&broker.verdict()).contains(&"limit"));
+    broker.run("retention plain --restore --after-start").exits(4);
+}
+
+#[test]
+fn only_limits_of_known_topics_can_wait_and_only_where_changes_are_allowed() {
+    let broker = Broker::sole();
+    broker.run("retention plain --set cleanup.policy=compact --after-start").exits(2);
+    broker.run("retention nowhere --set retention.ms=1h --after-start").exits(2);
+    broker.run("retention plain --after-start").exits(2);
+    broker.run("retention plain --set retention.ms=1h --after-start --read-only").exits(4);
+    assert_eq!(broker.result("status")["in_force"], json!([]));
+}
+
+#[test]
+fn the_first_format_of_a_waiting_limit_is_read_and_a_damaged_one_is_named() {
+    let broker = Broker::sole();
+    let cluster_id = &broker.result("status")["cluster_id"];
+    std::fs::create_dir_all(broker.path("kept/routes")).unwrap();
+    let stored = format!(
+        r#"[{{"cluster_id":{cluster_id},"topic":"plain","set":[["retention.ms","3600000"]],"is_proposed":true}},
+            {{"cluster_id":"another","topic":"other","set":[["retention.ms","1"]],"is_proposed":false}}]"#
+    );
+    broker.write("kept/routes/limits.json", stored);
+    let status = broker.result("status");
+    let last = status["route"]["steps"].as_array().unwrap().last().unwrap();
+    assert_eq!(last["set"], json!({"plain": {"retention.ms": "3600000"}}), "{status}");
+
+    broker.write("kept/routes/limits.json", "[{");
+    let status = broker.result("status");
+    assert!(status["in_force"][0].as_str().unwrap().contains("limits.json"), "{status}");
+}
