@@ -14,7 +14,7 @@ use super::text::{bytes, capitalized, duration, plural};
 use crate::check::outline::{Hint, Outline, OutlineStep, Task, topic_of};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
-use crate::plan::loss::{Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
+use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::plan::volumes::Heading;
 use crate::plan::{Class, PendingLimit};
 use crate::terms::{CommandLine, GlobalOptions};
@@ -103,7 +103,8 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
 }
 
 fn loss_line(outline: &Outline) -> Option<PlanLine> {
-    let loss = outline.loss();
+    let mut loss = outline.loss();
+    let gone: Vec<LossEntry> = loss.entries.extract_if(.., |entry| entry.cause == Cause::AlreadyLost).collect();
     let mut sentences = Vec::new();
     let by_topic = by_topic(&loss);
     if !by_topic.is_empty() {
@@ -118,6 +119,10 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         }
         sentences.push(format!("{}.", capitalized(&parts.join(", and "))));
         sentences.extend(groups_text(&loss));
+    }
+    if !gone.is_empty() {
+        let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_NAMES);
+        sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&gone))));
     }
     let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
     if !limited.is_empty() {

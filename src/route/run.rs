@@ -101,6 +101,22 @@ impl Run {
         }
     }
 
+    /// Returns the shown stop, for a broker that keeps restarting. supervisord ignores one between two restarts.
+    pub(crate) fn stop_of_loop(&self) -> Result<OutlineStep, Halt> {
+        if self.has_started() {
+            return Err(Halt::FailedStart);
+        }
+        if self.count(Task::Stop) >= MAX_ALIKE {
+            return Err(Halt::Repeats);
+        }
+        let shown = self.consent.shown().steps.iter().find(|step| step.task == Task::Stop);
+        shown.cloned().ok_or(Halt::Beyond(Excess::Step))
+    }
+
+    fn count(&self, task: Task) -> usize {
+        self.taken.iter().filter(|(taken, _)| *taken == task).count()
+    }
+
     fn last(&self, task: Task) -> Option<Timestamp> {
         self.taken.iter().rev().find(|(taken, _)| *taken == task).map(|(_, at)| *at)
     }
@@ -112,10 +128,9 @@ impl Run {
         {
             return Decision::Ask(Halt::Beyond(excess));
         }
-        let alike = self.taken.iter().filter(|(task, _)| *task == step.task).count();
         // A volume may need many moves and files, and each of those is another one.
         let is_series = matches!(step.task, Task::Move | Task::DeleteFiles);
-        if alike >= MAX_ALIKE && !is_series { Decision::Ask(Halt::Repeats) } else { Decision::Take }
+        if self.count(step.task) >= MAX_ALIKE && !is_series { Decision::Ask(Halt::Repeats) } else { Decision::Take }
     }
 
     fn decide_stop(&self, step: &OutlineStep, now: Timestamp) -> Decision {

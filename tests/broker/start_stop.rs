@@ -5,13 +5,17 @@ use portable_pty::CommandBuilder;
 use crate::support::systemd::Systemd;
 use crate::support::terminal::{Terminal, confirm};
 
-/// Runs plain `krescue`, and follows its next step to a healthy broker. Then stops that broker.
-fn start_and_stop(host: &Systemd, start: &str, stop: &str) {
-    assert_eq!(host.printed("preflight", "Start the broker: "), start);
+fn dashboard(host: &Systemd) -> Terminal {
     let mut command = CommandBuilder::new("nsenter");
     command.args(["--all", "--target", &host.init, env!("CARGO_BIN_EXE_krescue")]);
     command.env("KRESCUE_STATE_DIR", host.home.join("state"));
-    let mut terminal = Terminal::open(command, (80, 24));
+    Terminal::open(command, (80, 24))
+}
+
+/// Runs plain `krescue`, and follows its next step to a healthy broker. Then stops that broker.
+fn start_and_stop(host: &Systemd, start: &str, stop: &str) {
+    assert_eq!(host.printed("preflight", "Start the broker: "), start);
+    let mut terminal = dashboard(host);
     assert!(terminal.see_wrapped("press B to start the broker").contains("STOPPED"));
     terminal.type_keys("B");
     terminal.see_wrapped(&format!("$ {start}"));
@@ -52,9 +56,9 @@ fn a_killed_broker_becomes_healthy_without_leaving_the_dashboard() {
     start_and_stop(&host, start, "systemctl stop kafka.service");
 }
 
-#[test]
-fn a_program_of_supervisord_is_stopped_and_not_the_unit_of_supervisord() {
-    let host = Systemd::with_broker("supervisord", "/etc/systemd/system");
+/// Returns a host whose broker is a stopped program of supervisord. Its output goes into a pipe, so it has no server log.
+fn under_supervisord(name: &str) -> Systemd {
+    let host = Systemd::with_broker(name, "/etc/systemd/system");
     host.run(
         r"set -e; cd /etc/systemd/system; mkdir /var/log/supervisor; rm -f /etc/supervisor/conf.d/*
           { printf '[program:kafka]\nautostart=false\nstopwaitsecs=3600\n'; sed -n 's/^ExecStart=/command=/p' kafka.service; } \
@@ -64,6 +68,33 @@ fn a_program_of_supervisord_is_stopped_and_not_the_unit_of_supervisord() {
           systemctl daemon-reload; systemctl start supervisor",
     );
     host.wait_until("supervisorctl pid");
+    host
+}
+
+#[test]
+fn a_program_of_supervisord_is_stopped_and_not_the_unit_of_supervisord() {
+    let host = under_supervisord("supervisord");
     start_and_stop(&host, "supervisorctl start kafka", "supervisorctl stop kafka");
     host.run("systemctl is-active supervisor");
+}
+
+#[test]
+fn one_confirmation_ends_a_restart_loop_without_a_server_log() {
+    let host = under_supervisord("restart-loop");
+    let data = host.home.join("data");
+    let script = format!(
+        r"set -e; cd '{}'; cp -a . /run/data; mount -t tmpfs -o size=256m tmpfs $PWD; cd $PWD; cp -a /run/data/. .
+          {{ printf 'JAVA PROFILE 1.0.2\0'; cat /dev/zero; }} >java_pid1.hprof || touch -d '1 hour ago' java_pid1.hprof
+          echo startsecs=0 >>/etc/supervisor/conf.d/kafka.conf; supervisorctl update; supervisorctl start kafka",
+        data.display()
+    );
+    host.run(&script);
+    let mut terminal = dashboard(&host);
+    terminal.see("CRASH LOOP");
+    terminal.type_keys("R");
+    let route = terminal.see("w Run all");
+    assert!(route.contains("1  Stop the restart loop") && route.contains("2  Delete java_pid1.hprof"), "{route}");
+    confirm(&mut terminal);
+    assert!(terminal.see("The run has finished.").contains("HEALTHY"));
+    host.run(&format!("supervisorctl status kafka | grep RUNNING && test ! -e '{}/java_pid1.hprof'", data.display()));
 }

@@ -143,7 +143,10 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     assert!(banner.reason().contains("Still checking"), "{banner:?}");
 
     let key = crossterm::event::KeyCode::Char('R');
-    session.dashboard.on_input(&Input::Key(key.into()));
+    // The first key shows the route, and the second opens its first step.
+    for _ in 0..2 {
+        session.dashboard.on_input(&Input::Key(key.into()));
+    }
     // Without its further messages, the scan never ends.
     session.run_filtered(
         |state| state.view.dialogs.request.is_none(),

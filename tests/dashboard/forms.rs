@@ -18,7 +18,7 @@ use crate::terms::Offset;
 #[test]
 fn the_key_of_the_verdict_opens_the_repairs_that_the_check_compared() {
     let mut session = crashed();
-    session.type_keys("R");
+    session.type_keys("RR");
     assert_eq!(session.take_acts(), []);
     keep("repair-options-only-copy", &mut session);
 }
@@ -30,7 +30,7 @@ fn is_confirming(session: &Session) -> bool {
 #[test]
 fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     let mut host = Host::crashed();
-    host.press("R");
+    host.press("RR");
     host.press("jj\n");
     assert!(host.line("Recover the broker").contains("DATA LOSS"));
     let session = &mut host.session;
@@ -56,7 +56,7 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
 #[test]
 fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
     let mut host = Host::crashed();
-    for keys in ["R", "jj\n", "w"] {
+    for keys in ["RR", "jj\n", "w"] {
         host.press(keys);
     }
     let screen = host.session.screen(80, 24);
@@ -73,7 +73,7 @@ fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
 
 #[test]
 fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
-    for steps in [&["R"][..], &["R", "j\n"], &["R", "j\n", "w"], &["R", "\n", "A"]] {
+    for steps in [&["R"][..], &["Rw"], &["RR"], &["RR", "j\n"], &["RR", "j\n", "w"], &["RR", "\n", "A"]] {
         let mut host = Host::crashed();
         let before = host.session.screen(120, 32);
         for keys in steps {
@@ -91,7 +91,7 @@ fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
 #[test]
 fn escape_in_a_plan_returns_to_the_choice() {
     let mut host = Host::crashed();
-    host.press("R");
+    host.press("RR");
     host.press("j\n");
     host.session.press(KeyCode::Esc);
     host.line("› Truncate only the damaged segment");
@@ -100,7 +100,7 @@ fn escape_in_a_plan_returns_to_the_choice() {
 #[test]
 fn another_startup_mode_keeps_the_choices() {
     let mut host = Host::crashed();
-    host.press("R");
+    host.press("RR");
     host.press("j\n");
     host.line("Kafka skips recovery");
     host.press("A");
@@ -123,7 +123,7 @@ fn corrupt_orders(log_dir: &Path) {
 fn each_damaged_partition_gets_its_own_choice_and_the_selected_one_comes_first() {
     let mut host = Host::new(corrupt_orders);
     host.session.type_keys(":payments-1\n");
-    host.press("R");
+    host.press("RR");
     assert!(host.line("Repair payments-1").contains("1 of 2"));
     host.press("j\n");
     assert!(host.line("Repair orders-1").contains("2 of 2"));
@@ -207,7 +207,7 @@ fn the_help_lists_the_forms_and_explains_the_terms() {
 
 #[test]
 fn every_dialog_is_drawn_at_any_size_and_keeps_what_was_typed() {
-    for steps in [&["R"][..], &["R", "\n", "w"], &["Torders-1\n10"], &["x"], &[":rec"], &["/x("]] {
+    for steps in [&["R"][..], &["Rw"], &["R\n"], &["RR", "\n", "w"], &["Torders-1\n10"], &["x"], &[":rec"], &["/x("]] {
         let mut host = Host::crashed();
         for keys in steps {
             host.press(keys);

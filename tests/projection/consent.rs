@@ -135,3 +135,17 @@ fn a_run_waits_at_a_shown_step_outside_and_starts_the_broker_only_once() {
     run.on_process(Timestamp(6_000), false);
     assert_eq!(run.decide(&report, &again, Timestamp(7_000)), Decision::Ask(Halt::FailedStart));
 }
+
+#[test]
+fn a_restart_loop_is_stopped_again_only_if_that_was_shown_and_before_the_start() {
+    assert_eq!(Run::new(consent(&[step(Task::Start)])).stop_of_loop(), Err(Halt::Beyond(Excess::Step)));
+    let mut run = Run::new(consent(&[step(Task::Stop), step(Task::Start)]));
+    let mut started = run.clone();
+    started.on_taken(&step(Task::Start), Timestamp(0));
+    assert_eq!(started.stop_of_loop(), Err(Halt::FailedStart));
+    for _ in 0..4 {
+        assert_eq!(run.stop_of_loop(), Ok(step(Task::Stop)));
+        run.on_taken(&step(Task::Stop), Timestamp(0));
+    }
+    assert_eq!(run.stop_of_loop(), Err(Halt::Repeats));
+}

@@ -14,6 +14,8 @@ use super::workers::message::{CheckMessage, Reported};
 use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
 use crate::dashboard::event::AppEvent;
+use crate::dashboard::forms::route;
+use crate::dashboard::forms::route::state::RunEnd;
 use crate::dashboard::panes::volumes::text::pressure;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::view::Pending;
@@ -95,8 +97,10 @@ impl Dashboard {
     /// Lets the check follow a listing. A scan that is under way continues, because it may have read for hours.
     pub(super) fn on_listed(&mut self, host: Arc<Host>, listing: Vec<LogDirFacts>) {
         let is_wanted = self.check.is_requested || !host.presence.is_running();
-        (self.check.listing, self.check.listed_problems) = (listing, None);
-        self.check.due = Some(host).filter(|_| is_wanted && !self.is_check_scanning());
+        let is_for_route = !is_wanted && self.has_route_left(&host);
+        // The problems of the next startup are listed only on request.
+        (self.check.listing, self.check.listed_problems) = (if is_for_route { Vec::new() } else { listing }, None);
+        self.check.due = Some(host).filter(|_| (is_wanted || is_for_route) && !self.is_check_scanning());
         self.start_due_check();
     }
 
@@ -141,7 +145,8 @@ impl Dashboard {
 
     /// Checks a running broker again while a volume is tight, because producers and Kafka's deletions change its step.
     pub(super) fn renew_step(&mut self) {
-        let is_free = !self.is_inspecting() && self.state.view.overlays.is_empty();
+        let is_resuming = self.state.route().end == Some(RunEnd::Interrupted) && route::update::is_open(&self.state);
+        let is_free = !self.is_inspecting() && (self.state.view.overlays.is_empty() || is_resuming);
         let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
         if is_due.is_some() {
             self.check_running_broker();
@@ -220,7 +225,8 @@ impl Dashboard {
             }
             let is_tight =
                 reported.report.pressure.iter().any(is_at_risk) || reported.report.next_step().on_volume().is_some();
-            let started = self.check.started_at.filter(|_| is_tight && stage == Stage::Complete);
+            let has_route = self.host.as_ref().is_some_and(|host| self.has_route_left(host));
+            let started = self.check.started_at.filter(|_| (is_tight || has_route) && stage == Stage::Complete);
             self.check.renew_at = started.map(|at| Instant::now() + RENEWAL_PAUSE.max(at.elapsed() * PAUSE_PER_CHECK));
         }
         let scan = reported.plan.filter(|_| stage > Stage::Rules && self.is_check_scanning());

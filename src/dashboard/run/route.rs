@@ -13,7 +13,7 @@ use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::route::state::{RouteEvent, RouteTask, RunEnd};
 use crate::dashboard::state::notice::Level;
 use crate::engine::{JobOutcome, JobState, RouteStore, list_jobs};
-use crate::host::HostAccess;
+use crate::host::{Host, HostAccess};
 use crate::ops::admin::pending;
 use crate::ops::check::outline_after_stop;
 use crate::ops::clock::now;
@@ -44,7 +44,7 @@ impl Dashboard {
                 self.spawn_route_event(move || plan_change(&context, candidate, &request, &step, &consent));
             }
             RouteTask::Service(action, verdict) => {
-                let is_serving = !self.is_broker_down() && self.state.world.logs.crash_loop().is_none();
+                let is_serving = !self.is_broker_down() && !self.state.must_stop();
                 let Some(host) = self.host.clone() else { return };
                 self.spawn_route_event(move || run_service(&context, &host, action, verdict, is_serving));
             }
@@ -109,6 +109,12 @@ impl Dashboard {
                 tracing::debug!(target: "krescue", "Cannot store how far the run has come: {}", error.sentence());
             }
         }
+    }
+
+    /// Checks whether a run was left unfinished, or a limit waits. A running broker then needs a check unasked.
+    pub(super) fn has_route_left(&self, host: &Host) -> bool {
+        self.state.route().end.as_ref().is_some_and(|end| *end != RunEnd::Finished)
+            || pending::limits(&self.context, host).is_ok_and(|limits| !limits.is_empty())
     }
 
     /// Shows the run that an earlier dashboard has left unfinished.

@@ -59,6 +59,9 @@ pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut
         boot.report = report;
     }
     if let Some(end) = end {
+        state.world.logs.on_startup_ended(&end);
+        // A failed startup may have deleted records.
+        state.view.dialogs.route.preview.expire();
         let level = if end == BootEnd::Up {
             state.world.logs.on_broker_up(at);
             Level::Note

@@ -153,7 +153,7 @@ pub(super) fn on_report(
     super::crash_loop::follow(state, effects);
     // The route of a crash loop is its preview, and a run shows the step that it is taking.
     let is_in_step = state.route_run().is_some_and(|active| active.phase.step().is_some());
-    if outline.is_some() && state.world.logs.crash_loop().is_none() && !is_in_step {
+    if outline.is_some() && !state.must_stop() && !is_in_step {
         state.view.dialogs.route.outline = outline;
     }
     state.view.table.touch();

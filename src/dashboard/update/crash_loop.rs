@@ -26,20 +26,13 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
         // The first words stay. Those of a startup and of a stopped broker differ, although the cause is the same.
         (Some(seen), Some(known)) => Some(CrashLoop { seen_at: seen.seen_at, stop: known.stop.or(seen.stop), ..known }),
         (Some(seen), None) => Some(seen),
-        (None, Some(known)) => still_looping(state, known),
-        (None, None) => return,
+        (None, known) => known.and_then(|known| still_looping(state, known)),
     };
-    let (has_begun, has_ended) = (known.is_none(), current.is_none());
+    let (has_begun, has_ended) = (known.is_none() && current.is_some(), known.is_some() && current.is_none());
     state.world.logs.set_crash_loop(current);
     if has_begun {
         // The notice of the last failure would repeat the verdict.
         state.view.notice.take_if(|notice| notice.level == Level::Error);
-        let view = &mut state.view.dialogs.route;
-        view.previewed_at = None;
-        if view.run.as_ref().is_none_or(|active| active.is_for_limits) {
-            view.outline = None;
-        }
-        route::update::preview_if_due(state, effects);
     } else if has_ended && state.world.presence() == Some(&Presence::Down) {
         // The last check may have had no outline, because its step was the stop.
         if state.world.logs.report().is_some_and(|report| report.outline.is_none() && report.next.is_some()) {
@@ -47,6 +40,7 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
         }
         state.view.dialogs.route.outline = state.world.logs.report().and_then(|report| report.outline.clone());
     }
+    route::update::follow_preview(state, effects);
 }
 
 /// Returns the loop that the newest check of the stopped or the starting broker shows.
@@ -59,11 +53,10 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
         let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
         return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: state.now });
     }
-    let boot = world
-        .booting()
-        .filter(|boot| boot.history.failed.len() >= MIN_FAILURES && logs.is_after_own_stop(boot.seen))?;
-    let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
-    let hazard = check.hazard_at(&boot.report)?;
+    let (check, hazard) = state.unsafe_startup()?;
+    if world.booting()?.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
+        return None;
+    }
     let full = world.volumes.iter().flat_map(|it| &it.report.rows).find(|row| row.is_exhausted());
     let cause = full
         .map_or_else(|| hazard.reason.clone(), |row| format!("Log dir {} is full.", dir_label(world, &row.facts.dir)));

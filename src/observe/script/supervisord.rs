@@ -7,6 +7,8 @@ use crate::observe::read_text;
 
 /// supervisord's default for `stopwaitsecs`.
 const STOP_WAIT_SECONDS: u64 = 10;
+/// The words that switch a setting off.
+const NO: [&str; 4] = ["false", "no", "off", "0"];
 
 /// A program of supervisord.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,6 +21,8 @@ pub(crate) struct SupervisedProgram {
     pub(crate) stop_seconds: u64,
     /// The name or the id in `user=`, of the program or else of supervisord itself.
     pub(crate) user: Option<String>,
+    /// Whether supervisord starts it again after a failure.
+    is_restarted: bool,
 }
 
 /// A section such as `[program:kafka]`.
@@ -72,7 +76,20 @@ impl SupervisedProgram {
             name: if *group == process && process != "all" { process } else { format!("{group}:{process}") },
             configs: script.found.into_iter().filter_map(|it| it.config).collect(),
             stop_seconds: stop_seconds.unwrap_or(STOP_WAIT_SECONDS),
+            is_restarted: !NO
+                .iter()
+                .any(|no| section.value("autorestart").is_some_and(|it| it.eq_ignore_ascii_case(no))),
         })
+    }
+
+    /// Checks whether a startup is coming, given what `supervisorctl status` prints while the log dirs are free.
+    pub(crate) fn is_due(&self, status: &str) -> Option<bool> {
+        match status.split_whitespace().nth(1)? {
+            "STARTING" | "RUNNING" | "BACKOFF" => Some(true),
+            "EXITED" => Some(self.is_restarted),
+            "STOPPED" | "STOPPING" | "FATAL" => Some(false),
+            _ => None,
+        }
     }
 }
 

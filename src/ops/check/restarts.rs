@@ -7,7 +7,7 @@ use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
-use crate::observe::{Attempt, History};
+use crate::observe::{Attempt, History, SupervisedProgram};
 use crate::ops::clock;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::startup::last_stop::LastStop;
@@ -24,8 +24,11 @@ pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Probl
         .launch
         .is_start_pending()
         .filter(|it| *it || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
-    stop.series.is_restarting =
-        by_engine.or_else(|| unit.and_then(is_restart_pending)).or_else(by_rhythm) == Some(true);
+    let by_manager = || match &host.launch.service {
+        Some(BrokerService::Supervisord(program)) => is_program_due(program),
+        _ => unit.and_then(is_restart_pending),
+    };
+    stop.series.is_restarting = by_engine.or_else(by_manager).or_else(by_rhythm) == Some(true);
     let problem = problems.iter_mut().find(|it| it.kind() == ProblemKind::LastStop);
     let Some(problem) = problem.filter(|_| stop.series.failed.len() > 1) else {
         return;
@@ -58,6 +61,18 @@ fn is_restart_pending(unit: &str) -> Option<bool> {
     let is_waiting = text.lines().any(|it| matches!(it, "dead" | "failed"))
         && text.lines().any(|it| it.parse::<std::num::NonZeroU32>().is_ok());
     output.status.success().then(|| is_waiting || text.lines().any(|it| it.starts_with("auto-restart")))
+}
+
+/// Asks supervisord whether it has started `program` again, or is about to.
+fn is_program_due(program: &SupervisedProgram) -> Option<bool> {
+    let output = Command::new(protected_program("supervisorctl")?)
+        .args(["status", &program.name])
+        // supervisorctl prefers a configuration in the working directory, and loads the code that it names.
+        .current_dir("/")
+        .stdin(Stdio::null())
+        .output()
+        .ok()?;
+    program.is_due(&String::from_utf8_lossy(&output.stdout))
 }
 
 /// Checks whether the last three startups came at regular pauses, and the next is not overdue after `quiet_ms`.

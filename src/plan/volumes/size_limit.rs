@@ -74,8 +74,11 @@ impl Layout {
             bytes = largest.next_multiple_of(unit_of(largest));
         }
         let segment = segment_bytes.unwrap_or(current.segment_bytes);
-        if let Some(shared) = self.brokers.iter().filter_map(|broker| broker.size_limit(topic, segment)).min()
-            && shared <= bytes.saturating_mul(MAX_SHARED_FACTOR.into())
+        let of_brokers = self.brokers.iter().filter_map(|broker| broker.size_limit(topic, segment));
+        let near: Vec<u64> = of_brokers.filter(|it| *it <= bytes.saturating_mul(MAX_SHARED_FACTOR.into())).collect();
+        // If only this host needs a limit, there is nobody to agree with.
+        if let Some(shared) = near.iter().copied().min()
+            && (shared < bytes || near.len() > 1)
         {
             // Each host tries the same values, so different estimates of the rates rarely give different limits.
             let mut tried = std::iter::successors(Some(shared), |it| Some(it - it.div_ceil(MIN_CUT_DIVISOR)));

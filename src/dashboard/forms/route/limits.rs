@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::state::{ActiveRun, RouteTask, WantedLimits};
+use super::state::{ActiveRun, Preview, RouteTask, WantedLimits};
 use super::update;
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
 use crate::dashboard::effect::{AppEffect, Effects};
@@ -45,7 +45,7 @@ pub(crate) fn add_to_route(state: &mut State, limits: Vec<PendingLimit>, effects
     for limit in &limits {
         route.spared.remove(&limit.topic);
     }
-    (route.outline, route.previewed_at) = (None, None);
+    (route.outline, route.preview) = (None, Preview::Unused);
     effects.push(AppEffect::Route(RouteTask::KeepLimits(limits)));
     effects.push(AppEffect::Route(RouteTask::CheckAgain));
     update::open(state, None, effects);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::state::{ActiveRun, Phase, RouteEvent, RouteTask, RunEnd};
+use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd};
 use super::update;
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
 use crate::dashboard::effect::{AppEffect, Effects, Target};
@@ -17,7 +17,7 @@ use crate::plan::{AdminRequest, PendingLimit, QuotaLimit, RunRecord, TakenStep};
 use crate::present::facts::Presence;
 use crate::present::service::ServiceAction;
 use crate::route::consent::{Consent, Excess};
-use crate::route::run::{Decision, Halt, Run};
+use crate::route::run::{Decision, Run};
 
 /// A running broker is checked again after this many ms, or after this many times what its last check took.
 const RECHECK_MS: i64 = 3_000;
@@ -49,6 +49,11 @@ impl ActiveRun {
         let run = Run::new(Consent::new(outline));
         Self { run, is_for_limits, phase: Phase::Checking, since: None, asked_at: None, awaited: None }
     }
+
+    /// Checks whether the broker was started by the run, or may have been by the operator at its request.
+    fn has_reached_start(&self) -> bool {
+        self.run.has_started() || self.awaited.as_ref().is_some_and(|step| step.task == Task::Start)
+    }
 }
 
 /// Ends the run at the operator's request. A job that has begun is finished.
@@ -72,7 +77,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     if active.phase.step().is_some() || is_busy || !state.view.overlays.iter().all(is_route_or_help) {
         return;
     }
-    if world.logs.crash_loop().is_some() {
+    if world.logs.crash_loop().is_some() || state.must_stop() && !active.has_reached_start() {
         return if active.is_for_limits { () } else { end_crash_loop(state, effects) };
     }
     if matches!(world.presence(), Some(Presence::Running { .. })) {
@@ -108,12 +113,10 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 
 /// No check of a crash loop lasts, so its stop rests on the confirmed outline.
 fn end_crash_loop(state: &mut State, effects: &mut Effects) {
-    let route = state.route();
-    let Some((active, outline)) = route.run.as_ref().zip(route.outline.clone()) else { return };
-    match outline.steps.first() {
-        _ if active.run.has_started() => end(state, RunEnd::Halted(Halt::FailedStart), effects),
-        Some(step) if step.task == Task::Stop && active.run.consent.has_shown(step) => take(state, &outline, effects),
-        _ => end(state, RunEnd::Halted(Halt::Beyond(Excess::Step)), effects),
+    let Some(active) = &state.route().run else { return };
+    match active.run.stop_of_loop() {
+        Ok(step) => take(state, &Outline { steps: vec![step], ..Outline::default() }, effects),
+        Err(halt) => end(state, RunEnd::Halted(halt), effects),
     }
 }
 
@@ -195,9 +198,13 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
                 update::open(state, None, effects);
             }
         }
-        RouteEvent::Previewed(_) if state.world.logs.crash_loop().is_none() || route.run.is_some() => {}
-        RouteEvent::Previewed(Ok(outline)) => route.outline = Some(outline),
-        RouteEvent::Previewed(Err(cause)) => route.preview_error = Some(cause),
+        RouteEvent::Previewed(_) if route.preview != Preview::Awaited => {}
+        // A preview for the newly spared topics is on its way.
+        RouteEvent::Previewed(Ok(outline)) if outline.spared != route.spared => {}
+        RouteEvent::Previewed(Ok(outline)) => {
+            (route.outline, route.preview) = (Some(outline), Preview::Current(state.now))
+        }
+        RouteEvent::Previewed(Err(cause)) => route.preview = Preview::Failed(cause),
         RouteEvent::OfflineReady { plan, facts, cost } => {
             let hash = facts.hash.clone();
             if let Some(step) = begin(state, cost, &hash) {
@@ -224,7 +231,10 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
             }
         }
         RouteEvent::ServiceRan(action) => {
-            if let Some(step) = finish_step(state) {
+            let last_title = route.taken.last().map(|taken| taken.title.clone()).unwrap_or_default();
+            // A stop between two restarts may have to be repeated.
+            let is_new = |step: &OutlineStep| action == ServiceAction::Start || step.title != last_title;
+            if let Some(step) = finish_step(state).filter(is_new) {
                 add_taken(state, &step, None, effects);
             }
             match (action, &mut state.view.dialogs.route.run) {
@@ -335,7 +345,6 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
     }
     let is_hidden = state.view.overlays.is_empty();
     let route = &mut state.view.dialogs.route;
-    route.previewed_at = None;
     if is_hidden && how == RunEnd::Finished {
         route.taken.clear();
         return state.view.tell(level, text, state.now);
@@ -345,7 +354,7 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
         update::open(state, None, effects);
         effects.push(AppEffect::DrainInput);
     }
-    update::preview_if_due(state, effects);
+    update::follow_preview(state, effects);
 }
 
 fn save(state: &State, effects: &mut Effects) {

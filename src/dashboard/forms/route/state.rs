@@ -24,12 +24,24 @@ pub(crate) struct RouteView {
     pub(crate) taken: Vec<TakenStep>,
     pub(crate) run: Option<ActiveRun>,
     pub(crate) end: Option<RunEnd>,
-    /// When the route of a crash loop was last asked for.
-    pub(crate) previewed_at: Option<Timestamp>,
-    /// Why there is no such preview.
-    pub(crate) preview_error: Option<String>,
+    pub(crate) preview: Preview,
     /// The limits of the retention form, while its cleanup is being reviewed.
     pub(crate) wanted: Option<WantedLimits>,
+}
+
+/// The state of the outline while the broker must be stopped first.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum Preview {
+    /// The outline is that of a check.
+    #[default]
+    Unused,
+    /// It is being worked out. An earlier one may be on screen.
+    Awaited,
+    /// It was made at this time.
+    Current(Timestamp),
+    /// The files have changed since.
+    Outdated,
+    Failed(String),
 }
 
 /// A confirmed route.
@@ -171,6 +183,14 @@ impl RouteView {
     /// Returns the outline, unless it was made for other spared topics.
     pub(crate) fn current(&self) -> Option<&Arc<Outline>> {
         self.outline.as_ref().filter(|outline| outline.spared == self.spared)
+    }
+}
+
+impl Preview {
+    pub(crate) fn expire(&mut self) {
+        if matches!(self, Self::Current(_) | Self::Failed(_)) {
+            *self = Self::Outdated;
+        }
     }
 }
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use tui_input::InputRequest;
 
 use super::run;
-use super::state::{Page, Question, RouteForm, RouteTask, RunEnd};
+use super::state::{Page, Preview, Question, RouteForm, RouteTask, RunEnd};
 use crate::check::outline::{Outline, Task};
 use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::overlay::{OpenForm, Overlay};
 use crate::dashboard::forms::stack::{self, close, replace};
 use crate::dashboard::forms::{next_step, service};
 use crate::dashboard::kit::Prompt;
@@ -27,7 +27,7 @@ pub(crate) fn is_worth_showing(state: &State) -> bool {
     let route = state.route();
     let is_known = state.world.logs.advice().is_some();
     let says_more = route.outline.as_ref().is_some_and(|it| it.has_several_steps() || !it.hints.is_empty());
-    state.route_run().is_some() || state.world.logs.crash_loop().is_some() || is_known && says_more
+    state.route_run().is_some() || state.must_stop() || is_known && says_more
 }
 
 /// `first` is the dir name of the selected partition.
@@ -36,16 +36,32 @@ pub(crate) fn open(state: &mut State, first: Option<String>, effects: &mut Effec
     if state.frozen.is_some() {
         common::freeze(state);
     }
-    preview_if_due(state, effects);
+    let route = &mut state.view.dialogs.route;
+    let is_old = matches!(route.preview, Preview::Current(at) if state.now.0 - at.0 > PREVIEW_MS);
+    if route.run.is_none() && (is_old || matches!(route.preview, Preview::Outdated | Preview::Failed(_))) {
+        route.preview = Preview::Unused;
+    }
     stack::open(state, OpenForm::Route(Box::new(RouteForm { first, ..RouteForm::default() })));
+    follow_preview(state, effects);
 }
 
-/// Asks for the route of a crash loop, unless a recent one is known.
-pub(crate) fn preview_if_due(state: &mut State, effects: &mut Effects) {
-    let is_due = state.route().previewed_at.is_none_or(|at| state.now.0 - at.0 > PREVIEW_MS);
-    if is_due && state.world.logs.crash_loop().is_some() && state.route_run().is_none() {
-        let route = &mut state.view.dialogs.route;
-        (route.previewed_at, route.preview_error) = (Some(state.now), None);
+pub(crate) fn is_open(state: &State) -> bool {
+    matches!(state.view.top(), Some(Overlay::Form(form)) if matches!(form.0, OpenForm::Route(_)))
+}
+
+/// Keeps the open dialog's route up to date while the broker must be stopped first.
+pub(crate) fn follow_preview(state: &mut State, effects: &mut Effects) {
+    let is_open = is_open(state);
+    let (must_stop, is_running) = (state.must_stop(), state.route_run().is_some());
+    let route = &mut state.view.dialogs.route;
+    match route.preview {
+        _ if !must_stop || is_running => return route.preview = Preview::Unused,
+        Preview::Unused => route.outline = None,
+        Preview::Outdated => {}
+        Preview::Awaited | Preview::Current(_) | Preview::Failed(_) => return,
+    }
+    if is_open {
+        route.preview = Preview::Awaited;
         effects.push(AppEffect::Route(RouteTask::Preview));
     }
 }
@@ -171,9 +187,11 @@ fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
             effects.push(AppEffect::Route(RouteTask::ForgetLimits(vec![topic.to_owned()])));
         }
     }
-    route.previewed_at = None;
-    preview_if_due(state, effects);
-    if state.world.logs.crash_loop().is_none() {
+    // The reason for which a run has stopped may be gone.
+    route.end.take_if(|end| matches!(end, RunEnd::Halted(_)));
+    route.preview = Preview::Unused;
+    follow_preview(state, effects);
+    if !state.must_stop() {
         effects.push(AppEffect::Route(RouteTask::CheckAgain));
     }
 }

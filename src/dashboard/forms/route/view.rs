@@ -16,7 +16,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{ActiveRun, Page, Phase, RouteForm, RunEnd};
+use super::state::{ActiveRun, Page, Phase, Preview, RouteForm, RunEnd};
 use super::update::{obstacle, runnable, topics};
 use crate::check::outline::{Outline, OutlineStep, Task};
 use crate::dashboard::forms::plan::view::add_prompt;
@@ -67,7 +67,7 @@ fn title(state: &State, outline: Option<&Outline>) -> String {
     let broker = id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
     let confirmed = state.route_run().map(|active| active.run.consent.shown());
     let is_serving = matches!(state.world.presence(), Some(Presence::Running { .. }))
-        && state.world.logs.crash_loop().is_none()
+        && !state.must_stop()
         && state.route().end.is_none()
         && confirmed.or(outline).is_none_or(|outline| !outline.has(Task::Start));
     if is_serving { format!("Make room on {broker}") } else { format!("Bring {broker} back") }
@@ -85,7 +85,10 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     let rows = rows(form, outline, state, theme);
     add_rows(&mut dialog, &rows, theme, screen);
     if outline.is_none() {
-        let text = state.route().preview_error.clone().unwrap_or_else(|| checking_text(state));
+        let text = match &state.route().preview {
+            Preview::Failed(cause) => cause.clone(),
+            _ => checking_text(state),
+        };
         dialog.body.text(text, theme.busy);
     }
     let lines = judged.or(outline).map(totals).unwrap_or_default();

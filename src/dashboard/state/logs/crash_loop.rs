@@ -1,6 +1,10 @@
 //! Holds a crash loop as one state. Its broker is down, launching, starting and failing by turns.
 
 use super::Logs;
+use crate::check::health::startup::{Hazard, StartupCheck};
+use crate::dashboard::state::State;
+use crate::observe::server_log::BootEnd;
+use crate::present::facts::Presence;
 use crate::terms::Timestamp;
 
 /// What the dashboard knows of a crash loop.
@@ -9,6 +13,8 @@ pub(crate) struct LoopWatch {
     current: Option<CrashLoop>,
     /// When this dashboard has last stopped the broker. What was seen until then shows no loop.
     stopped_at: Option<Timestamp>,
+    /// The startups in a row that this dashboard has seen fail. They count where there is no server log.
+    failures: usize,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,6 +45,30 @@ impl Logs {
 
     /// Notes that this dashboard has stopped the broker and its restarts.
     pub(crate) fn end_crash_loop(&mut self, at: Timestamp) {
-        self.results.check.looping = LoopWatch { current: None, stopped_at: Some(at) };
+        self.results.check.looping = LoopWatch { current: None, stopped_at: Some(at), failures: 0 };
+    }
+
+    pub(crate) fn seen_failures(&self) -> usize {
+        self.results.check.looping.failures
+    }
+
+    pub(crate) fn on_startup_ended(&mut self, end: &BootEnd) {
+        let failures = &mut self.results.check.looping.failures;
+        *failures = if matches!(end, BootEnd::Up | BootEnd::Stopped { .. }) { 0 } else { *failures + 1 };
+    }
+}
+
+impl State {
+    /// Returns the check of a startup that must not go on, and its worst hazard.
+    pub(crate) fn unsafe_startup(&self) -> Option<(&StartupCheck, &Hazard)> {
+        let (world, logs) = (&self.world, &self.world.logs);
+        let boot = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen))?;
+        let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
+        Some((check, check.hazard_at(&boot.report)?))
+    }
+
+    /// Checks whether the route begins with a stop. No check lasts until then, so a preview stands for it.
+    pub(crate) fn must_stop(&self) -> bool {
+        self.world.logs.crash_loop().is_some() || self.unsafe_startup().is_some()
     }
 }

@@ -61,6 +61,8 @@ impl Shift<'_> {
         if is_looping {
             terminal.see(CRASH_LOOP);
             self.check_one_state(id, &mut terminal);
+            // That stands for the long startup of a large broker. This one would empty segments within seconds.
+            self.scene.cluster.node(id).freeze();
         } else {
             terminal.see("Next: press R");
         }
