@@ -53,14 +53,21 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
         let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
         return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: state.now });
     }
-    let (check, hazard) = state.unsafe_startup()?;
-    if world.booting()?.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
+    let boot = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen))?;
+    if boot.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
         return None;
     }
+    // A startup may fail before its check has ended.
+    let hazard = state.startup_hazard();
     let full = world.volumes.iter().flat_map(|it| &it.report.rows).find(|row| row.is_exhausted());
-    let cause = full
-        .map_or_else(|| hazard.reason.clone(), |row| format!("Log dir {} is full.", dir_label(world, &row.facts.dir)));
-    Some(CrashLoop { cause, is_forbidden: true, stop: check.stop_command.clone(), seen_at: state.now })
+    let cause = match full {
+        Some(row) if hazard.is_some() || logs.seen_failures() >= MIN_FAILURES => {
+            format!("Log dir {} is full.", dir_label(world, &row.facts.dir))
+        }
+        _ => hazard?.reason.clone(),
+    };
+    let stop = logs.startup_check().and_then(|check| check.stop_command.clone());
+    Some(CrashLoop { cause, is_forbidden: hazard.is_some(), stop, seen_at: state.now })
 }
 
 /// Returns the loop unless its cause is gone, or its broker has stayed down or up.

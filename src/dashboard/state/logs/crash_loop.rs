@@ -1,7 +1,7 @@
 //! Holds a crash loop as one state. Its broker is down, launching, starting and failing by turns.
 
 use super::Logs;
-use crate::check::health::startup::{Hazard, StartupCheck};
+use crate::check::health::startup::Hazard;
 use crate::dashboard::state::State;
 use crate::observe::server_log::BootEnd;
 use crate::present::facts::Presence;
@@ -59,16 +59,16 @@ impl Logs {
 }
 
 impl State {
-    /// Returns the check of a startup that must not go on, and its worst hazard.
-    pub(crate) fn unsafe_startup(&self) -> Option<(&StartupCheck, &Hazard)> {
+    /// Returns why the current startup must not go on.
+    pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
         let (world, logs) = (&self.world, &self.world.logs);
         let boot = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen))?;
         let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
-        Some((check, check.hazard_at(&boot.report)?))
+        check.hazard_at(&boot.report)
     }
 
     /// Checks whether the route begins with a stop. No check lasts until then, so a preview stands for it.
     pub(crate) fn must_stop(&self) -> bool {
-        self.world.logs.crash_loop().is_some() || self.unsafe_startup().is_some()
+        self.world.logs.crash_loop().is_some() || self.startup_hazard().is_some()
     }
 }
