@@ -20,6 +20,8 @@ use crate::plan::{Class, PendingLimit};
 use crate::terms::{CommandLine, GlobalOptions};
 
 const MAX_NAMES: usize = 3;
+/// The topics that have already lost records share one count, so more of them fit.
+const MAX_LOST_NAMES: usize = 12;
 /// A longer name would wrap in the prompt.
 const MAX_TYPED_NAME: usize = 40;
 
@@ -121,7 +123,7 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         sentences.extend(groups_text(&loss));
     }
     if !gone.is_empty() {
-        let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_NAMES);
+        let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_LOST_NAMES);
         sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&gone))));
     }
     let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();

@@ -191,7 +191,7 @@ pub(crate) fn runs_text(runs: &[[Offset; 2]]) -> String {
 }
 
 /// Returns `Broker 1` or `Brokers 1 and 2`.
-pub(crate) fn brokers_text(brokers: &[i32]) -> String {
+pub(super) fn brokers_text(brokers: &[i32]) -> String {
     let ids: Vec<_> = brokers.iter().map(ToString::to_string).collect();
     match ids.split_last() {
         Some((last, first)) if !first.is_empty() => {

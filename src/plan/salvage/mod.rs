@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use aborts::Aborts;
 pub(crate) use donor::{DonorBatch, DonorCheck, Neighbor};
 pub(crate) use fill::{Gap, filling};
-pub(crate) use findings::{Effects, brokers_text, findings, offsets_text, runs_text};
+pub(crate) use findings::{Effects, findings, offsets_text, runs_text};
 pub(crate) use markers::{Evidence, TxnIndex};
 pub(crate) use rules::{Refusal, check_ambiguous, check_drop, check_large_correction};
 pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};

@@ -1,9 +1,8 @@
 //! Words the steps about other brokers and clients.
 
 use crate::check::step::{ClusterStep, ReplicaTask, RestoreCondition};
-use crate::plan::salvage::brokers_text;
 use crate::present::groups::members_text;
-use crate::present::leaders::{brokers, unanswered_text};
+use crate::present::leaders::{self, brokers, unanswered_text};
 use crate::present::loss::names_text;
 use crate::present::replicas::{self, HIDDEN_TOPICS_REMEDY};
 use crate::terms::{CommandLine, GlobalOptions, Placeholder};
@@ -16,10 +15,11 @@ pub(super) fn text(step: &ClusterStep, options: &GlobalOptions) -> String {
     let wait_in_sync = |broker: &i32, time| CommandLine::replicas().broker(*broker).wait_in_sync(time).with(options);
     match step {
         ClusterStep::StartOthers { brokers, partitions, give_up } => format!(
-            "Start {} first, then check again: they may have the records that {} would lose. If they are gone for \
-             good, run: {give_up}",
-            brokers_text(brokers),
-            names(partitions)
+            "Start {} first, then check again: they may have the records that {} would lose. If they wait for this \
+             broker too, compare all hosts with {}. If they are gone for good or have no more, run: {give_up}",
+            leaders::brokers(brokers.iter().copied()),
+            names(partitions),
+            CommandLine::status().merge(Placeholder::Omitted)
         ),
         ClusterStep::StartVoters => format!(
             "Start the other voters first. This one has lost metadata records, and could help elect a leader that lacks \

@@ -162,6 +162,9 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     let end = shift.work();
     let end = shift.outlast_load(end);
     let Shift { steps, accounts, mut failures, moments, .. } = shift;
+    // A restart loop goes on emptying segments until the operator confirms its stop.
+    let at_confirmation = accounts.first().filter(|_| operator == Operator::Route).map(|it| it.intact.clone());
+    let intact = at_confirmation.unwrap_or(intact);
     if end.is_ok() && scene.rebalances_leaders {
         scene.cluster.client().run("elect-preferred");
     }

@@ -18,6 +18,7 @@ use crate::support::terminal::{Terminal, confirmation_phrase};
 /// This covers two retention checks at Kafka's default interval.
 const RUN_TIMEOUT: Duration = Duration::from_mins(15);
 const CRASH_LOOP: &str = "CRASH LOOP";
+const VOTERS_FIRST: &str = "Start the other voters first";
 const WAITS: &str = "The run waits for you.";
 
 /// A dashboard whose route was confirmed.
@@ -36,16 +37,27 @@ impl Shift<'_> {
     pub(super) fn run_routes(&mut self) -> Result<(), DeadEnd> {
         let nodes = self.scene.cluster.nodes.iter();
         let down: Vec<u32> = nodes.filter(|it| it.has_failed() || !it.is_running()).map(|it| it.id).collect();
-        let mut hosts = Vec::new();
+        let (mut hosts, mut later) = (Vec::new(), Vec::new());
         for id in down {
-            hosts.push(self.confirm_route(id)?);
+            let mut terminal = self.open_dashboard(id);
+            if terminal.wait_for("a first step", |it| is_ready(it) || it.contains(VOTERS_FIRST)).contains(VOTERS_FIRST)
+            {
+                later.push((id, terminal));
+            } else {
+                hosts.push(self.confirm_route(id, terminal)?);
+            }
             hosts.iter_mut().try_for_each(|host| self.attend(host))?;
         }
         let deadline = Instant::now() + RUN_TIMEOUT;
-        while hosts.iter().any(|host| !host.is_finished) {
+        while !later.is_empty() || hosts.iter().any(|host| !host.is_finished) {
+            if let Some((id, terminal)) = later.pop_if(|(_, terminal)| is_ready(&terminal.current())) {
+                hosts.push(self.confirm_route(id, terminal)?);
+            }
             hosts.iter_mut().try_for_each(|host| self.attend(host))?;
             if Instant::now() > deadline {
-                let screens: Vec<String> = hosts.iter_mut().map(|host| host.terminal.current()).collect();
+                let terminals =
+                    hosts.iter_mut().map(|host| &mut host.terminal).chain(later.iter_mut().map(|it| &mut it.1));
+                let screens: Vec<String> = terminals.map(Terminal::current).collect();
                 return Err(format!("the runs do not end:\n{}", screens.join("\n")));
             }
             std::thread::sleep(POLL_INTERVAL);
@@ -53,18 +65,19 @@ impl Shift<'_> {
         self.scene.cluster.wait_until_healthy()
     }
 
-    fn confirm_route(&mut self, id: u32) -> Result<Host, DeadEnd> {
+    fn open_dashboard(&mut self, id: u32) -> Terminal {
         let mut command = CommandBuilder::new(binary());
         command.args(self.options(id));
-        let mut terminal = Terminal::open(command, (80, 24));
+        Terminal::open(command, (80, 24))
+    }
+
+    fn confirm_route(&mut self, id: u32, mut terminal: Terminal) -> Result<Host, DeadEnd> {
         let is_looping = self.scene.cluster.node(id).is_running();
-        if is_looping {
+        if is_looping && self.scene.is_late {
             terminal.see(CRASH_LOOP);
             self.check_one_state(id, &mut terminal);
             // That stands for the long startup of a large broker. This one would empty segments within seconds.
             self.scene.cluster.node(id).freeze();
-        } else {
-            terminal.see("Next: press R");
         }
         terminal.type_keys("R");
         terminal.see("w Run all");
@@ -99,9 +112,12 @@ impl Shift<'_> {
     fn note_screen(&mut self, text: &str) {
         let intact = self.scene.cluster.intact();
         let is_limited = text.contains(&format!("Limit {FLOOD} to"));
+        let already_lost = text.split_once("Already lost: ").and_then(|(_, rest)| rest.split(". ").next());
+        let already_lost: Vec<&str> = already_lost.unwrap_or_default().split([' ', ',', '.']).collect();
         let loses = |partition: &&String| {
             let (topic, _) = partition.rsplit_once('-').unwrap();
             [" record", " records"].iter().any(|unit| text.contains(&format!("{unit} of {topic}")))
+                || already_lost.contains(&topic)
                 || topic == FLOOD && is_limited
         };
         let entry = |partition: &String| Entry {
@@ -162,6 +178,11 @@ impl Shift<'_> {
             self.failures.add(Check::LossIsAnnounced, text);
         }
     }
+}
+
+/// Checks whether `R` opens a route that can be confirmed.
+fn is_ready(screen: &str) -> bool {
+    [CRASH_LOOP, "This startup is not safe", "Next: press R"].iter().any(|text| screen.contains(text))
 }
 
 /// Returns the words of a screen without its frames and line breaks.
