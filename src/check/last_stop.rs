@@ -53,6 +53,8 @@ pub(crate) struct FailureSeries {
     pub(crate) is_restarting: bool,
     /// Whether a limit keeps ending the log recovery.
     pub(crate) is_recovery_killed: bool,
+    /// Whether the run before them has logged its own end on a full volume. The host outlived it, and lost no write.
+    pub(crate) follows_full_volume: bool,
 }
 
 impl LastStop {

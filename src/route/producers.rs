@@ -73,6 +73,10 @@ pub(super) fn before_start(facts: Facts<'_>, last: NextStep, steps: &mut Vec<Ste
     if is_changed || report.has_unread_batches() || !budget.is_short(0) {
         return ControlFlow::Continue(last);
     }
+    let is_limited = space.choices.pending.iter().any(|limit| Some(limit.topic.as_str()) == budget.growing_topic());
+    if is_limited && budget.lasts(0) >= Some(budget.retention_delay_s()) {
+        return ControlFlow::Continue(last);
+    }
     let cluster = need(space.cluster, || Unread::Cluster)?;
     if cluster.answers {
         // No producer is slowed for space that something else has taken.

@@ -92,6 +92,12 @@ impl Run {
                 return if is_restarting || is_launching { Decision::Wait } else { Decision::Ask(Halt::FailedStart) };
             }
         }
+        // Producers send their backlog after an outage. That rate is no reason for a second cut while nothing is at risk.
+        if let Some(until) = self.watch_until.filter(|until| now < *until && report.label() == Label::Healthy)
+            && first.is_some_and(|step| self.is_further_limit(step))
+        {
+            return Decision::Watch(until);
+        }
         match first {
             Some(step) if step.task.is_plan() => self.decide_plan(step),
             Some(step) if step.task == Task::Stop => self.decide_stop(step, now),
@@ -111,6 +117,13 @@ impl Run {
         }
         let shown = self.consent.shown().steps.iter().find(|step| step.task == Task::Stop);
         shown.cloned().ok_or(Halt::Beyond(Excess::Step))
+    }
+
+    /// Checks whether `step` is a limit beyond the shown ones, which have all been set.
+    fn is_further_limit(&self, step: &OutlineStep) -> bool {
+        step.task == Task::Limit
+            && self.consent.limits_for(&step.cost.limits).is_empty()
+            && self.consent.excess(step, &step.cost).is_some()
     }
 
     fn count(&self, task: Task) -> usize {

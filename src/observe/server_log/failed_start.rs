@@ -107,6 +107,7 @@ impl FailedStart {
 
     fn new(started_at: Timestamp, at: Timestamp, cause: String) -> Self {
         let run = LastRun {
+            has_served_until_full: false,
             out_of_space_at: (CauseKind::of(&cause) == CauseKind::Volume).then_some(at),
             end: RunEnd::Error(cause),
             began_at: None,

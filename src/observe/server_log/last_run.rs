@@ -44,6 +44,8 @@ pub(crate) struct LastRun {
     pub(crate) began_at: Option<Timestamp>,
     /// When Kafka last ran out of space, if that keeps it from starting or from staying up.
     pub(crate) out_of_space_at: Option<Timestamp>,
+    /// Whether the last run that served has logged its own end on a full volume.
+    pub(crate) has_served_until_full: bool,
     /// The error of the run before, if this startup was ended from outside. An operator does that to a crash loop.
     pub(crate) earlier_error: Option<String>,
     /// The time at which the log was last written.
@@ -114,6 +116,7 @@ impl LastRun {
             at: to_utc(time.unwrap_or(last))?,
             began_at: boots.last().and_then(|it| to_utc(it.began?)),
             out_of_space_at: out_of_space_at(&boots).and_then(to_utc),
+            has_served_until_full: has_served_until_full(&boots),
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
             failed: Attempt::last_of(&boots),
@@ -207,6 +210,13 @@ fn out_of_space_at(boots: &Boots) -> Option<LineTime> {
         }
     }
     None
+}
+
+/// A startup that fails on a full volume says nothing about the end of the run before it, which may have been a power cut.
+fn has_served_until_full(boots: &Boots) -> bool {
+    let served = boots.all().iter().rev().filter(|boot| !is_unfinished(boot));
+    let end = served.map(|boot| end_of_boot(boot, false).0).find(|end| !matches!(end, RunEnd::Signal(_)));
+    matches!(end, Some(RunEnd::Error(cause)) if CauseKind::has_full_volume(&cause))
 }
 
 /// Returns how the process of `boot` ended, and the time if a line shows it.

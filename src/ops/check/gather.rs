@@ -90,7 +90,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
 
     let (leadership, effort) = match scan.reading {
         Reading::Structure => (Leadership::default(), Effort::Given),
-        _ => (Leadership::assess(context, (host, &startup), Some(plan)), Effort::Full),
+        _ => (Leadership::assess(context, (host, &startup), Some(plan), facts.last_stop.as_ref()), Effort::Full),
     };
     let (mut loss, indexes) = books.account_of_start(plan, effort);
     if let Some(decisions) = scan.decisions.filter(|_| !host.presence.is_running()) {

@@ -4,13 +4,14 @@
 //!
 //! The start is forbidden if this broker would lead although a running replica is better, or would lead a partition
 //! that it lacks while another replica is down. It gets a warning if it would lead after a crash while another replica
-//! is down. With `unclean.leader.election.enable`, a replica outside the ISR can lead too, and gets the same warning as
+//! is down, unless the crash was its own exit on a full volume. With `unclean.leader.election.enable`, a replica outside the ISR can lead too, and gets the same warning as
 //! a crashed one. krescue misses that setting if it is only in the file of a separate controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::logs::{Replicas, removed_replicas, replica_logs};
+use crate::check::last_stop::LastStop;
 use crate::check::step::NextStep;
 use crate::client::{ClusterMetadata, topic_names};
 use crate::cluster::MetadataImage;
@@ -106,6 +107,7 @@ impl Leadership {
         context: &Context,
         (host, facts): (&Host, &StartupFacts),
         plan: Option<&RecoveryPlan>,
+        last_stop: Option<&LastStop>,
     ) -> Self {
         let mut this = Self::default();
         let Some(id) = host.node_id() else {
@@ -137,6 +139,10 @@ impl Leadership {
             });
         }
         this.problems.extend(gaps_at_end(host, plan));
+        if last_stop.is_some_and(|stop| stop.series.follows_full_volume) {
+            // The last leader has lost no write. If it waited for the others, each full broker would wait for the next.
+            open.retain(|it| it.role != Role::Leader || broker.state_of(&it.partition).is_none());
+        }
         this.problems.extend(broker.uncompared(&open));
         this
     }

@@ -76,6 +76,7 @@ impl LastStop {
             series: FailureSeries {
                 failed: run.failed.clone(),
                 written_at: Some(run.written_at),
+                follows_full_volume: run.has_served_until_full,
                 ..FailureSeries::default()
             },
             is_error,

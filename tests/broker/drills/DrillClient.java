@@ -43,6 +43,7 @@ import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.TopicPartitionInfo;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -315,8 +316,11 @@ public final class DrillClient {
                 producer("plain").flush();
                 written.put(new TopicPartition("canary", number), sent.get().offset());
             }
-            long deadline = System.nanoTime() + REQUEST.toNanos();
+            long begin = System.nanoTime();
             withAdmin(admin -> {
+                var broker = new ConfigResource(ConfigResource.Type.BROKER, brokers.get(0));
+                var interval = admin.describeConfigs(List.of(broker)).all().get().get(broker).get("log.retention.check.interval.ms");
+                long deadline = begin + REQUEST.plusMillis(Long.parseLong(interval.value())).toNanos();
                 for (var entry : written.entrySet()) {
                     var request = Map.of(entry.getKey(), OffsetSpec.earliest());
                     while (admin.listOffsets(request).partitionResult(entry.getKey()).get().offset() <= entry.getValue()) {

@@ -7,6 +7,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
+use super::leaders::{assign, leaderless};
 use super::missing::{follower, sole_replica};
 use super::scripted::Scripted;
 use crate::support::program::{RunOutput, run};
@@ -26,6 +27,10 @@ const DELETION: &str = "INFO LOADER Deleting segments as part of log recovery: L
 
 /// Writes the log of a startup with these lines that failed, and of one that succeeded. A line takes a second.
 fn write_log(cluster: &Scripted, lines: &[&str]) {
+    write_lines(cluster, &[&[BEGIN], lines, &[BEGIN, UP]].concat());
+}
+
+fn write_lines(cluster: &Scripted, lines: &[&str]) {
     let tree = &cluster.tree;
     for dir in ["config", "logs"] {
         fs::create_dir_all(tree.path(dir)).unwrap();
@@ -33,10 +38,10 @@ fn write_log(cluster: &Scripted, lines: &[&str]) {
     let config = fs::read_to_string(tree.path("server.properties")).unwrap();
     tree.write("config/server.properties", config + "log.retention.ms=-1\n");
     let mut text = String::new();
-    for (second, line) in (1_700_000_000..).zip([&[BEGIN], lines, &[BEGIN, UP]].concat()) {
+    for (second, line) in (1_700_000_000..).zip(lines) {
         let line = line.replace("LOADER", "[LogLoader partition=t-0, dir=DIR]");
         let line = line.replace("DIR", tree.path("d1").to_str().unwrap());
-        if line.starts_with("org.") {
+        if line.starts_with("org.") || line.starts_with("java.") {
             writeln!(text, "{line}").unwrap();
         } else {
             let at = jiff::Timestamp::from_second(second).unwrap().strftime("%F %T");
@@ -136,4 +141,22 @@ fn a_loss_whose_offsets_have_new_records_is_a_warning() {
     assert_eq!(ask(&cluster, "preflight").finding("end_below_high_watermark")["severity"], "warning");
     accept(&cluster);
     assert_eq!(outcome(&cluster), json!([false, []]));
+}
+
+#[test]
+fn a_last_leader_waits_for_the_other_replicas_unless_it_has_logged_its_end_on_a_full_volume() {
+    const FULL: [&str; 3] = [
+        "ERROR Error while appending records to t-0 in dir DIR",
+        "java.io.IOException: No space left on device",
+        "ERROR Shutdown broker because all log dirs in DIR have failed",
+    ];
+    let after_silence = [&[UP, BEGIN], &FULL[..]].concat();
+    for (lines, waits) in [([&[UP], &FULL[..]].concat(), false), (after_silence, true), (vec![UP], true)] {
+        let cluster = leaderless([0, 0]);
+        cluster.script().replicas = vec![1, 2, 4];
+        assign(&cluster, &[1, 2, 4]);
+        write_lines(&cluster, &[&[BEGIN], &lines[..], &[BEGIN]].concat());
+        let findings = ask(&cluster, "preflight").kind("finding");
+        assert_eq!(findings.iter().any(|it| it["rule"] == "first_leader"), waits, "{lines:?}");
+    }
 }

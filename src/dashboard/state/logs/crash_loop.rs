@@ -3,6 +3,7 @@
 use super::Logs;
 use crate::check::health::startup::Hazard;
 use crate::dashboard::state::State;
+use crate::dashboard::state::lifecycle::Phase;
 use crate::observe::server_log::BootEnd;
 use crate::present::facts::Presence;
 use crate::terms::Timestamp;
@@ -62,9 +63,13 @@ impl State {
     /// Returns why the current startup must not go on.
     pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
         let (world, logs) = (&self.world, &self.world.logs);
-        let boot = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen))?;
         let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
-        check.hazard_at(&boot.report)
+        if let Some(boot) = world.booting() {
+            return check.hazard_at(&boot.report).filter(|_| logs.is_after_own_stop(boot.seen));
+        }
+        let Phase::Launching(at) = logs.lifecycle()?.phase else { return None };
+        let has_begun = world.boot.as_ref().is_some_and(|boot| boot.seen >= at);
+        check.hazards.first().filter(|_| !has_begun && logs.is_after_own_stop(at))
     }
 
     /// Checks whether the route begins with a stop. No check lasts until then, so a preview stands for it.

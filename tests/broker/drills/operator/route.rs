@@ -50,8 +50,10 @@ impl Shift<'_> {
         }
         let deadline = Instant::now() + RUN_TIMEOUT;
         while !later.is_empty() || hosts.iter().any(|host| !host.is_finished) {
-            if let Some((id, terminal)) = later.pop_if(|(_, terminal)| is_ready(&terminal.current())) {
-                hosts.push(self.confirm_route(id, terminal)?);
+            if let Some((id, _)) =
+                later.pop_if(|(_, terminal)| text_of(&terminal.current()).contains("or start the broker"))
+            {
+                self.scene.cluster.node(id).launch(&[]);
             }
             hosts.iter_mut().try_for_each(|host| self.attend(host))?;
             if Instant::now() > deadline {
@@ -182,7 +184,7 @@ impl Shift<'_> {
 
 /// Checks whether `R` opens a route that can be confirmed.
 fn is_ready(screen: &str) -> bool {
-    [CRASH_LOOP, "This startup is not safe", "Next: press R"].iter().any(|text| screen.contains(text))
+    [CRASH_LOOP, "This startup is not safe"].iter().any(|text| screen.contains(text))
 }
 
 /// Returns the words of a screen without its frames and line breaks.
