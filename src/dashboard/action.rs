@@ -216,6 +216,8 @@ pub enum FormKind {
     Elect,
     /// Elects the best replica of every partition that has no leader.
     ElectAll,
+    /// Works like [`Self::Recover`], but does not show the route first.
+    FirstStep,
 }
 
 /// The partitions that an action works on.

@@ -104,8 +104,15 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
     lines
 }
 
-fn loss_line(outline: &Outline) -> Option<PlanLine> {
+/// Returns the loss without the half-written batches, because no producer was told that those are stored.
+fn stored_loss(outline: &Outline) -> LossAccount {
     let mut loss = outline.loss();
+    loss.entries.retain(|entry| entry.state != RecordState::Incomplete);
+    loss
+}
+
+fn loss_line(outline: &Outline) -> Option<PlanLine> {
+    let mut loss = stored_loss(outline);
     let gone: Vec<LossEntry> = loss.entries.extract_if(.., |entry| entry.cause == Cause::AlreadyLost).collect();
     let mut sentences = Vec::new();
     let by_topic = by_topic(&loss);
@@ -146,10 +153,9 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
     Some(line("Loses", tone, sentences.join(" "))).filter(|_| !outline.steps.is_empty())
 }
 
-/// Returns the entries of each topic. A half-written batch is left out, because no producer was told that it is stored.
 fn by_topic(loss: &LossAccount) -> BTreeMap<String, Vec<&LossEntry>> {
     let mut topics: BTreeMap<String, Vec<&LossEntry>> = BTreeMap::new();
-    for entry in loss.entries.iter().filter(|entry| entry.state != RecordState::Incomplete) {
+    for entry in &loss.entries {
         topics.entry(topic_of(entry)).or_default().push(entry);
     }
     topics
@@ -231,7 +237,7 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
     if !outline.costs().any(|cost| cost.needs_phrase) {
         return Phrase::Yes;
     }
-    let loss = outline.loss();
+    let loss = stored_loss(outline);
     let lost = by_topic(&loss);
     let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
     let subject = |names: Vec<&str>| match names.as_slice() {

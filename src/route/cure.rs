@@ -131,3 +131,11 @@ impl Cure {
         }
     }
 }
+
+/// Checks whether a problem needs the operator, whatever the plans before it change.
+pub(super) fn outlasts_repairs(problem: &Problem) -> bool {
+    use FindingCode as Code;
+    let codes =
+        [Code::ForeignName, Code::ControllerAway, Code::ConfigInvalid, Code::OpenFilesLimit, Code::MapCountLimit];
+    problem.fixes.is_empty() && codes.contains(&problem.finding.code)
+}

@@ -3,17 +3,18 @@
 use std::ops::ControlFlow;
 
 use super::amount::Size;
-use super::cure::Cure;
+use super::cure::{Cure, outlasts_repairs};
 use super::problems::is_unreadable_file;
 use super::repairs::{self, check_batches, end_with_manual, find_repair, try_plan};
 use super::step::{End, Stage, end_with, need};
 use super::{Attempt, Broker, Facts, Outcome, Repair, Step, Unread, lasting, producers, room};
 use crate::check::outline::Task;
-use crate::check::report::HostReport;
+use crate::check::report::{HostReport, Stage as ReportStage};
 use crate::check::step::{HostStep, NextStep, StepKind};
 use crate::check::verdict::{StartVerdict, is_unreadable};
 use crate::log::FindingCode;
 use crate::plan::cleanup::VolumeGoal;
+use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
 
 pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
@@ -40,11 +41,14 @@ fn manual_task(step: &Step) -> Option<Task> {
 
 /// Checks whether a loss will still forbid the start after the check or the recovery that `steps` end with.
 fn needs_acceptance(facts: Facts<'_>, steps: &[Step]) -> bool {
+    let is_open_loss =
+        |entry: &LossEntry| (entry.cause, entry.state) == (Cause::AlreadyLost, RecordState::Missing) && !entry.accepted;
     let is_last = |step: &Step| matches!(step, Step::Repair(Repair::Recover)) || manual_task(step) == Some(Task::Check);
     steps.last().is_some_and(is_last)
         && !steps.iter().any(|step| matches!(step, Step::Repair(Repair::AcceptLoss | Repair::Refetch)))
         && outcome(facts, Repair::AcceptLoss).is_none()
         && facts.report.blocking().any(|problem| Cure::of(problem) == Cure::Accept)
+        && facts.report.loss.entries.iter().any(is_open_loss)
 }
 
 fn repair_and_start(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
@@ -188,6 +192,10 @@ fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
     if let Some(unit) = report.of_kind(ProblemKind::Unit) {
         return ControlFlow::Continue(NextStep::fix(unit));
     }
+    // The route gets here despite such a problem only if a repair comes first.
+    if let Some(problem) = report.blocking().find(|problem| outlasts_repairs(problem)) {
+        return ControlFlow::Continue(NextStep::fix(problem));
+    }
     if let Some(step) = repairs::await_voters(facts) {
         return ControlFlow::Continue(step);
     }
@@ -203,7 +211,8 @@ fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
         };
         return ControlFlow::Continue(NextStep::from(step).about(failure.finding.code));
     }
-    if report.has_unread_batches() {
+    // A step that is certain before the scan has ended is followed by whatever that finds.
+    if report.has_unread_batches() || report.stage < ReportStage::Scanned && !steps.is_empty() {
         return ControlFlow::Continue(check_batches());
     }
     if report.of_kind(ProblemKind::TxnIndexesUnread).is_some() {

@@ -82,7 +82,7 @@ impl Host {
 
     #[track_caller]
     fn assert_prints(&self, command: &str, text: &str) {
-        let out = self.run(&[command]).out;
+        let out = self.run(&command.split(' ').collect::<Vec<_>>()).out;
         assert!(out.split_whitespace().collect::<Vec<_>>().join(" ").contains(text), "{out}");
     }
 }
@@ -389,7 +389,7 @@ fn a_faster_topic_that_had_stopped_writing_is_not_the_flood() {
     host.log("a/d/orders-0", 5, 2, 300);
     host.log("a/d/bulk-0", 14, 8, 0);
     host.locks.clear();
-    host.assert_prints("preflight", "topic bulk grew most");
+    host.assert_prints("preflight --verbose", "topic bulk grew most");
 }
 
 /// Returns a host whose three topics keep 3 hours, and have filled 60 of 100 MiB in 100 minutes.

@@ -39,7 +39,6 @@ pub(crate) mod replay;
 pub(crate) mod replicas;
 pub(crate) mod rescue_pod;
 pub(crate) mod retention;
-mod retention_later;
 pub(crate) mod salvage;
 pub(crate) mod scan;
 pub(crate) mod segments;

@@ -8,6 +8,9 @@ use crate::cli::output::{self, Align, Fold, Table};
 use crate::present::findings::printable;
 use crate::present::route::{hint_text, risk, totals};
 
+/// On a full page, the findings that lose records come before the totals.
+const TOTALS_RANK: usize = 8;
+
 /// Prints the route after an empty line, as far as it says more than the next step.
 pub(in crate::cli) fn write_route(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
     let Some(outline) = &report.outline else {
@@ -21,7 +24,7 @@ pub(in crate::cli) fn write_route(out: &mut dyn Write, report: &HostReport) -> i
             table.row(vec![(index + 1).to_string(), format!("{}{effect}", printable(&step.title))]);
         }
         table.write(out)?;
-        write_lines(out, &totals(outline))?;
+        Fold::Detail(TOTALS_RANK).write(out, |out| write_lines(out, &totals(outline)))?;
     }
     for hint in &outline.hints {
         let (text, command) = hint_text(hint, &report.next_step().options);

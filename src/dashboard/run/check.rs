@@ -145,7 +145,7 @@ impl Dashboard {
 
     /// Checks a running broker again while a volume is tight, because producers and Kafka's deletions change its step.
     pub(super) fn renew_step(&mut self) {
-        let is_resuming = self.state.route().end == Some(RunEnd::Interrupted) && route::update::is_open(&self.state);
+        let is_resuming = self.state.route().end == Some(RunEnd::Interrupted) && route::open::is_open(&self.state);
         let is_free = !self.is_inspecting() && (self.state.view.overlays.is_empty() || is_resuming);
         let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
         if is_due.is_some() {

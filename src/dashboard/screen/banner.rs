@@ -41,7 +41,14 @@ impl Banner {
         if verdict.key == Some('R') {
             verdict.step = short(&verdict.step);
         }
-        let step = fit_step(&verdict, theme, (width, rows - 1));
+        let mut step = fit_step(&verdict, theme, (width, rows - 1));
+        if !verdict.aside.is_empty() {
+            let longer = HostVerdict { step: format!("{} {}", verdict.step, verdict.aside), ..verdict.clone() };
+            let longer = fit_step(&longer, theme, (width, u16::MAX));
+            if longer.height(width) == step.height(width) {
+                step = longer;
+            }
+        }
 
         let rows = rows.saturating_sub(step.height(width)).max(1);
         let badge = Span::styled(format!(" {} ", verdict.label), Theme::badge(theme.urgency(verdict.urgency)));

@@ -7,6 +7,7 @@ pub(crate) mod lifecycle;
 pub(crate) mod logs;
 pub(crate) mod notice;
 pub(crate) mod plan_request;
+mod route;
 pub(crate) mod sample;
 mod sample_age;
 pub(crate) mod session;

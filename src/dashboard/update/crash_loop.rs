@@ -40,7 +40,7 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
         }
         state.view.dialogs.route.outline = state.world.logs.report().and_then(|report| report.outline.clone());
     }
-    route::update::follow_preview(state, effects);
+    route::open::follow_preview(state, effects);
 }
 
 /// Returns the loop that the newest check of the stopped or the starting broker shows.

@@ -125,6 +125,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
     };
     match kind {
         FormKind::Recover => next_step::update::open_recover(state, partition, effects),
+        FormKind::FirstStep => next_step::update::open_first_step(state, partition, effects),
         FormKind::Truncate => {
             // On the row of a topic, the form lists its partitions.
             let of_topic = selection::selected_topic(state).map(|it| format!("{it}-"));

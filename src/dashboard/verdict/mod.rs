@@ -51,6 +51,8 @@ pub(crate) struct HostVerdict {
     pub(crate) has_more_problems: bool,
     /// The words after `Next:`. They are empty if there is no step.
     pub(crate) step: String,
+    /// A sentence that follows the step if its last line has room.
+    pub(crate) aside: String,
     /// The key that takes the step.
     pub(crate) key: Option<char>,
 }
@@ -63,6 +65,7 @@ impl HostVerdict {
     fn of_sentences(label: Label, sentences: Vec<String>) -> Self {
         Self {
             label: label.text(),
+            aside: String::new(),
             kind: label,
             cause: None,
             urgency: label.urgency(),

@@ -40,14 +40,13 @@ pub(super) fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
     if !is_current || left < MIN_COUNTED_STEPS || !route.current().is_some_and(|it| it.has_several_steps()) {
         return verdict;
     }
-    let words = match verdict.key {
-        Some('R') => format!("{} That is step 1 of {left}.", verdict.step),
-        Some(_) => format!("{} R shows all {left} steps.", verdict.step),
+    let aside = match verdict.key {
+        Some('R') => format!("That is step 1 of {left}."),
+        Some(_) => format!("R shows all {left} steps."),
         // The step may end with a command.
         None => return verdict,
     };
-    let key = verdict.key;
-    verdict.with_words(words, key)
+    HostVerdict { aside, ..verdict }
 }
 
 /// Adds the time until Kafka has acted on the newest lower limit.

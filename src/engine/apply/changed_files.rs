@@ -44,7 +44,9 @@ impl<'a> ChangedFiles<'a> {
     /// Makes the changes so far durable. If they are many, it syncs the `volumes`.
     pub(super) fn sync<'p>(&self, mut volumes: impl Iterator<Item = &'p PathBuf>) -> Result<(), DiskError> {
         let Some(paths) = self.lock().replace(BTreeSet::new()) else {
-            return volumes.try_for_each(|volume| self.storage.sync_volume(volume));
+            return volumes.try_for_each(|path| {
+                self.storage.sync_volume(path).map(|()| tracing::debug!(target: "engine", ?path, "Synced a volume"))
+            });
         };
         // A file comes before its directory.
         for path in paths.iter().rev() {
@@ -52,6 +54,7 @@ impl<'a> ChangedFiles<'a> {
                 Err(error) if error.is_not_found() => {}
                 synced => synced?,
             }
+            tracing::debug!(target: "engine", ?path, "Synced a path");
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use super::changed_files::ChangedFiles;
 use super::dir_progress::check_resumed_dir;
 use super::evacuation::{check_targets, lock_targets};
 use super::log_progress::{AppliedSteps, Identity, StepMatcher};
@@ -446,7 +447,9 @@ fn sync_paths(
         }
     }
     if let Some(quarantine) = quarantine.filter(|_| plan.log_dirs.iter().any(is_changed)) {
-        storage.create_dir(quarantine).map_err(|error| error.message())?;
+        let changed = ChangedFiles::new(storage, false);
+        let created = changed.create_dir(quarantine).and_then(|()| changed.sync(std::iter::empty()));
+        created.map_err(|error| error.message())?;
         let stat = storage.stat(quarantine).map_err(|error| error.message())?;
         paths.entry(stat.device).or_insert_with(|| quarantine.to_owned());
     }

@@ -121,7 +121,9 @@ fn audited(
                 context.emit(JobEvent::Note { text: note.clone() });
             }
             journaled(state_dir, &ready, stored, spec, |journal| {
-                let changed = &ChangedFiles::new(storage, ready.is_resumed());
+                // A run that ended before its first step may have left backups that it had not synced.
+                let has_backups = ready.quarantine.as_ref().is_some_and(|dir| storage.stat(dir).is_ok());
+                let changed = &ChangedFiles::new(storage, ready.is_resumed() || has_backups);
                 let storage = changed;
                 let job = ApplyJob {
                     changed,

@@ -20,6 +20,7 @@ drill!(@tests all_three, Three, Outage, [route_4_4_0], |scene| fill_together(sce
 drill!(@tests all_voters, Quorum, Outage, [route_4_4_0], |scene| {
     keep_metadata_beside_the_logs(scene, 1);
     fill_together(scene, &[2, 3]);
+    scene.allow_stops(&[1]);
     empty_metadata_log(scene, 1);
 });
 

@@ -55,17 +55,17 @@ fn only_limits_of_known_topics_can_wait_and_only_where_changes_are_allowed() {
 fn the_first_format_of_a_waiting_limit_is_read_and_a_damaged_one_is_named() {
     let broker = Broker::sole();
     let cluster_id = &broker.result("status")["cluster_id"];
-    std::fs::create_dir_all(broker.path("kept/routes")).unwrap();
+    std::fs::create_dir_all(broker.path("../kept/routes")).unwrap();
     let stored = format!(
         r#"[{{"cluster_id":{cluster_id},"topic":"plain","set":[["retention.ms","3600000"]],"is_proposed":true}},
             {{"cluster_id":"another","topic":"other","set":[["retention.ms","1"]],"is_proposed":false}}]"#
     );
-    broker.write("kept/routes/limits.json", stored);
-    let status = broker.result("status");
+    broker.write("../kept/routes/limits.json", stored);
+    let status = broker.result("status --state-dir kept");
     let last = status["route"]["steps"].as_array().unwrap().last().unwrap();
     assert_eq!(last["set"], json!({"plain": {"retention.ms": "3600000"}}), "{status}");
 
-    broker.write("kept/routes/limits.json", "[{");
-    let status = broker.result("status");
+    broker.write("../kept/routes/limits.json", "[{");
+    let status = broker.result("status --state-dir kept");
     assert!(status["in_force"][0].as_str().unwrap().contains("limits.json"), "{status}");
 }

@@ -243,7 +243,7 @@ fn a_partition_on_another_volume_is_synced_before_the_marker_even_without_steps(
     assert_eq!(ran.summary()["steps"], 0);
     let log = fs::read_to_string(host.home().join("log")).unwrap();
     let (before, _) = log.split_once("Finished a log dir").unwrap();
-    let mut syncs = before.lines().filter(|it| it.contains("Synced a volume"));
+    let mut syncs = before.lines().filter(|it| it.contains("Synced a "));
     assert!(syncs.any(|it| it.contains("orders-1")), "{log}");
 }
 

@@ -115,5 +115,5 @@ fn all_topics_have_grown() {
     book.replace(" cleanup", &format!(" --config server.properties --topic-config topics --now {now} cleanup"));
 
     book.text("--free 10MiB");
-    book.finish_before("preflight");
+    book.finish_before("volumes");
 }

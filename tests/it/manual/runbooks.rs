@@ -108,7 +108,7 @@ fn the_disk_is_full() {
     let free = || rustix::fs::statvfs(&volume).unwrap().f_bfree * 4096;
     let spare = &broker.log_dirs[1];
     let mut book = Runbook::open("disk-full", home.path());
-    book.skip_to("preflight");
+    book.skip_to("volumes");
     let log_dirs = format!("{},{}", full.display(), spare.display());
     book.export("KRESCUE_LOG_DIRS", &log_dirs);
     book.export("KRESCUE_KAFKA_VERSION", &broker.kafka_version.to_string());
@@ -116,7 +116,6 @@ fn the_disk_is_full() {
     book.replace("/data2", spare.to_str().unwrap());
     book.replace("orders-1", "payments-1");
 
-    book.json("preflight").exits(3);
     book.json("volumes").exits(3);
     let lossless = book.json("--also moves --lossless").exits(3).summary();
     assert!(lossless["freed_bytes"].as_u64().unwrap() >= 256 << 10);

@@ -25,6 +25,7 @@ fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());
     terminal.click("Next: press R");
+    terminal.click("R Next step only");
     terminal.click("Salvage the damaged batches");
     terminal.click("file operations");
     terminal.click("d Hide");
@@ -61,7 +62,7 @@ fn a_click_on_a_key_in_a_sentence_presses_it() {
     let mut terminal = demo(temp.path());
     terminal.see("Next: press R");
     terminal.click("press R");
-    terminal.see("┌ Repair ");
+    terminal.see("┌ Bring broker 3 back ");
     quit(terminal);
 }
 

@@ -28,7 +28,7 @@ fn one_confirmation_takes_the_full_disk_to_healthy() {
         return;
     }
     let (_temp, mut terminal) = demo(&["full-disk"], (80, 24));
-    let first = run_route(&mut terminal, "w Run all");
+    let first = run_route(&mut terminal, "Salvage payments-1");
     assert!(first.contains("37 records of telemetry") && first.contains("Ends "), "{first}");
     terminal.wait_for("the start", |screen| steps(screen, '✓').len() >= 3);
     terminal.see("HEALTHY");

@@ -96,8 +96,8 @@ fn the_banner_stops_restarts_on_a_full_volume_and_waits_once_there_is_space() {
     let mut terminal = dashboard_of(host.home(), &VERSION);
     terminal.see("press H to stop the broker now");
     let _broker = start(host.home(), &BEGUN);
-    terminal.see("This startup is not safe.");
-    terminal.see("the broker now");
+    let screen = terminal.see("Load partitions");
+    assert!(screen.contains("CRASH LOOP") && screen.contains("the broker now"), "{screen}");
     remount_tmpfs(&host.path("data1"), "size=64m");
     terminal.see_wrapped("before it is gone.");
     terminal.see("Next: wait");

@@ -241,10 +241,16 @@ impl Recording {
         &self.beside.as_ref().unwrap().seen[event]
     }
 
-    /// Returns the first event that made a volume durable.
+    /// Returns the sync that ends the preparation. It is the last one before a file that existed is changed or removed.
     pub(crate) fn first_sync(&self) -> usize {
-        let is_sync = |(event, _): &(Event, String)| matches!(event, Event::SyncVolume { .. });
-        self.events.iter().position(is_sync).unwrap()
+        let had = |dir: &Id, name| matches!(self.before.get(*dir), Some(Node::Dir(names)) if names.contains_key(name));
+        let is_destructive = |(event, _): &(Event, String)| match event {
+            Event::Change(Change::Names(names)) => names.iter().any(|(dir, name, _)| had(dir, name)),
+            Event::Change(Change::SetLen(id, _) | Change::Bytes(id, ..)) => *id < self.before.len(),
+            _ => false,
+        };
+        let prepared = &self.events[..self.events.iter().position(is_destructive).unwrap()];
+        prepared.iter().rposition(|(event, _)| matches!(event, Event::Sync(_) | Event::SyncVolume { .. })).unwrap()
     }
 
     /// Writes the state after a power cut below the root. Each file keeps its inode.

@@ -17,8 +17,8 @@ use crate::dashboard::state::view::Pending;
 
 /// Opens the route if it has several steps, and else its only one. `first` is the dir name of the selected partition.
 pub(crate) fn open_recover(state: &mut State, first: Option<String>, effects: &mut Effects) {
-    if route::update::is_worth_showing(state) {
-        route::update::open(state, first, effects);
+    if route::open::is_worth_showing(state) {
+        route::open::open(state, first, effects);
     } else {
         open_step_or_form(state, RecoverForm { first, follows: Follows::Route, ..RecoverForm::default() }, effects);
     }
@@ -53,8 +53,8 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -
         return false;
     };
     match advice.opens() {
-        _ if form.follows == Follows::Route && route::update::is_worth_showing(state) => {
-            route::update::open(state, form.first.clone(), effects);
+        _ if form.follows == Follows::Route && route::open::is_worth_showing(state) => {
+            route::open::open(state, form.first.clone(), effects);
         }
         None => return false,
         Some(_) if advice.is_recovery && !advice.repairs.is_empty() => {

@@ -11,7 +11,7 @@ use crate::present::cleanup::request::CleanupAsk;
 use crate::present::text;
 
 /// Kafka has no setting for a partition or for one broker's topics.
-const TO_CHANGE_SETTING: &str = "To change the setting, choose a topic on Scope.";
+const TO_CHANGE_SETTING: &str = "To set the limit, choose a topic on Scope.";
 
 /// Checks whether a plan deletes by other limits than the topics have.
 pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use super::open::open;
 use super::state::{ActiveRun, Preview, RouteTask, WantedLimits};
-use super::update;
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
 use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::forms::retention::text::tries_limits;
@@ -48,5 +48,5 @@ pub(crate) fn add_to_route(state: &mut State, limits: Vec<PendingLimit>, effects
     (route.outline, route.preview) = (None, Preview::Unused);
     effects.push(AppEffect::Route(RouteTask::KeepLimits(limits)));
     effects.push(AppEffect::Route(RouteTask::CheckAgain));
-    update::open(state, None, effects);
+    open(state, None, effects);
 }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use super::open::{follow_preview, open};
 use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd};
-use super::update;
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
 use crate::dashboard::effect::{AppEffect, Effects, Target};
 use crate::dashboard::forms::overlay::{OpenForm, Overlay};
@@ -195,7 +195,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
         RouteEvent::Found(record) => {
             (route.taken, route.spared, route.end) = (record.taken, record.spared, Some(RunEnd::Interrupted));
             if state.view.overlays.is_empty() {
-                update::open(state, None, effects);
+                open(state, None, effects);
             }
         }
         RouteEvent::Previewed(_) if route.preview != Preview::Awaited => {}
@@ -351,10 +351,10 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
     }
     route.end = Some(how);
     if is_hidden {
-        update::open(state, None, effects);
+        open(state, None, effects);
         effects.push(AppEffect::DrainInput);
     }
-    update::follow_preview(state, effects);
+    follow_preview(state, effects);
 }
 
 fn save(state: &State, effects: &mut Effects) {

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::check::outline::{Outline, OutlineStep, StepCost};
 use crate::dashboard::forms::plan::admin_state::CheckedPlan;
 use crate::dashboard::kit::Prompt;
-use crate::dashboard::state::State;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan, RunRecord, TakenStep};
 use crate::present::service::ServiceAction;
@@ -161,22 +160,6 @@ pub(crate) enum RouteEvent {
     Needless,
     ServiceRan(ServiceAction),
     Ended(RunEnd),
-}
-
-impl State {
-    pub(crate) fn route(&self) -> &RouteView {
-        &self.view.dialogs.route
-    }
-
-    /// Returns the run that takes the steps in the operator's place.
-    pub(crate) fn route_run(&self) -> Option<&ActiveRun> {
-        self.route().run.as_ref().filter(|active| !active.is_for_limits)
-    }
-
-    /// Checks whether the check may replace its results. It does not under a dialog that rests on them.
-    pub(crate) fn allows_recheck(&self) -> bool {
-        self.view.overlays.is_empty() || self.route_run().is_some()
-    }
 }
 
 impl RouteView {

@@ -23,11 +23,13 @@ fn halt_text(halt: &Halt) -> String {
         Halt::FailedStart => "the broker has not come up".to_owned(),
         Halt::Repeats => "the same step is needed again and again".to_owned(),
         Halt::Beyond(Excess::Records(topic)) => format!("it would delete more of {topic} than you have confirmed"),
-        Halt::Beyond(Excess::Range(partition)) => format!("{partition} would lose records that were not shown"),
+        Halt::Beyond(Excess::Range(partition)) => {
+            format!("partition {partition} would lose records that were not shown")
+        }
         Halt::Beyond(Excess::Group(group)) => format!("group {group} has not read the records that it would delete"),
         Halt::Beyond(Excess::Decision(partition)) => format!("the scan has found damage in {partition}"),
         Halt::Beyond(Excess::File(path)) => format!("it would also delete {}", path.display()),
-        Halt::Beyond(Excess::Limit(topic)) => format!("{topic} needs a limit that you have not confirmed"),
+        Halt::Beyond(Excess::Limit(topic)) => format!("topic {topic} needs a limit that you have not confirmed"),
         Halt::Beyond(Excess::Backup) => "there is no longer room for a backup".to_owned(),
         Halt::Beyond(Excess::Step) => "it needs a step that you have not confirmed".to_owned(),
     }

@@ -1,70 +1,23 @@
-//! Opens the route, and handles its keys.
+//! Handles the keys of the route.
 
 use std::sync::Arc;
 
 use tui_input::InputRequest;
 
+use super::open::follow_preview;
 use super::run;
 use super::state::{Page, Preview, Question, RouteForm, RouteTask, RunEnd};
 use crate::check::outline::{Outline, Task};
 use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::forms::overlay::OpenForm;
 use crate::dashboard::forms::stack::{self, close, replace};
 use crate::dashboard::forms::{next_step, service};
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::state::State;
-use crate::dashboard::update::common;
 use crate::present::confirm::Phrase;
 use crate::present::route::phrase;
 use crate::present::service::ServiceAction;
-
-/// The preview of a crash loop is made again if the dialog opens after this many ms.
-const PREVIEW_MS: i64 = 60_000;
-
-/// Checks whether `R` opens the route, and not only its first step.
-pub(crate) fn is_worth_showing(state: &State) -> bool {
-    let route = state.route();
-    let is_known = state.world.logs.advice().is_some();
-    let says_more = route.outline.as_ref().is_some_and(|it| it.has_several_steps() || !it.hints.is_empty());
-    state.route_run().is_some() || state.must_stop() || is_known && says_more
-}
-
-/// `first` is the dir name of the selected partition.
-pub(crate) fn open(state: &mut State, first: Option<String>, effects: &mut Effects) {
-    // The confirmation is for the host as it is now.
-    if state.frozen.is_some() {
-        common::freeze(state);
-    }
-    let route = &mut state.view.dialogs.route;
-    let is_old = matches!(route.preview, Preview::Current(at) if state.now.0 - at.0 > PREVIEW_MS);
-    if route.run.is_none() && (is_old || matches!(route.preview, Preview::Outdated | Preview::Failed(_))) {
-        route.preview = Preview::Unused;
-    }
-    stack::open(state, OpenForm::Route(Box::new(RouteForm { first, ..RouteForm::default() })));
-    follow_preview(state, effects);
-}
-
-pub(crate) fn is_open(state: &State) -> bool {
-    matches!(state.view.top(), Some(Overlay::Form(form)) if matches!(form.0, OpenForm::Route(_)))
-}
-
-/// Keeps the open dialog's route up to date while the broker must be stopped first.
-pub(crate) fn follow_preview(state: &mut State, effects: &mut Effects) {
-    let is_open = is_open(state);
-    let (must_stop, is_running) = (state.must_stop(), state.route_run().is_some());
-    let route = &mut state.view.dialogs.route;
-    match route.preview {
-        _ if !must_stop || is_running => return route.preview = Preview::Unused,
-        Preview::Unused => route.outline = None,
-        Preview::Outdated => {}
-        Preview::Awaited | Preview::Current(_) | Preview::Failed(_) => return,
-    }
-    if is_open {
-        route.preview = Preview::Awaited;
-        effects.push(AppEffect::Route(RouteTask::Preview));
-    }
-}
 
 /// Returns why the outline cannot be run now, in full sentences.
 pub(crate) fn obstacle(state: &State) -> Option<String> {

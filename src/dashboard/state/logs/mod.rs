@@ -2,6 +2,7 @@
 
 mod check;
 pub(crate) mod crash_loop;
+mod looping;
 pub(crate) mod partition_dir;
 mod rates;
 mod results;

@@ -109,7 +109,7 @@ fn a_longer_retention_says_what_would_stay() {
     let mut session = on_pane();
     session.type_keys("W30d");
     session.assert_readable("200 MiB would no longer expire.");
-    session.assert_readable("There is nothing to delete now. Enter makes the limit the last step of the route.");
+    session.assert_readable("There is nothing to delete. To set the limit, choose a topic on Scope.");
 }
 
 #[test]

@@ -15,7 +15,7 @@ fn the_verdict_comes_first_and_names_the_largest_loss() {
 fn findings_are_ordered_worst_first() {
     let broker = Crashed::new();
     fs::create_dir(broker.0.path().join("data2/backup")).unwrap();
-    let ran = broker.run(&["preflight"]).exits(3);
+    let ran = broker.run(&["preflight", "--verbose"]).exits(3);
     let order = [
         "Startup failures (1)",
         "Data loss (2)",
@@ -24,7 +24,8 @@ fn findings_are_ordered_worst_first() {
         "  orders-2 ",
         "Warnings (1)",
         "  notifications-0 ",
-        "harmless notes are hidden",
+        "scheduled for deletion",
+        "The way back",
     ];
     let places = order.map(|text| ran.out.find(text).expect(&ran.out));
     assert!(places.is_sorted(), "{}", ran.out);

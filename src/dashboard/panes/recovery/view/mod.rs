@@ -33,6 +33,7 @@ use self::rows::{Grid, Listing};
 use super::state::digest::{Digest, Entry};
 use super::state::{Fold, Page};
 use super::text::{Note, broker, explain, progress};
+use crate::dashboard::action::FormKind;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
 use crate::dashboard::screen::keymap;
@@ -273,7 +274,7 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
             frame: PaneFrame::titled(title).headline(hint),
             prose: notes::prose(&text, theme),
             key: 'd',
-            on_click: needs_decision(state).then_some('R'),
+            on_click: needs_decision(state).then_some(FormKind::FirstStep),
         }
     });
     let has_nothing_to_explain = match state.view.table.selected_entry() {

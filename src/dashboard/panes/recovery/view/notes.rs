@@ -7,6 +7,7 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
+use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::kit::view::canvas::put_right;
 use crate::dashboard::kit::view::drawn::{Target, clickable};
 use crate::dashboard::kit::view::{PaneFrame, Prose, Theme, with_keys};
@@ -56,7 +57,7 @@ pub(super) struct TextBox {
     /// The key that opens the whole text.
     pub(crate) key: char,
     /// The key that a click on the text presses.
-    pub(crate) on_click: Option<char>,
+    pub(crate) on_click: Option<FormKind>,
 }
 
 impl TextBox {
@@ -68,8 +69,8 @@ impl TextBox {
     /// Draws the paragraphs that fit. If some do not, the border names the key that shows them.
     pub(crate) fn render(self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let inner = self.frame.render(theme, area, buf);
-        if let Some(key) = self.on_click {
-            clickable(area, Target::Key(KeyCode::Char(key)));
+        if let Some(form) = self.on_click {
+            clickable(area, Target::Act(Action::OpenForm(form)));
         }
         let height = usize::from(inner.height);
         let mut lines: Vec<Line<'static>> = Vec::new();

@@ -4,7 +4,6 @@ use std::io::Write;
 
 use serde_json::json;
 
-use super::retention::RetentionArgs;
 use crate::cli::output::{self, write_json_line};
 use crate::cli::report::findings::write_next;
 use crate::host::{Host, HostAccess};
@@ -18,25 +17,24 @@ use crate::terms::CommandLine;
 /// `request` has the new settings. It is `None` if the limits of the `topics` are dropped.
 pub(super) fn run(
     context: &Context,
-    args: &RetentionArgs,
     topics: &[String],
     request: Option<&ChangeRequest>,
+    is_json: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let host = Host::find(context, HostAccess::ALL_FILES)?;
     match request {
         Some(request) => pending::keep(context, &host, &checked_limits(&host, request)?)?,
-        None if args.restore => {
+        None => {
             for topic in topics {
                 if !pending::forget(context, &host, topic)? {
                     return Err(OpError::refused(format!("no limit of topic {topic} waits for the broker")));
                 }
             }
         }
-        None => return Err(OpError::usage("--after-start needs --set or --restore")),
     }
     let waiting = pending::limits(context, &host)?;
-    if args.json {
+    if is_json {
         let limits: Vec<_> = waiting
             .iter()
             .map(|it| json!({"topic": it.topic, "set": it.set.iter().cloned().collect::<std::collections::BTreeMap<_, _>>()}))

@@ -1,5 +1,7 @@
 //! `retention`: shows, changes or restores the config of topics on the running cluster, and reports the space that this frees.
 
+mod later;
+
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
@@ -102,7 +104,10 @@ pub(in crate::cli) fn retention(
     }
     if more.after_start {
         let request = if args.set.is_empty() { None } else { change_request(args, &topics)? };
-        return super::retention_later::run(context, args, &topics, request.as_ref(), out);
+        if request.is_none() && !args.restore {
+            return Err(OpError::usage("--after-start needs --set or --restore"));
+        }
+        return later::run(context, &topics, request.as_ref(), args.json, out);
     }
     let (live, keep) = (BlockingClient::new(context)?, more.keep);
     if keep && args.set.is_empty() {

@@ -1,0 +1,40 @@
+//! What the state says about the route and its run.
+
+use super::State;
+use super::lifecycle::Phase;
+use crate::check::health::startup::Hazard;
+use crate::dashboard::forms::route::state::{ActiveRun, RouteView};
+use crate::present::facts::Presence;
+
+impl State {
+    pub(crate) fn route(&self) -> &RouteView {
+        &self.view.dialogs.route
+    }
+
+    /// Returns the run that takes the steps in the operator's place.
+    pub(crate) fn route_run(&self) -> Option<&ActiveRun> {
+        self.route().run.as_ref().filter(|active| !active.is_for_limits)
+    }
+
+    /// Checks whether the check may replace its results. It does not under a dialog that rests on them.
+    pub(crate) fn allows_recheck(&self) -> bool {
+        self.view.overlays.is_empty() || self.route_run().is_some()
+    }
+
+    /// Returns why the current startup must not go on.
+    pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
+        let (world, logs) = (&self.world, &self.world.logs);
+        let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
+        if let Some(boot) = world.booting() {
+            return check.hazard_at(&boot.report).filter(|_| logs.is_after_own_stop(boot.seen));
+        }
+        let Phase::Launching(at) = logs.lifecycle()?.phase else { return None };
+        let has_begun = world.boot.as_ref().is_some_and(|boot| boot.seen >= at);
+        check.hazards.first().filter(|_| !has_begun && logs.is_after_own_stop(at))
+    }
+
+    /// Checks whether the route begins with a stop. No check lasts until then, so a preview stands for it.
+    pub(crate) fn must_stop(&self) -> bool {
+        self.world.logs.crash_loop().is_some() || self.startup_hazard().is_some()
+    }
+}
