@@ -241,15 +241,16 @@ impl Recording {
         &self.beside.as_ref().unwrap().seen[event]
     }
 
-    /// Returns the sync that ends the preparation. It is the last one before a file that existed is changed or removed.
+    /// Returns the sync that ends the preparation. It is the last one before one of Kafka's files changes or appears.
     pub(crate) fn first_sync(&self) -> usize {
-        let had = |dir: &Id, name| matches!(self.before.get(*dir), Some(Node::Dir(names)) if names.contains_key(name));
-        let is_destructive = |(event, _): &(Event, String)| match event {
+        let had = |dir: &Id, name: &OsString| matches!(self.before.get(*dir), Some(Node::Dir(names)) if names.contains_key(name));
+        let is_visible = |(event, what): &(Event, String)| match event {
+            _ if what.starts_with("rename to d") && !what.contains("krescue") => true,
             Event::Change(Change::Names(names)) => names.iter().any(|(dir, name, _)| had(dir, name)),
             Event::Change(Change::SetLen(id, _) | Change::Bytes(id, ..)) => *id < self.before.len(),
             _ => false,
         };
-        let prepared = &self.events[..self.events.iter().position(is_destructive).unwrap()];
+        let prepared = &self.events[..self.events.iter().position(is_visible).unwrap()];
         prepared.iter().rposition(|(event, _)| matches!(event, Event::Sync(_) | Event::SyncVolume { .. })).unwrap()
     }
 

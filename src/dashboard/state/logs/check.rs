@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::results::is_problem;
 use super::row::{LogId, LogRow};
 use super::status::Status;
-use super::{Check, Derived, Logs, RuleResults, Rules, Source};
+use super::{Check, Derived, HeldVerdict, Logs, RuleResults, Rules, Source};
 use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::check::health::startup::StartupCheck;
 use crate::check::label::Label;
@@ -25,14 +25,6 @@ use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::crash_cost::CrashCost;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
-
-/// A verdict that stays on screen while the dashboard repeats the check by itself.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct HeldVerdict {
-    verdict: HostVerdict,
-    /// Whether only a scan can show that the cause of a ban is gone.
-    needs_scan: bool,
-}
 
 impl HeldVerdict {
     fn outlasts(&self, report: &HostReport) -> bool {

@@ -14,7 +14,6 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use self::check::HeldVerdict;
 use self::row::{Choice, DirRow, LogId, LogRow, Place};
 use super::advice::Advice;
 use super::lifecycle::Lifecycle;
@@ -25,7 +24,7 @@ use crate::check::health::startup::StartupCheck;
 use crate::check::problems::DiskDamage;
 use crate::check::report::HostReport;
 use crate::dashboard::kit::natural;
-use crate::dashboard::verdict::{CheckStage, StartText};
+use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
 use crate::plan::RecoveryPlan;
@@ -438,6 +437,14 @@ pub(super) struct Check {
     /// When the last scan of the check ended.
     checked_at: Option<Timestamp>,
     cache: Cache,
+}
+
+/// A verdict that stays on screen while the dashboard repeats the check by itself.
+#[derive(Debug, Clone, PartialEq)]
+struct HeldVerdict {
+    verdict: HostVerdict,
+    /// Whether only a scan can show that the cause of a ban is gone.
+    needs_scan: bool,
 }
 
 /// Where the verdict comes from.
