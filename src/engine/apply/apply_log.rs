@@ -20,7 +20,6 @@ use super::staging_dir::StagingDir;
 use super::stamps::{StampError, check_partition};
 use crate::disk::{DiskError, NewOwner, Ownership, Piece, Storage};
 use crate::engine::JobEvent;
-use crate::engine::audit::audit_file::AuditStep;
 use crate::engine::audit::job_audit::{PartitionAudit, action_lengths};
 use crate::engine::backup::journal::{Journal, JournalLine};
 use crate::engine::backup::quarantine::{QuarantineDir, RangeBackup, restore_to_temp, verify_backup, with_suffix};
@@ -239,7 +238,7 @@ impl<'a> PartitionApply<'a> {
     /// Runs the steps of the next stage.
     pub(in crate::engine) fn execute(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
-        if self.audit_record.steps.is_empty() {
+        if self.audit_record.is_empty() {
             self.check(storage).map_err(|error| ApplyFailure::Failed(error.message()))?;
         }
         for (number, step) in self.stages.last().cloned().unwrap_or_default() {
@@ -254,14 +253,8 @@ impl<'a> PartitionApply<'a> {
             let (action, before, after) = action_lengths(&step.action);
             let kept = self.backups.remove(&number);
             tracing::debug!(target: "engine", number, action, file = ?step.file, before, after, "Applied a step");
-            self.audit_record.steps.push(AuditStep {
-                file: step.file.clone(),
-                action: action.to_owned(),
-                before,
-                after,
-                cut_sha256: kept.as_ref().and_then(|kept| kept.sha256.clone()),
-                kept: kept.and_then(|kept| kept.path),
-            });
+            let (sha256, backup) = kept.map(|kept| (kept.sha256, kept.path)).unwrap_or_default();
+            self.audit_record.add(step, sha256, backup);
             shared.context.count_step();
             shared.context.emit(JobEvent::Step {
                 log_dir: self.log_dir.to_owned(),

@@ -221,7 +221,7 @@ impl<'a> ApplyJob<'a> {
             for (_, _, log) in &slots {
                 let mut log = lock(log);
                 log.clean_up(self.shared.storage);
-                if !log.is_done() && !log.audit_record().steps.is_empty() {
+                if !log.is_done() && !log.audit_record().is_empty() {
                     self.audit.log(log.audit_record())?;
                 }
             }
@@ -298,7 +298,7 @@ impl<'a> ApplyJob<'a> {
     /// Runs the next stage of each of these partitions.
     pub(super) fn run_stage(&self, slots: &[&LogSlot<'a>], ready: &CheckedPlan) -> Result<(), ApplyFailure> {
         self.in_parallel(slots, ready, |dir, log, plan| {
-            if log.audit_record().steps.is_empty() {
+            if log.audit_record().is_empty() {
                 self.emit_state(dir, plan, LogState::Applying);
             }
             log.execute(&self.shared)?;

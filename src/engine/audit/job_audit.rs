@@ -1,6 +1,6 @@
 //! Writes a job's audit entries: the steps of each partition, the final state of each log dir, and the outcome.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use super::audit_file::{AuditAction, AuditEntry, AuditFile, AuditRecord, AuditStep, audit_line};
@@ -9,7 +9,7 @@ use crate::engine::job::job_spec::JobSpec;
 use crate::engine::{EngineError, JobOutcome, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::salvage::Salvage;
-use crate::plan::{HandOver, PartitionPlan, StepAction};
+use crate::plan::{HandOver, PartitionPlan, Step, StepAction};
 use crate::terms::Timestamp;
 
 /// The audit writer of one job.
@@ -25,7 +25,35 @@ pub(in crate::engine) struct Audit<'a> {
 pub(in crate::engine) struct PartitionAudit<'a> {
     dir: &'a Path,
     plan: &'a PartitionPlan,
-    pub(in crate::engine) steps: Vec<AuditStep>,
+    steps: Vec<AppliedStep<'a>>,
+}
+
+/// A job can have hundreds of thousands of these, so their text is made only when it is written.
+#[derive(Debug)]
+struct AppliedStep<'a> {
+    step: &'a Step,
+    removed: Option<Box<RemovedBytes>>,
+}
+
+/// The hash and the backup of what a step has removed.
+#[derive(Debug)]
+struct RemovedBytes {
+    sha256: Option<String>,
+    backup: Option<PathBuf>,
+}
+
+impl AppliedStep<'_> {
+    fn entry(&self) -> AuditStep {
+        let (action, before, after) = action_lengths(&self.step.action);
+        AuditStep {
+            file: self.step.file.clone(),
+            action: action.to_owned(),
+            before,
+            after,
+            cut_sha256: self.removed.as_ref().and_then(|removed| removed.sha256.clone()),
+            kept: self.removed.as_ref().and_then(|removed| removed.backup.clone()),
+        }
+    }
 }
 
 impl<'a> Audit<'a> {
@@ -42,7 +70,7 @@ impl<'a> Audit<'a> {
             partition: act.plan.dir_name.clone(),
             log_start_offset: act.plan.log_start_offset.map(|offset| offset.0),
             log_end_offset: act.plan.log_end_offset.map(|offset| offset.0),
-            steps: act.steps.clone(),
+            steps: act.steps.iter().map(AppliedStep::entry).collect(),
             lost_offsets: lost.into_iter().map(|run| run.map(|it| it.0)).collect(),
         })
     }
@@ -85,6 +113,17 @@ impl<'a> Audit<'a> {
 impl<'a> PartitionAudit<'a> {
     pub(in crate::engine) fn new(dir: &'a Path, plan: &'a PartitionPlan) -> Self {
         Self { dir, plan, steps: Vec::new() }
+    }
+
+    pub(in crate::engine) fn is_empty(&self) -> bool {
+        self.steps.is_empty()
+    }
+
+    /// Adds an applied step, with the hash and the backup of the bytes that it has removed.
+    pub(in crate::engine) fn add(&mut self, step: &'a Step, sha256: Option<String>, backup: Option<PathBuf>) {
+        let is_known = sha256.is_some() || backup.is_some();
+        let removed = is_known.then(|| Box::new(RemovedBytes { sha256, backup }));
+        self.steps.push(AppliedStep { step, removed });
     }
 }
 

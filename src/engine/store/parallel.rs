@@ -4,7 +4,7 @@ use std::panic::resume_unwind;
 
 use crate::disk::cores;
 
-/// The number of partitions that are written, read and hashed as one chunk. Changing it changes every plan's hash.
+/// The number of partitions that are hashed as one chunk. Changing it changes every plan's hash.
 pub(super) const LOGS_PER_PIECE: usize = 128;
 
 /// Applies `work` to each piece in parallel and returns the results in order.

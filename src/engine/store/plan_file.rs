@@ -18,7 +18,9 @@ use super::parallel::{LOGS_PER_PIECE, parallel_map};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 
 /// The text of a plan is as large as the plan, so only this much of it is in memory at once.
-const MAX_UNPACKED_LINES: usize = 16;
+const MAX_UNPACKED_BYTES: usize = 4 << 20;
+/// A chunk has at most this many steps and stamps, unless a single partition has more.
+const ROWS_PER_CHUNK: usize = 8192;
 
 /// Serializes a plan, which is unchanged afterwards. A path that is not UTF-8 is an error.
 pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
@@ -27,7 +29,7 @@ pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
     let head = packed_line(plan);
     let mut pieces = Vec::new();
     for (number, logs) in logs.iter().enumerate() {
-        pieces.extend(logs.chunks(LOGS_PER_PIECE).map(|logs| (number, logs)));
+        pieces.extend(chunks(logs).map(|logs| (number, logs)));
     }
     let lines =
         parallel_map(&pieces, |(number, logs)| packed_line(&(number, logs.iter().map(log_row).collect::<Vec<_>>())));
@@ -36,6 +38,14 @@ pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
     }
     let lines: io::Result<Vec<_>> = std::iter::once(head).chain(lines).collect();
     Ok(lines?.concat())
+}
+
+fn chunks(logs: &[PartitionPlan]) -> impl Iterator<Item = &[PartitionPlan]> {
+    let rows = |log: &PartitionPlan| log.steps.len() + log.stamps.len();
+    logs.chunks(LOGS_PER_PIECE).flat_map(move |piece| {
+        let largest = piece.iter().map(rows).max().unwrap_or(0);
+        piece.chunks((ROWS_PER_CHUNK / largest.max(1)).max(1))
+    })
 }
 
 /// Parses only the plan and its log dirs, without their partitions.
@@ -48,8 +58,11 @@ pub(super) fn unpack(mut packed: &[u8]) -> io::Result<RecoveryPlan> {
     let mut plan = unpack_head(&mut packed)?;
     while !packed.is_empty() {
         let mut lines = Vec::new();
-        while !packed.is_empty() && lines.len() < MAX_UNPACKED_LINES {
-            lines.push(unpacked_line(&mut packed)?);
+        let mut bytes = 0;
+        while !packed.is_empty() && bytes < MAX_UNPACKED_BYTES {
+            let line = unpacked_line(&mut packed)?;
+            bytes += line.len();
+            lines.push(line);
         }
         for piece in parallel_map(&lines, |line| read_piece(line)) {
             let (number, logs) = piece?;
@@ -130,6 +143,16 @@ mod tests {
         let packed = pack(&mut plan).unwrap();
         assert_eq!(plan, plan_of(&counts));
         assert_eq!(unpack(&packed).unwrap(), plan);
+    }
+
+    #[test]
+    fn large_partitions_are_written_in_small_chunks() {
+        let mut plan = plan_of(&[5]);
+        for log in &mut plan.log_dirs[0].partitions {
+            log.steps = vec![log.steps[0].clone(); 3000];
+        }
+        assert_eq!(chunks(&plan.log_dirs[0].partitions).map(<[_]>::len).collect::<Vec<_>>(), [2, 2, 1]);
+        assert_eq!(unpack(&pack(&mut plan).unwrap()).unwrap(), plan);
     }
 
     #[test]

@@ -2,13 +2,14 @@
 
 use std::fmt::Debug;
 
+use ring::digest::{Context, SHA256};
 use serde::Serialize;
 
 use super::log_row::{stamp_rows, step_rows};
 use super::parallel::{LOGS_PER_PIECE, parallel_map};
 use crate::plan::salvage::Salvage;
 use crate::plan::{
-    CheckpointEntry, DirUndo, FileStamp, HandOver, LoweredCheckpoints, PartitionPlan, RecoveryPlan, Repair, sha256,
+    CheckpointEntry, DirUndo, FileStamp, HandOver, LoweredCheckpoints, PartitionPlan, RecoveryPlan, Repair, hex, sha256,
 };
 use crate::terms::{KafkaVersion, Offset, TopicPartition};
 
@@ -49,7 +50,7 @@ struct HashedDir<'a> {
 
 /// Returns the SHA-256, in lower-case hex, of ordered steps, stamps, contents, version, hand-over and quarantine.
 pub(in crate::engine) fn plan_hash(plan: &RecoveryPlan) -> String {
-    hash_of(&Hashed {
+    sha256(&text_of(&Hashed {
         schema: plan.schema,
         kafka_version: plan.kafka_version,
         hand_over: plan.hand_over,
@@ -57,7 +58,7 @@ pub(in crate::engine) fn plan_hash(plan: &RecoveryPlan) -> String {
         undoes: plan.undoes.as_deref(),
         beside_broker: plan.beside_broker,
         log_dirs: plan.log_dirs.iter().map(hashed_dir).collect(),
-    })
+    }))
 }
 
 fn hashed_dir(dir: &crate::plan::LogDirPlan) -> HashedDir<'_> {
@@ -85,15 +86,22 @@ fn entry_rows(entries: &[CheckpointEntry]) -> Vec<(&str, i32, Offset)> {
     rows.collect()
 }
 
+/// Hashes the JSON array of `logs`. Only the text of one partition is in memory at a time.
 fn hash_of_logs(logs: &[PartitionPlan]) -> String {
-    let hashed = logs.iter().map(|log| {
-        let (steps, stamps) = (step_rows(&log.steps), stamp_rows(&log.stamps));
-        (&log.dir_name, log.verdict.is_applied(), steps, stamps)
-    });
-    hash_of(&hashed.collect::<Vec<_>>())
+    let mut digest = Context::new(&SHA256);
+    digest.update(b"[");
+    for (index, log) in logs.iter().enumerate() {
+        if index > 0 {
+            digest.update(b",");
+        }
+        let row = (&log.dir_name, log.verdict.is_applied(), step_rows(&log.steps), stamp_rows(&log.stamps));
+        digest.update(&text_of(&row));
+    }
+    digest.update(b"]");
+    hex(digest.finish().as_ref())
 }
 
-fn hash_of(value: &(impl Serialize + Debug)) -> String {
+fn text_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
     // Only a path that is not UTF-8 fails to serialize; its debug form is as unique.
-    sha256(&serde_json::to_vec(value).unwrap_or_else(|_| format!("{value:?}").into_bytes()))
+    serde_json::to_vec(value).unwrap_or_else(|_| format!("{value:?}").into_bytes())
 }

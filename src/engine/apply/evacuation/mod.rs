@@ -20,8 +20,7 @@ use super::apply_log::ApplyShared;
 use super::dir_files::{begin_arrival, finish_log_dir, write_owned};
 use super::log_failure::ApplyFailure;
 use crate::disk::{Ownership, unless_hung, watch_failing_dir};
-use crate::engine::audit::audit_file::AuditStep;
-use crate::engine::audit::job_audit::{Audit, PartitionAudit, action_lengths};
+use crate::engine::audit::job_audit::{Audit, PartitionAudit};
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::{JobEvent, LogState, Phase};
 use crate::format::file_name::{DirName, PartitionFile};
@@ -287,15 +286,7 @@ impl<'a> Job<'a> {
         self.incomplete += u64::from(lacks_records);
         let mut record = PartitionAudit::new(source, log.plan);
         for step in &log.plan.steps {
-            let (action, before, after) = action_lengths(&step.action);
-            record.steps.push(AuditStep {
-                file: step.file.clone(),
-                action: action.to_owned(),
-                before,
-                after,
-                cut_sha256: None,
-                kept: None,
-            });
+            record.add(step, None, None);
             context.count_step();
         }
         self.audit.log(&record)?;
