@@ -22,6 +22,10 @@ pub(crate) struct Outline {
     pub(crate) hints: Vec<Hint>,
     /// The topics that the operator has kept from losing records.
     pub(crate) spared: BTreeSet<String>,
+    /// Whether there is a quota, and no volume would soon fill without it.
+    pub(crate) is_quota_needless: bool,
+    /// The rule of the host's policy that forbids one of the steps.
+    pub(crate) ban: Option<String>,
 }
 
 /// One step of an outline.
@@ -133,6 +137,13 @@ impl Outline {
     pub(crate) fn loss(&self) -> LossAccount {
         let mut total = LossAccount::default();
         for cost in self.costs() {
+            // A cleanup and a limit both delete the oldest records, so the later one can include the earlier one.
+            let deleted = cost.lost().filter(|entry| entry.cause == Cause::Plan && entry.last_offset.is_some());
+            let deleted: BTreeMap<&str, &LossEntry> = deleted.map(|entry| (entry.partition.as_str(), entry)).collect();
+            total.entries.retain(|earlier| {
+                let is_included = deleted.get(earlier.partition.as_str()).is_some_and(|later| covers(later, earlier));
+                earlier.cause != Cause::Plan || !is_included
+            });
             total.merge(cost.lost().cloned());
             total.unchecked.extend(&cost.loss.unchecked);
         }
@@ -229,4 +240,11 @@ impl StepCost {
 /// Returns the topic of an entry, or the name of its dir if that is no partition.
 pub(crate) fn topic_of(entry: &LossEntry) -> String {
     DirName::parse(&entry.partition).partition().map_or_else(|| entry.partition.clone(), |it| it.topic.clone())
+}
+
+/// Checks whether the range of `outer` includes that of `entry`. An unknown offset includes every other.
+pub(crate) fn covers(outer: &LossEntry, entry: &LossEntry) -> bool {
+    let begins_in = outer.first_offset.is_none_or(|first| entry.first_offset >= Some(first));
+    let ends_in = outer.last_offset.is_none_or(|last| entry.last_offset.is_some_and(|own| own <= last));
+    outer.partition == entry.partition && begins_in && ends_in
 }

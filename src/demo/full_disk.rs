@@ -73,11 +73,15 @@ impl Drop for FullVolume {
 ///
 /// Fails if a file cannot be written.
 pub fn write_full_disk(folder: &Path) -> Result<FullDisk, DemoError> {
-    fill_disk(folder, write_crashed)
+    fill_disk(folder, write_crashed, Ok)
 }
 
-/// Does the same as [`write_full_disk`] with the broker that `write` unpacks.
-pub(crate) fn fill_disk(folder: &Path, write: fn(&Path) -> Result<DemoTree, DemoError>) -> Result<FullDisk, DemoError> {
+/// Does the same as [`write_full_disk`] with the broker that `write` unpacks. `finish` makes the last writes.
+pub(crate) fn fill_disk(
+    folder: &Path,
+    write: fn(&Path) -> Result<DemoTree, DemoError>,
+    finish: fn(DemoTree) -> Result<DemoTree, DemoError>,
+) -> Result<FullDisk, DemoError> {
     let dir = folder.join("data1");
     files::create_dir(&dir, 0o777).map_err(DemoError::at(&dir))?;
     let volume = match mount_private_tmpfs(&dir, CAPACITY) {
@@ -86,6 +90,7 @@ pub(crate) fn fill_disk(folder: &Path, write: fn(&Path) -> Result<DemoTree, Demo
     };
     let tree = write(folder)?;
     add_stale_files(&tree, &dir)?;
+    let tree = finish(tree)?;
     if let FullVolume::Own(_) = volume {
         let space = VolumeSpace::of(&dir).map_err(crate::disk::UnpackError::from)?;
         let used = space.total.saturating_sub(space.free);

@@ -49,7 +49,7 @@ pub enum DemoError {
 
 impl DemoError {
     /// Returns a closure for `map_err` that adds `path` to an I/O error.
-    pub(super) fn at(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
+    pub(crate) fn at(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
         |source| Self::Io { path: path.to_owned(), source }
     }
 }

@@ -7,14 +7,21 @@ use std::path::{Path, PathBuf};
 use super::Host;
 use super::candidate::real_path;
 use super::launch::DAEMON_OUTPUTS;
+use crate::context::DataOrigin;
 use crate::observe::server_log::LastRun;
 use crate::terms::{Order, Timestamp};
 
 /// The JVM's output repeats the server log without the earlier runs, so it is used only if it is this many ms newer.
 const OUTPUT_DELAY_MS: i64 = 2_000;
 
+/// The server log of a demo, beside its configuration. Most scenarios have none.
+pub(crate) const DEMO_LOG: &str = "server.log";
+
 pub(crate) fn server_logs(host: &Host) -> Vec<PathBuf> {
     let config = host.candidate.broker.path.as_deref();
+    if host.context().whose == DataOrigin::Demo {
+        return config.iter().map(|config| config.with_file_name(DEMO_LOG)).filter(|log| log.is_file()).collect();
+    }
     host.launch.logs_of_last_run(config)
 }
 

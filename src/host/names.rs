@@ -68,7 +68,7 @@ pub(crate) fn select_on_host(
 }
 
 /// Leaves out a log dir that cannot be listed, which the command reports.
-fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
+pub(crate) fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
     let listings = log_dirs.iter().filter_map(|dir| RealStorage.list_sparing(dir, |_| true).ok());
     let names = listings.flat_map(|(entries, dirs)| entries.into_iter().map(|it| it.name).chain(dirs));
     names

@@ -66,16 +66,18 @@ impl Policy {
         Some(format!("{text} ({})", rule.place))
     }
 
+    /// Returns the reason why plans of `class` are forbidden, if they are.
+    pub(crate) fn forbids_class(&self, class: Class) -> Option<String> {
+        let rule = self.no_classes.iter().find(|rule| rule.value == class)?;
+        Some(format!("class {class:?} is forbidden ({})", rule.place))
+    }
+
     /// Returns the reason why the plan must not be applied, with the rule's file and line.
     pub fn forbids(&self, request: PolicyRequest<'_>) -> Option<String> {
         self.forbids_changes()
             .or_else(|| self.forbids_yes_to_all().filter(|_| request.yes_to_all))
             .or_else(|| self.forbids_like_kafka().filter(|_| deletes_valid_records(request.plan)))
-            .or_else(|| {
-                let class = request.plan.class();
-                let rule = self.no_classes.iter().find(|rule| Some(rule.value) == class)?;
-                Some(format!("class {:?} is forbidden ({})", rule.value, rule.place))
-            })
+            .or_else(|| self.forbids_class(request.plan.class()?))
             .or_else(|| {
                 let rule = self.state_dir.as_ref()?;
                 (rule.value != request.state_dir).then(|| only("state dir", rule))

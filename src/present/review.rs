@@ -20,6 +20,8 @@ pub(crate) struct PlanReview<'a> {
     ends_deleted_topic: bool,
     /// The evidence that the backup fits. Without it, the review promises no undo.
     backup: &'a [BackupFit],
+    /// How long its moves take, and how full they leave their destination.
+    copy: Option<&'a str>,
 }
 
 #[derive(Clone, Copy)]
@@ -73,7 +75,7 @@ pub(crate) struct ReviewContext<'a> {
 impl<'a> PlanReview<'a> {
     pub(crate) fn of_offline(plan: &'a RecoveryPlan, hash: &'a str, loss: &'a LossAccount) -> Self {
         let risk = offline::review::risk(plan, loss);
-        Self { plan: ReviewedPlan::Offline(plan), hash, loss, risk, ends_deleted_topic: false, backup: &[] }
+        Self { plan: ReviewedPlan::Offline(plan), hash, loss, risk, ends_deleted_topic: false, backup: &[], copy: None }
     }
 
     pub(crate) fn of_admin(plan: &'a AdminPlan) -> Self {
@@ -85,6 +87,7 @@ impl<'a> PlanReview<'a> {
             risk,
             ends_deleted_topic: false,
             backup: &[],
+            copy: None,
         }
     }
 
@@ -100,6 +103,14 @@ impl<'a> PlanReview<'a> {
 
     pub(crate) fn with_backup(self, backup: &'a [BackupFit]) -> Self {
         Self { backup, ..self }
+    }
+
+    pub(crate) fn with_copy(self, copy: Option<&'a str>) -> Self {
+        Self { copy, ..self }
+    }
+
+    fn copy_line(&self) -> Option<PlanLine> {
+        self.copy.map(|text| line("Copy", Tone::Plain, text))
     }
 
     pub(crate) fn risk(&self) -> &Risk {
@@ -119,7 +130,9 @@ impl<'a> PlanReview<'a> {
             loss.extend(self.risk.not_checked.clone());
         }
         match self.plan {
-            ReviewedPlan::Offline(plan) => offline::review::rows(plan, risk, loss, self.backup),
+            ReviewedPlan::Offline(plan) => {
+                offline::review::rows(plan, risk, loss, self.backup).into_iter().chain(self.copy_line()).collect()
+            }
             ReviewedPlan::Admin(plan) => admin::review::rows(plan, risk, loss),
         }
     }
@@ -127,7 +140,11 @@ impl<'a> PlanReview<'a> {
     pub(crate) fn brief(&self, context: &ReviewContext<'_>) -> BriefReview {
         let risk = self.risk.clone();
         match self.plan {
-            ReviewedPlan::Offline(plan) => offline::brief::review(plan, self.loss, risk, self.backup, context),
+            ReviewedPlan::Offline(plan) => {
+                let mut brief = offline::brief::review(plan, self.loss, risk, self.backup, context);
+                brief.effect.extend(self.copy_line());
+                brief
+            }
             ReviewedPlan::Admin(plan) => admin::review::brief(plan, risk, context),
         }
     }

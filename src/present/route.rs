@@ -65,6 +65,13 @@ pub(crate) fn limit_settings(limit: &PendingLimit) -> String {
     format!("{} {}", limit.topic, settings.join(" "))
 }
 
+/// Says what a new limit deletes of the records that exist now.
+pub(crate) fn first_check_text(loss: &LossAccount) -> Option<String> {
+    loss.entries.first()?;
+    let count = capitalized(&count_text(Count::total(&loss.entries)));
+    Some(format!("{count} of this broker's partitions, at Kafka's first retention check."))
+}
+
 fn kept_text(limit: &PendingLimit) -> Option<String> {
     let time = limit.value("retention.ms").filter(|ms| *ms >= 0).map(time_limit_text);
     let size = limit
@@ -99,7 +106,7 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
         let is_bad = |(_, heading): &(_, Heading)| matches!(heading, Heading::Fills { .. });
         let tone = if outline.ends.iter().any(is_bad) { Tone::Danger } else { Tone::Plain };
         let all: Vec<String> = outline.ends.iter().map(|(dir, heading)| heading_text(dir, *heading)).collect();
-        lines.push(line("Ends", tone, format!("{}.", all.join(", and "))));
+        lines.push(line("Ends", tone, format!("{}.", enumeration(&all))));
     }
     lines
 }
@@ -126,7 +133,7 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
             let topics = plural((by_topic.len() - MAX_NAMES) as u64, "more topic", "more topics");
             parts.push(format!("{} of {topics}", count_text(Count::total(rest))));
         }
-        sentences.push(format!("{}.", capitalized(&parts.join(", and "))));
+        sentences.push(format!("{}.", capitalized(&enumeration(&parts))));
         sentences.extend(groups_text(&loss));
     }
     if !gone.is_empty() {
@@ -151,6 +158,13 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         sentences.push("No step deletes a valid record.".to_owned());
     }
     Some(line("Loses", tone, sentences.join(" "))).filter(|_| !outline.steps.is_empty())
+}
+
+fn enumeration(parts: &[String]) -> String {
+    match parts.split_last() {
+        Some((last, others @ [_, ..])) => format!("{}, and {last}", others.join(", ")),
+        _ => parts.concat(),
+    }
 }
 
 fn by_topic(loss: &LossAccount) -> BTreeMap<String, Vec<&LossEntry>> {
@@ -237,7 +251,11 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
     if !outline.costs().any(|cost| cost.needs_phrase) {
         return Phrase::Yes;
     }
-    let loss = stored_loss(outline);
+    let mut loss = stored_loss(outline);
+    // What the run deletes matters more than what is gone in any case.
+    if loss.entries.iter().any(|entry| entry.cause == Cause::Plan) {
+        loss.entries.retain(|entry| entry.cause == Cause::Plan);
+    }
     let lost = by_topic(&loss);
     let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
     let subject = |names: Vec<&str>| match names.as_slice() {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, StepCost, Task, topic_of};
+use crate::check::outline::{Outline, OutlineStep, StepCost, Task, covers, topic_of};
 use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::{Class, PendingLimit};
 
@@ -172,11 +172,4 @@ fn deleted_records(cost: &StepCost) -> BTreeMap<String, Option<u64>> {
         *sum = sum.zip(entry.count.number()).map(|(sum, more)| sum.saturating_add(more));
     }
     topics
-}
-
-/// Checks whether the range of `shown` includes that of `entry`. An unknown offset includes every other.
-fn covers(shown: &LossEntry, entry: &LossEntry) -> bool {
-    let begins_in = shown.first_offset.is_none_or(|first| entry.first_offset >= Some(first));
-    let ends_in = shown.last_offset.is_none_or(|last| entry.last_offset.is_some_and(|own| own <= last));
-    shown.partition == entry.partition && begins_in && ends_in
 }

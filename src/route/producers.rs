@@ -142,7 +142,10 @@ pub(super) fn while_served(space: Space<'_>, budget: &VolumeBudget, remedy: Opti
     let delay_s = remedy.map_or(0, Step::seconds).max(budget.retention_delay_s()).max(moving);
     let grace_s = delay_s.saturating_mul(SAFETY_FACTOR);
     let is_late = pressure.full_in()? <= grace_s;
-    let has_no_remedy = remedy.is_none() && pressure.is_soon_full() && budget.is_short(0);
+    // A new limit reaches this host's metadata log, and so the forecast, a moment after the cluster reports it.
+    let reported = space.cluster.and_then(|cluster| cluster.limits.get(topic));
+    let is_outdated = reported.is_some_and(|limits| pressure.projection.lacks_size_limit(topic, limits.bytes));
+    let has_no_remedy = remedy.is_none() && !is_outdated && pressure.is_soon_full() && budget.is_short(0);
     if !is_late && !has_no_remedy {
         return None;
     }

@@ -79,6 +79,11 @@ impl Run {
         self.last(Task::Start).is_some()
     }
 
+    /// Checks whether the run has set a quota, and has not lifted it.
+    pub(crate) fn has_quota(&self) -> bool {
+        self.last(Task::Quota) > self.last(Task::LiftQuota)
+    }
+
     pub(crate) fn decide(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
         let first = outline.steps.first();
         let is_stopped = matches!(report.broker, BrokerState::Stopped | BrokerState::Unknown);
@@ -92,8 +97,16 @@ impl Run {
                 return if is_restarting || is_launching { Decision::Wait } else { Decision::Ask(Halt::FailedStart) };
             }
         }
+        // The quota only had to bridge the time until the limit acts. No producer waits for a later question.
+        let has_limit_acted = self.watch_until.is_some_and(|until| now >= until);
+        // A quota that was needed again stays until the route itself lifts it.
+        if self.has_quota() && self.count(Task::Quota) == 1 && has_limit_acted && outline.is_quota_needless {
+            return Decision::LiftQuota;
+        }
         // Producers send their backlog after an outage. That rate is no reason for a second cut while nothing is at risk.
-        if let Some(until) = self.watch_until.filter(|until| now < *until && report.label() == Label::Healthy)
+        if let Some(until) = self.watch_until
+            && now < until
+            && (report.label() == Label::Healthy || self.has_quota())
             && first.is_some_and(|step| self.is_further_limit(step))
         {
             return Decision::Watch(until);
@@ -173,9 +186,8 @@ impl Run {
     }
 
     fn decide_while_running(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
-        let has_quota = self.last(Task::Quota) > self.last(Task::LiftQuota);
         let is_settling = report.next_step().kind == StepKind::SettleSetting;
-        if is_settling && has_quota {
+        if is_settling && self.has_quota() {
             return Decision::LiftQuota;
         }
         // A temporary change from before the run is the operator's to settle.

@@ -73,6 +73,9 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     let Facts { report, space, .. } = facts;
     let has_offline_dir = report.of_kind(ProblemKind::Offline).is_some();
     if !space.choices.pending.is_empty() && !space.attempts.contains_key(&Attempt::SendLimits) {
+        if !has_offline_dir {
+            steps.extend(quota_for_pending(space)?);
+        }
         steps.push(Step::SendLimits(space.choices.pending.clone()));
         if !has_offline_dir {
             return ControlFlow::Continue(());
@@ -112,6 +115,18 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         Some(step) => end_with_manual(facts, steps, step),
         None => ControlFlow::Continue(()),
     }
+}
+
+/// Returns the quota that bridges the time until the waiting limits act. One that the operator has typed goes at once.
+fn quota_for_pending(space: Space<'_>) -> Stage<Option<Step>> {
+    let pending = &space.choices.pending;
+    let is_soon_full = |budget: &VolumeBudget| budget.pressure.as_ref().is_some_and(Pressure::is_soon_full);
+    if !pending.iter().all(|limit| limit.is_proposed) || !space.budgets.iter().any(is_soon_full) {
+        return ControlFlow::Continue(None);
+    }
+    need(space.cluster, || Unread::Cluster)?;
+    let limits = Step::SendLimits(pending.clone());
+    ControlFlow::Continue(space.budgets.iter().find_map(|it| producers::while_served(space, it, Some(&limits))))
 }
 
 /// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.

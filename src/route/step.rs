@@ -100,6 +100,13 @@ impl<T: Into<NextStep>> From<T> for Step {
 }
 
 impl Step {
+    pub(crate) fn move_while_running(&self) -> Option<&Remedy> {
+        match self {
+            Self::Relieve(change) if change.remedy.is_move() => Some(&change.remedy),
+            _ => None,
+        }
+    }
+
     /// Returns the name under which the failure of its plan is remembered.
     pub(crate) fn attempt(&self) -> Option<Attempt> {
         Some(match self {

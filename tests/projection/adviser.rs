@@ -45,6 +45,12 @@ impl Adviser for Planner {
 }
 
 impl Planner {
+    /// Returns what `work` makes of the first broker's facts.
+    pub(super) fn ask<T>(&self, cluster: &Cluster, choices: &RouteChoices, work: impl FnOnce(Facts<'_>) -> T) -> T {
+        let view = View { cluster, broker: &cluster.brokers[0], memory: &self.memory };
+        Driver::new(view, pressures(view, 0)).with_facts(choices, work)
+    }
+
     /// Returns the action of the first step that is possible.
     fn follow(&mut self, cluster: &Cluster, broker: usize) -> Action {
         if cluster.brokers[broker].is_running() || self.memory.limits.is_empty() {
@@ -220,6 +226,10 @@ impl<'a> Driver<'a> {
     }
 
     fn choose(&self) -> Route {
+        self.with_facts(&RouteChoices::default(), route::choose)
+    }
+
+    fn with_facts<T>(&self, choices: &RouteChoices, work: impl FnOnce(Facts<'_>) -> T) -> T {
         let View { cluster, broker, .. } = self.view;
         let served = (0..broker.volumes.len()).filter(|volume| broker.serves(*volume)).map(dir).collect();
         let floods = self.budgets.iter().filter_map(VolumeBudget::topic).filter(|_| self.view.answers());
@@ -250,9 +260,9 @@ impl<'a> Driver<'a> {
             lists: self.lists.as_deref(),
             cluster: Some(&state),
             attempts: &self.attempts,
-            choices: &RouteChoices::default(),
+            choices,
         };
-        route::choose(Facts { report: &self.report, is_scanned: true, has_repair_needs: true, space })
+        work(Facts { report: &self.report, is_scanned: true, has_repair_needs: true, space })
     }
 
     /// Returns what the running brokers report of their volumes, unless only this one runs.

@@ -10,6 +10,8 @@ use crate::log::FindingCode;
 use crate::plan::loss::{AffectedGroup, Cause, GroupEffect, LossAccount, LossEntry, RecordState};
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::{Class, OnLoss, PendingLimit};
+use crate::present::confirm::Phrase;
+use crate::present::route::phrase;
 use crate::route::consent::{Consent, Excess};
 use crate::route::run::{Decision, Halt, Run};
 use crate::terms::{Offset, Timestamp};
@@ -148,4 +150,35 @@ fn a_restart_loop_is_stopped_again_only_if_that_was_shown_and_before_the_start()
         run.on_taken(&step(Task::Stop), Timestamp(0));
     }
     assert_eq!(run.stop_of_loop(), Err(Halt::Repeats));
+}
+
+#[test]
+fn records_that_a_cleanup_and_a_limit_both_delete_count_once() {
+    let by_limit = |end| losing(Task::Limit, "clicks-0", 0..end, Cause::Plan);
+    let gone = losing(Task::AcceptLoss, "orders-0", 0..7, Cause::AlreadyLost);
+    for (end, words) in [(60, "clicks 100 records"), (250, "clicks 250 records")] {
+        for steps in [[cleanup("clicks-0", 0..100), by_limit(end)], [by_limit(end), cleanup("clicks-0", 0..100)]] {
+            let mut outline = outline(&steps);
+            outline.steps.push(gone.clone());
+            assert_eq!(phrase(&outline), Phrase::Exactly(words.to_owned()));
+        }
+    }
+}
+
+#[test]
+fn a_run_lifts_its_quota_once_the_limit_has_acted_and_before_it_asks_for_another() {
+    let shown = OutlineStep { seconds: 360, ..limit("clicks", "retention.bytes", 1000) };
+    let mut run = Run::new(consent(std::slice::from_ref(&shown)));
+    run.on_taken(&shown, Timestamp(0));
+    run.on_taken(&step(Task::Quota), Timestamp(1));
+    let report = HostReport { broker: BrokerState::Running, ..stopped(Vec::new()) };
+    let needed = outline(&[limit("audit", "retention.ms", 1)]);
+    let needless = Outline { is_quota_needless: true, ..needed.clone() };
+    let acted = Timestamp(360_000);
+    assert_eq!(run.decide(&report, &needless, Timestamp(2)), Decision::Watch(acted));
+    assert_eq!(run.decide(&report, &needed, acted), Decision::Take);
+    assert_eq!(run.decide(&report, &needless, acted), Decision::LiftQuota);
+    run.on_taken(&step(Task::LiftQuota), acted);
+    run.on_taken(&step(Task::Quota), Timestamp(361_000));
+    assert_eq!(run.decide(&report, &needless, Timestamp(362_000)), Decision::Take);
 }

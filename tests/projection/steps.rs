@@ -8,6 +8,8 @@ use super::cluster::{
 };
 use super::host::{DAY, GIB, HOUR, Shape};
 use super::log::{KIB, Limits, Log};
+use crate::plan::PendingLimit;
+use crate::route::{self, RouteChoices, Step};
 
 /// The only broker of a cluster, and its krescue.
 struct Scene {
@@ -172,4 +174,35 @@ fn other_files_go_before_any_record() {
         let scene = Scene::new(&[(1000.0, &[400.0, 300.0])]).with_file(kind, 250.0, mib_per_s);
         assert_eq!(scene.full(0.0, State::Stopped, &[]).follow(), steps);
     }
+}
+
+#[test]
+fn a_quota_is_needless_only_once_the_new_limit_has_freed_space() {
+    let mut scene = Scene::new(&[(200.0, &[20.0, 60.0])]).surge(200.0, 420.0);
+    scene.cluster.brokers[0].timer = scene.cluster.now + 300.0;
+    let is_needless = |scene: &Scene| {
+        scene.planner.ask(&scene.cluster, &RouteChoices::default(), |facts| route::is_quota_needless(facts.space))
+    };
+    for _ in ["the quota", "the limit"] {
+        scene.step();
+        assert!(!is_needless(&scene));
+    }
+    scene.cluster.run(340.0);
+    assert!(is_needless(&scene));
+}
+
+#[test]
+fn a_limit_that_has_waited_follows_a_quota_if_it_would_be_late() {
+    let first_step = |seconds, is_proposed| {
+        let mut scene = Scene::new(&[(1000.0, &[100.0, 300.0])]);
+        assert_eq!(scene.step(), Action::Nothing);
+        let scene = scene.surge(100.0, seconds);
+        let set = vec![("retention.bytes".to_owned(), "1000000".to_owned())];
+        let pending = vec![PendingLimit { topic: "t0".to_owned(), set, is_proposed }];
+        let choices = RouteChoices { pending, ..RouteChoices::default() };
+        scene.planner.ask(&scene.cluster, &choices, route::choose).steps.remove(0)
+    };
+    assert!(matches!(first_step(3_000.0, true), Step::SendLimits(_)));
+    assert!(matches!(first_step(5_700.0, true), Step::SlowProducers { .. }));
+    assert!(matches!(first_step(5_700.0, false), Step::SendLimits(_)));
 }

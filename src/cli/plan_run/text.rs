@@ -10,6 +10,7 @@ use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
 use crate::host::Host;
 use crate::log::FindingCode;
 use crate::ops::deleted::ends_deleted_topic;
+use crate::ops::next_step::moves;
 use crate::ops::offline::backup_room::backup_evidence;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
@@ -75,7 +76,9 @@ impl PlanText<'_> {
         };
         let (hash, host_name) = (short_hash(self.hash), &self.context.host);
         let backup = backup_evidence(self.context, self.plan);
-        let mut review = PlanReview::of_offline(self.plan, self.hash, self.loss).with_backup(&backup);
+        let copy = moves::of_plan(self.plan);
+        let mut review =
+            PlanReview::of_offline(self.plan, self.hash, self.loss).with_backup(&backup).with_copy(copy.as_deref());
         if ends_deleted_topic(self.context, self.host, self.request) {
             review.note_deleted_topic();
         }

@@ -65,6 +65,8 @@ pub(crate) struct ReadableRecords {
     pub(crate) reassignments: BTreeMap<(Uuid, i32), Vec<ReplicaChange>>,
     /// The time from which the segments have every record.
     unbroken_since: Option<Timestamp>,
+    /// Whether the segments have every record from offset 0 on.
+    pub(crate) has_whole_history: bool,
 
     /// The topics that were created after the last lost record, so that all their overrides are known.
     pub(crate) complete_topics: BTreeSet<Uuid>,
@@ -125,12 +127,14 @@ impl ReadableRecords {
 
     /// Notes deletions and reassignments. A snapshot does not name them, but their stray dirs can still be on disk.
     fn note_history(&mut self, log: &[Fragment], snapshot_end: Offset) {
+        self.has_whole_history = log.first().is_some_and(|first| first.offset == Offset::ZERO);
         for (index, it) in log.iter().enumerate() {
             self.unbroken_since = self.unbroken_since.or(it.contents.time);
             self.note_batch(&it.contents, it.next_offset <= snapshot_end);
             // A gap can hide deletions and elections.
             if it.next_offset < log.get(index + 1).map_or(snapshot_end, |next| next.offset) {
                 self.unbroken_since = None;
+                self.has_whole_history = false;
                 self.reassignments.clear();
             }
         }

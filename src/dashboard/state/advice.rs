@@ -55,6 +55,8 @@ pub struct PlanFacts {
     pub(crate) loss: LossAccount,
     /// The evidence that the backup fits.
     pub(crate) backup: Vec<BackupFit>,
+    /// The duration of its moves, and the usage of their destination.
+    pub(crate) copy: Option<String>,
     /// The gate's answer; `None` if the gate was not asked.
     pub(crate) gate: Option<Result<(), Refused>>,
     /// The arguments after `krescue` that make the plan, if its request is known.
@@ -64,7 +66,7 @@ pub struct PlanFacts {
 impl PlanFacts {
     /// Returns the facts of a plan that the gate was not asked about.
     pub(crate) fn of_loss(hash: &str, loss: LossAccount) -> Self {
-        Self { hash: hash.to_owned(), loss, backup: Vec::new(), gate: None, arguments: None }
+        Self { hash: hash.to_owned(), loss, backup: Vec::new(), copy: None, gate: None, arguments: None }
     }
 
     /// Returns what a plan shows by itself. Another program's event loop may send nothing else.

@@ -10,10 +10,13 @@ use crate::dashboard::state::logs::crash_loop::CrashLoop;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::verdict::stopped;
 use crate::dashboard::verdict::wording::dir_label;
+use crate::plan::preflight::freed_threshold;
 use crate::present::facts::Presence;
 
 /// A loop has ended if its broker has stayed down or up for this many ms, and no restart is known to be coming.
 const QUIET_MS: i64 = 8_000;
+/// A broker that fails again within this many ms is in the same loop.
+const PAUSE_MS: i64 = 120_000;
 /// Startups that have failed this often in a row are a loop, if the next one is bound to fail too.
 const MIN_FAILURES: usize = 2;
 
@@ -26,10 +29,14 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
         // The first words stay. Those of a startup and of a stopped broker differ, although the cause is the same.
         (Some(seen), Some(known)) => Some(CrashLoop { seen_at: seen.seen_at, stop: known.stop.or(seen.stop), ..known }),
         (Some(seen), None) => Some(seen),
-        (None, known) => known.and_then(|known| still_looping(state, known)),
+        (None, Some(known)) => still_looping(state, known),
+        (None, None) => resumed(state),
     };
     let (has_begun, has_ended) = (known.is_none() && current.is_some(), known.is_some() && current.is_none());
     state.world.logs.set_crash_loop(current);
+    if has_ended && state.world.presence() != Some(&Presence::Down) {
+        state.world.logs.pause_crash_loop(known);
+    }
     if has_begun {
         // The notice of the last failure would repeat the verdict.
         state.view.notice.take_if(|notice| notice.level == Level::Error);
@@ -68,6 +75,19 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
     };
     let stop = logs.startup_check().and_then(|check| check.stop_command.clone());
     Some(CrashLoop { cause, is_forbidden: hazard.is_some(), stop, seen_at: state.now })
+}
+
+/// Returns the last loop if its broker has served for a moment, and is down again on a volume that is still full.
+fn resumed(state: &State) -> Option<CrashLoop> {
+    let world = &state.world;
+    let paused = world.logs.paused_crash_loop()?;
+    let mut spaces = world.volumes.iter().flat_map(|it| &it.report.rows).filter_map(|row| row.facts.space);
+    let is_full = spaces.any(|space| space.free < freed_threshold(space.total));
+    let is_recent = state.now.0 - paused.seen_at.0 < PAUSE_MS;
+    if world.presence() != Some(&Presence::Down) || !is_recent || !is_full {
+        return None;
+    }
+    Some(CrashLoop { seen_at: state.now, ..paused.clone() })
 }
 
 /// Returns the loop unless its cause is gone, or its broker has stayed down or up.

@@ -10,6 +10,7 @@ use nix::unistd::{Gid, getegid, geteuid, getgroups};
 use super::docker::{DockerContainer, docker_dir};
 use super::files::ContainerFiles;
 use super::image::{IdleContainer, key_of};
+use super::service::console_log_of_process;
 use super::{Launch, Launches, Standing};
 use crate::client::{Address, network};
 use crate::disk::refuse_links_below;
@@ -40,11 +41,11 @@ pub(crate) fn enter_container_of(candidate: &Candidate) -> bool {
     launch.is_in_container()
 }
 
-/// Returns the server log that process `pid` has open, or else the file in which its engine keeps its output.
+/// Returns the server log that process `pid` has open, or else the file in which its engine or supervisor keeps its output.
 pub(crate) fn log_of_process(pid: u32) -> io::Result<Option<PathBuf>> {
     let of_docker = || Some(DockerContainer::of_process(Path::new("/"), pid)?.log_path);
     let output = || Pod::of_session().map(Pod::server_log).or_else(of_docker).filter(|it| it.is_file());
-    Ok(server_log_of(Path::new("/proc"), pid)?.or_else(output))
+    Ok(server_log_of(Path::new("/proc"), pid)?.or_else(output).or_else(|| console_log_of_process(pid)))
 }
 
 impl Launches {

@@ -3,13 +3,14 @@
 //! Root passes its name to a service manager, so the name must come from that manager's own files. The cgroup of a process
 //! is not enough: it may be that of cron, of supervisord, or of a unit that the broker's user has named.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::docker::DockerContainer;
 use super::installation::{expand, snap_unit};
 use super::{Launch, Launches, Standing};
 use crate::host::candidate::real_path;
 use crate::host::pod::Pod;
+use crate::observe::server_log::LastRun;
 use crate::observe::{ContainerUnit, SupervisedProgram, is_protected};
 
 const SUPERVISORD_FILES: [&str; 5] = [
@@ -70,6 +71,12 @@ impl Launches {
         if launch.docker.is_none() && launch.service.is_none() {
             launch.service = self.on_host(launch, seen_unit).filter(BrokerService::has_plain_name);
         }
+        // A broker that logs only to its console has no other server log.
+        if let Some(BrokerService::Supervisord(program)) = &launch.service
+            && !launch.server_logs.iter().any(|log| log.is_file())
+        {
+            launch.server_logs.splice(0..0, console_log(program));
+        }
     }
 
     fn on_host(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {
@@ -90,15 +97,42 @@ impl Launches {
     }
 
     fn program_of(&self, config: &Path) -> Option<SupervisedProgram> {
-        let files = SUPERVISORD_FILES.iter().flat_map(|it| expand(&self.root, it, &mut Vec::new()));
-        let (files, open): (Vec<_>, Vec<_>) = files.partition(|it| is_protected(it));
-        // supervisorctl loads the code that its main configuration names.
-        if open.iter().any(|it| it.ends_with("supervisord.conf") && it.exists()) {
-            return None;
-        }
-        let mut programs = SupervisedProgram::all_in(&files);
+        let mut programs = programs(&self.root);
         programs.retain(|it| it.configs.iter().any(|it| real_path(it) == config));
         programs.dedup();
         programs.pop().filter(|_| programs.is_empty())
+    }
+}
+
+fn programs(root: &Path) -> Vec<SupervisedProgram> {
+    let files = SUPERVISORD_FILES.iter().flat_map(|it| expand(root, it, &mut Vec::new()));
+    let (files, open): (Vec<_>, Vec<_>) = files.partition(|it| is_protected(it));
+    // supervisorctl loads the code that its main configuration names.
+    if open.iter().any(|it| it.ends_with("supervisord.conf") && it.exists()) {
+        return Vec::new();
+    }
+    SupervisedProgram::all_in(&files)
+}
+
+/// Returns the file with the output of `program`, if Kafka has logged to it.
+fn console_log(program: &SupervisedProgram) -> Option<PathBuf> {
+    let file = program.output.as_ref()?;
+    if !file.is_file() {
+        return None;
+    }
+    LastRun::read(file).ok()?.map(|_| file.clone())
+}
+
+/// Returns that file for the process `pid`, if supervisord has started it.
+pub(super) fn console_log_of_process(pid: u32) -> Option<PathBuf> {
+    let environment = std::fs::read(format!("/proc/{pid}/environ")).ok()?;
+    let environment = String::from_utf8_lossy(&environment);
+    let name = environment.split('\0').find_map(|it| it.strip_prefix("SUPERVISOR_PROCESS_NAME="))?;
+    let mut programs = programs(Path::new("/"));
+    programs.retain(|program| program.name.rsplit(':').next() == Some(name));
+    programs.dedup();
+    match programs.as_slice() {
+        [only] => console_log(only),
+        _ => None,
     }
 }

@@ -21,6 +21,8 @@ pub(crate) struct SupervisedProgram {
     pub(crate) stop_seconds: u64,
     /// The name or the id in `user=`, of the program or else of supervisord itself.
     pub(crate) user: Option<String>,
+    /// The file to which supervisord writes its output.
+    pub(crate) output: Option<PathBuf>,
     /// Whether supervisord starts it again after a failure.
     is_restarted: bool,
 }
@@ -70,7 +72,9 @@ impl SupervisedProgram {
         let stop_seconds = section.value("stopwaitsecs").and_then(|it| it.parse().ok());
         let inherited_user =
             || all.iter().find(|it| it.kind == "supervisord")?.value("user").filter(|user| *user != "root");
+        let output = section.value("stdout_logfile").map(|file| file.replace("%(program_name)s", program));
         Some(Self {
+            output: output.map(PathBuf::from).filter(|file| file.is_absolute() && !file.starts_with("/dev")),
             user: section.value("user").or_else(inherited_user).map(str::to_owned),
             // By itself, `all` means every program.
             name: if *group == process && process != "all" { process } else { format!("{group}:{process}") },

@@ -52,10 +52,9 @@ impl Gate<'_> {
     fn policy_refusal(&self, confirmed: Confirmed) -> Option<String> {
         let (policy, class) = (&self.context.settings.policy, self.plan.class());
         let yes_to_all = policy.forbids_yes_to_all();
-        let rule = policy.no_classes.iter().find(|rule| rule.value == class);
         (self.context.forbidden())
             .or(yes_to_all.filter(|_| confirmed == Confirmed::YesToAll))
-            .or_else(|| Some(format!("class {class:?} is forbidden ({})", rule?.place)))
+            .or_else(|| policy.forbids_class(class))
     }
 
     fn replan_hint(&self) -> String {

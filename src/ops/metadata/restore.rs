@@ -7,6 +7,7 @@ use super::backup::{backups_in, read_backup};
 use super::read_node;
 use crate::engine::backup_dirs;
 use crate::format::file_name::DirName;
+use crate::format::quantity::short_list;
 use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::offline::repeated_options;
@@ -18,6 +19,7 @@ use crate::terms::{CommandLine, rights};
 
 /// The directory in `packaging/krescue-metadata-backup.service`.
 const TIMER_DIR: &str = "/var/backups/krescue";
+const MAX_TOPICS: usize = 3;
 
 /// Returns the backup whose restore loses less than `advice`, if this host has one.
 ///
@@ -36,7 +38,8 @@ pub(crate) fn better_backup(context: &Context, node: &LocalNode, advice: Advice)
 
 /// Reports an only voter that has already started without its metadata log, so that its partitions are stray.
 ///
-/// A healthy node can have strays of deleted topics, so only a backup that the log has forgotten proves the loss.
+/// A healthy node can have strays of deleted topics. The loss is proved only by a backup that the log has forgotten, or
+/// by a log that has its whole history and never created the topics.
 pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let roles = host.candidate.broker.properties.get("process.roles")?;
     let mut logs = facts.dirs.iter().flat_map(|it| &it.partitions);
@@ -45,12 +48,21 @@ pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFa
     }
     let node = read_node(host).ok().filter(|it| advise(it) == Advice::Rebuild)?;
     let backup = newest_backup(context, &node).ok().flatten();
+    let older = node.topics_before_log();
     let (severity, text) = match backup.filter(|(_, it)| it.is_forgotten_by(&node.records)) {
         Some((path, _)) => (
             Severity::Loss,
             format!(
                 "The metadata log has none of the topics in the backup {}. Kafka has renamed their partitions to -stray.",
                 path.display()
+            ),
+        ),
+        None if !older.is_empty() => (
+            Severity::Loss,
+            format!(
+                "The metadata log has begun again, and has no record of {}. Kafka has renamed their partitions to \
+                 -stray, where the records still are.",
+                short_list(older, MAX_TOPICS)
             ),
         ),
         None if node.replicas.iter().all(|it| it.facts.is_stray) => (

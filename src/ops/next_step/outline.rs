@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::driver::{Chooser, Failure, Known, MAX_ROUNDS, note_failure};
 use super::repairs::Situation;
-use super::{Advisor, Proposal, cost, moves};
+use super::{Advisor, Proposal, cost, limit_loss, moves};
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task, topic_of};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
@@ -21,7 +21,7 @@ use crate::present::offline::brief::backup as backup_line;
 use crate::present::plan_line::PlanLine;
 use crate::present::pressure::rough_duration;
 use crate::present::review::{PlanReview, ReviewContext};
-use crate::present::route::{limit_settings, limits_title, manual_title};
+use crate::present::route::{first_check_text, limit_settings, limits_title, manual_title};
 use crate::present::text::{bytes, capitalized, plural, sentence};
 use crate::route::{self, ClusterChange, Repair, Step, VolumeCleanup, copy_seconds};
 
@@ -115,7 +115,7 @@ impl Outliner<'_, '_> {
             if std::mem::discriminant(again) != std::mem::discriminant(first) || again.attempt() != first.attempt() {
                 break;
             }
-            match self.later_steps(head.as_ref(), later) {
+            match self.later_steps(head.as_ref(), later, &route.steps) {
                 Ok(steps) => {
                     let pending = (!route.later.is_empty()).then(|| self.unplanned(&Step::SendLimits(route.later)));
                     outline.steps = steps.into_iter().chain(pending.flatten()).collect();
@@ -150,6 +150,10 @@ impl Outliner<'_, '_> {
         }
         (outline.ends, outline.hints) =
             self.known.with_space(|space| (route::headings(space, planned), route::hints(space, planned)));
+        outline.is_quota_needless = self.known.with_space(route::is_quota_needless);
+        let policy = &self.advisor.context.settings.policy;
+        let mut plans = outline.steps.iter().filter(|step| step.task.is_plan());
+        outline.ban = plans.find_map(|step| policy.forbids_class(step.cost.class));
         outline
     }
 
@@ -170,16 +174,34 @@ impl Outliner<'_, '_> {
         &mut self,
         head: Option<&OutlineStep>,
         later: &'s [Step],
+        all: &[Step],
     ) -> Result<Vec<OutlineStep>, (&'s Step, Failure)> {
         let mut is_after_start = head.is_some_and(|step| step.task == Task::Start);
         let mut steps = Vec::new();
-        for step in later {
+        for group in later.chunk_by(|a, b| a.move_while_running().and(b.move_while_running()).is_some()) {
+            let Some(step) = group.first() else { continue };
+            if step.move_while_running().is_some() {
+                steps.push(self.later_moves(group, all));
+                continue;
+            }
             let shown =
                 if is_after_start { self.unplanned(step) } else { self.later(step).map_err(|it| (step, it))? };
             is_after_start |= shown.as_ref().is_some_and(|step| step.task == Task::Start);
             steps.extend(shown);
         }
         Ok(steps)
+    }
+
+    /// Returns one step for a `group` of moves. Their destinations may have room only after the other steps of `all`.
+    fn later_moves(&self, group: &[Step], all: &[Step]) -> OutlineStep {
+        let remedies: Vec<&Remedy> = group.iter().filter_map(Step::move_while_running).collect();
+        let ends = self.known.with_space(|space| route::headings(space, all));
+        OutlineStep {
+            effect: moves::brief_at_end(&remedies, &self.known.budgets, &ends),
+            seconds: group.iter().map(Step::seconds).sum(),
+            details: remedies.iter().map(|remedy| ("Does", sentence(&live::what(remedy)))).collect(),
+            ..OutlineStep::new(Task::Move, move_title(&remedies))
+        }
     }
 
     /// Tries a step on the host as it is now. The steps before it have not made room for it yet.
@@ -189,7 +211,6 @@ impl Outliner<'_, '_> {
             Step::AskAboutFiles { dir, needed, files, choices } => {
                 return Ok(Some(self.files(dir, *needed, files, choices).0));
             }
-            Step::Relieve(change) if change.remedy.is_move() => return Ok(self.unplanned(step)),
             Step::SendLimits(_) => return Ok(self.unplanned(step)),
             // Its plan would scan the broker, and the report has all that it accepts.
             Step::Repair(Repair::AcceptLoss) => {
@@ -223,13 +244,13 @@ impl Outliner<'_, '_> {
                 }
                 shown
             }
-            _ => match self.unplanned(step) {
-                Some(words) if tried.preview.is_some() => {
+            _ if tried.preview.is_none() => self.unplanned(step).unwrap_or_else(|| tried.step(Task::Repair)),
+            _ => match self.worded(step) {
+                Some(words) => {
                     let OutlineStep { code, cost, details, .. } = tried.step(words.task);
                     // The limits of the step say whether the operator has chosen them.
                     OutlineStep { code, cost: StepCost { limits: words.cost.limits.clone(), ..cost }, details, ..words }
                 }
-                Some(words) => words,
                 None => tried.step(Task::Repair),
             },
         }
@@ -280,8 +301,18 @@ impl Outliner<'_, '_> {
         (OutlineStep { effect: format!("frees {}", bytes(files.freed)), ..shown }, request)
     }
 
-    /// Words a change to the running cluster without asking any broker.
+    /// Returns a change to the running cluster that has no plan yet. This host's files show what it deletes.
     fn unplanned(&self, step: &Step) -> Option<OutlineStep> {
+        let mut shown = self.worded(step)?;
+        if !shown.cost.limits.is_empty() {
+            shown.cost.loss = limit_loss::account(&self.advisor.context, self.advisor.host, &shown.cost.limits);
+            shown.details.extend(first_check_text(&shown.cost.loss).map(|text| ("Deletes", text)));
+        }
+        Some(shown)
+    }
+
+    /// Words a change to the running cluster without asking any broker.
+    fn worded(&self, step: &Step) -> Option<OutlineStep> {
         let (task, action, effect) = match step {
             Step::Manual(step) => return self.manual(step),
             Step::SendLimits(limits) => (Task::Limit, limits_title(limits), String::new()),

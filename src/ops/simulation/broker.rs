@@ -30,7 +30,7 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 /// How many replicas outside the ISR fetch a segment in one tick. More would catch up too fast to be watched.
 const FETCHES_PER_TICK: usize = 2;
 /// The records that the producer writes to each partition in one tick.
-const RECORDS_PER_TICK: u32 = 5;
+pub(super) const RECORDS_PER_TICK: u32 = 40;
 const NO_OP_RECORD: [u8; 4] = [1, 20, 0, 0];
 
 pub(super) struct Broker {
@@ -94,7 +94,7 @@ impl Broker {
         recover(cluster, HandOver::Clean, self.locks)?;
         let epoch = cluster.image.broker(cluster.id).map_or(-1, |it| it.broker_epoch);
         for dir in &cluster.host.log_dirs {
-            replace(&dir.join(CLEAN_SHUTDOWN_MARKER), &clean_shutdown::encode(epoch))?;
+            replace(&dir.join(CLEAN_SHUTDOWN_MARKER), &clean_shutdown::encode(epoch), clock::now())?;
         }
         Ok(())
     }
@@ -233,7 +233,7 @@ fn write_checkpoints(cluster: &Cluster) -> Outcome {
         let write = |name: &str, offset: fn(&Replica) -> Offset| {
             let here = cluster.local.iter().filter(|it| it.1.dir.starts_with(dir));
             let entries = here.map(|(partition, replica)| (partition.clone(), offset(replica))).collect();
-            replace(&dir.join(name), &OffsetCheckpoint::new(entries).encode())
+            replace(&dir.join(name), &OffsetCheckpoint::new(entries).encode(), clock::now())
         };
         write(HIGH_WATERMARK_CHECKPOINT, |it| it.end)?;
         write(LOG_START_CHECKPOINT, |it| it.start)?;
@@ -243,11 +243,11 @@ fn write_checkpoints(cluster: &Cluster) -> Outcome {
 }
 
 /// Replaces a small file through a temporary one with Kafka's name for it.
-pub(super) fn replace(path: &Path, bytes: &[u8]) -> Outcome {
+pub(super) fn replace(path: &Path, bytes: &[u8], at: Timestamp) -> Outcome {
     if !fs::read(path).is_ok_and(|it| it == bytes) {
         let new = path.with_extension("tmp");
         files::write(&new, bytes)?;
         files::rename(&new, path)?;
     }
-    Ok(date(&files::edit(path)?, clock::now())?)
+    Ok(date(&files::edit(path)?, at)?)
 }

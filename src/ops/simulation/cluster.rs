@@ -51,6 +51,15 @@ fn read_facts(log_dirs: Vec<PathBuf>) -> Outcome<Vec<LogFacts>> {
     Ok(read_retention(&RealStorage, &spec, &|| true)?.logs)
 }
 
+pub(super) fn read_replicas(log_dirs: Vec<PathBuf>) -> Outcome<Replicas> {
+    let logs = read_facts(log_dirs)?.into_iter();
+    let replicas = logs.filter(|it| it.topic_partition.topic != METADATA_TOPIC).map(|it| {
+        let (dir, start) = (it.log_dir.join(&it.dir_name), it.log_start_offset);
+        (it.topic_partition, Replica { dir, start, end: it.log_end_offset.unwrap_or(start) })
+    });
+    Ok(replicas.collect())
+}
+
 impl Cluster {
     /// Returns the cluster that the metadata on `host` describes.
     pub(super) fn of(host: &Host, folder: &Path) -> Outcome<Self> {
@@ -69,12 +78,7 @@ impl Cluster {
 
     /// Reads the replicas in this host's log dirs.
     pub(super) fn read_local(&self) -> Outcome<Replicas> {
-        let logs = read_facts(self.host.log_dirs.clone())?.into_iter();
-        let replicas = logs.filter(|it| it.topic_partition.topic != METADATA_TOPIC).map(|it| {
-            let (dir, start) = (it.log_dir.join(&it.dir_name), it.log_start_offset);
-            (it.topic_partition, Replica { dir, start, end: it.log_end_offset.unwrap_or(start) })
-        });
-        Ok(replicas.collect())
+        read_replicas(self.host.log_dirs.clone())
     }
 
     /// Returns the broker id for each address.

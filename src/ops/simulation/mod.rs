@@ -6,10 +6,12 @@
 mod answer;
 mod broker;
 mod cluster;
+mod flood;
 mod peers;
 mod replica;
 pub(crate) mod shared;
 mod startup;
+mod supervisor;
 
 use std::any::Any;
 use std::path::Path;
@@ -19,8 +21,11 @@ use std::time::Duration;
 
 use self::broker::Broker;
 use self::cluster::Cluster;
+pub(crate) use self::flood::write_flood;
+use self::supervisor::Supervisor;
 use crate::client::recorded::{self, Reply};
-use crate::disk::confined_to;
+use crate::disk::{confined_to, files};
+use crate::host::last_run::DEMO_LOG;
 use crate::host::{Host, HostAccess};
 use crate::log::Severity;
 use crate::observe::BootReport;
@@ -47,6 +52,8 @@ pub(crate) struct Script {
     pub(crate) has_peers: bool,
     /// The topic to which a producer writes while the broker is running.
     pub(crate) busy_topic: Option<&'static str>,
+    /// Whether a supervisor keeps starting the broker at first.
+    pub(crate) is_looping: bool,
     /// How long a startup takes if it has logs to recover.
     pub(crate) recovery_time: Duration,
     /// The age that a start gives to the files that were written by the wall clock.
@@ -60,6 +67,8 @@ struct Simulation {
     cluster: Option<Cluster>,
     /// This host's broker, while it is running.
     broker: Option<Broker>,
+    /// What starts it again, until a startup succeeds or the operator stops it.
+    supervisor: Option<Supervisor>,
 }
 
 /// Ends the simulation when it is dropped, so that nothing writes to the folder while it is being deleted.
@@ -77,10 +86,13 @@ pub(crate) fn begin(context: &Context, script: Script) -> Result<SimulationGuard
     let folder = confined_to().ok_or_else(|| OpError::refused("a simulation needs the state dir of a demo"))?;
     // The flags of the demo may name a real cluster.
     let context = Context { bootstrap: None, command_config: None, ..context.clone() };
-    let mut simulation = Simulation { context, script, folder, cluster: None, broker: None };
+    let mut simulation = Simulation { context, script, folder, cluster: None, broker: None, supervisor: None };
     if script.has_peers {
         let formed = simulation.host().and_then(|host| simulation.form_cluster(&host));
         formed.map_err(|error| OpError::failed(format!("cannot simulate the demo's cluster: {error}")))?;
+    }
+    if script.is_looping {
+        simulation.supervisor = Some(Supervisor::in_loop(folder, clock::now())?);
     }
     *lock(&SIMULATION) = Some(simulation);
     IS_ACTIVE.store(true, Ordering::Relaxed);
@@ -164,7 +176,7 @@ impl Simulation {
             let mut cluster = Cluster::of(host, self.folder)?;
             cluster.fence();
             if self.cluster.is_none() && recorded::installed().is_some() {
-                peers::take_over(&mut cluster)?;
+                peers::take_over(&mut cluster, self.script.busy_topic.is_some())?;
             }
             recorded::simulate(cluster.addresses(), reply);
             self.cluster = Some(cluster);
@@ -183,11 +195,20 @@ impl Simulation {
             cluster.host = host;
             self.broker = Some(Broker::start(cluster, self.script)?);
         }
+        self.supervisor = None;
+        // The simulated broker logs nothing from here on, so the failures would remain its last run.
+        let log = self.folder.join(DEMO_LOG);
+        if log.exists() {
+            files::remove_file(&log)?;
+        }
         self.tick();
         Ok(())
     }
 
     fn stop(&mut self) -> Outcome {
+        if let Some(supervisor) = self.supervisor.take() {
+            supervisor.stop(clock::now())?;
+        }
         let host = self.host()?;
         if let Some((broker, cluster)) = self.broker.take().zip(self.cluster.as_mut()) {
             cluster.host = host;
@@ -200,7 +221,20 @@ impl Simulation {
         Ok(())
     }
 
+    fn restart_if_due(&mut self) {
+        let is_due = self.supervisor.as_ref().is_some_and(|supervisor| supervisor.is_due(clock::now()));
+        if !is_due || self.start().is_ok() {
+            return;
+        }
+        if let Some(supervisor) = &mut self.supervisor
+            && let Err(error) = supervisor.log_failure(clock::now())
+        {
+            tracing::error!(target: "krescue", "Cannot write the demo's server log: {error}");
+        }
+    }
+
     fn tick(&mut self) {
+        self.restart_if_due();
         let Some(cluster) = &mut self.cluster else { return };
         let worked = self.broker.as_mut().map_or(Ok(None), |it| it.work(cluster)).map(report);
         // Like Kafka, the broker does not survive a failed write.

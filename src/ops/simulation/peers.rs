@@ -11,12 +11,12 @@ use crate::ops::cluster::connection::BlockingClient;
 use crate::terms::{LeaderEpoch, Offset, Timestamp};
 
 /// Takes the leaders and the log ends from the recording, and the records from this host's replicas.
-pub(super) fn take_over(cluster: &mut Cluster) -> Outcome {
+pub(super) fn take_over(cluster: &mut Cluster, is_flooded: bool) -> Outcome {
     let live = BlockingClient::of_host(&cluster.host)?;
-    live.run(copy_recording(cluster, &live.client))
+    live.run(copy_recording(cluster, &live.client, is_flooded))
 }
 
-async fn copy_recording(cluster: &mut Cluster, client: &Client) -> Outcome {
+async fn copy_recording(cluster: &mut Cluster, client: &Client, is_flooded: bool) -> Outcome {
     let (metadata, local) = (client.metadata(None).await?, cluster.read_local()?);
     let mut eligible = client.elr_lists(None).await?;
     for broker in &metadata.brokers {
@@ -33,10 +33,15 @@ async fn copy_recording(cluster: &mut Cluster, client: &Client) -> Outcome {
         let Some((leader, source)) = known.leader.zip(local.get(partition)) else { continue };
         let own_epoch = source.epochs().last().map_or(epoch, |it| it.epoch);
         let ends = client.offsets(leader, OffsetSpec::LogEnd, std::slice::from_ref(partition)).await?;
-        let end = ends.into_values().flatten().flatten().next().ok_or("a log end was not recorded")?;
+        let mut end = ends.into_values().flatten().flatten().next().ok_or("a log end was not recorded")?;
         let question = EpochRequest { partition: partition.clone(), epoch: own_epoch };
         let shared = client.epoch_ends(leader, &[question]).await.unwrap_or_default();
-        let shared = shared.into_values().find_map(|it| it.ok()?.end).unwrap_or(end);
+        let mut shared = shared.into_values().find_map(|it| it.ok()?.end).unwrap_or(end);
+        // The flood came after the recording. This broker stayed in sync until its volume was full.
+        if is_flooded {
+            shared = source.end;
+            end = source.end;
+        }
 
         let mut copy = source.empty_copy(cluster.copies_dir.join(partition.to_string()))?;
         copy.copy_valid(source, shared)?;

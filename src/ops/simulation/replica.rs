@@ -45,7 +45,7 @@ pub(super) fn for_each_record(batch: &Batch<'_>, visit: impl FnMut(Record<'_>)) 
 }
 
 /// Appends to a file, and dates it by the demo's clock.
-fn append(path: &Path, bytes: &[u8], at: Timestamp) -> io::Result<()> {
+pub(super) fn append(path: &Path, bytes: &[u8], at: Timestamp) -> io::Result<()> {
     let mut file = files::append(path)?;
     file.write_all(bytes)?;
     date(&file, at)

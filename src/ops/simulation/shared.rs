@@ -16,7 +16,7 @@ use super::replica::Replica;
 use super::{Outcome, answer, lock};
 use crate::client::recorded::{self, Reply};
 use crate::host::{Host, HostAccess};
-use crate::ops::Context;
+use crate::ops::{Context, clock};
 use crate::terms::{Offset, TopicPartition};
 
 const FILE: &str = "cluster.json";
@@ -46,7 +46,7 @@ pub(super) fn publish(folder: &Path, cluster: &Cluster, is_running: bool) -> Out
         copies: Vec::from_iter(cluster.copies.clone()),
         commits: Vec::from_iter(cluster.commits.clone()),
     })?;
-    super::broker::replace(&folder.join(FILE), &bytes)
+    super::broker::replace(&folder.join(FILE), &bytes, clock::now())
 }
 
 fn read(folder: &Path) -> Option<SharedState> {

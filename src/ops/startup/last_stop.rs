@@ -53,10 +53,12 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
     Some((stop, found))
 }
 
-/// Neither a demo nor log dirs that krescue never saw in use have a server log.
+/// Most demos have no server log, nor do log dirs that krescue never saw in use.
 fn may_have_log(host: &Host) -> bool {
-    let is_known = host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty();
-    host.context().whose == DataOrigin::Broker && is_known
+    match host.context().whose {
+        DataOrigin::Demo => !server_logs(host).is_empty(),
+        DataOrigin::Broker => host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty(),
+    }
 }
 
 /// Returns what the startups of this broker have deleted. [`last_stop`] reports a log that cannot be read.

@@ -63,11 +63,14 @@ impl PendingLimit {
         self.topic == other.topic && RETENTION_KEYS.iter().all(is_no_lower)
     }
 
+    pub(crate) fn what_if(&self) -> WhatIf {
+        WhatIf { retention_ms: self.value("retention.ms"), retention_bytes: self.value("retention.bytes") }
+    }
+
     /// Returns its effect on a volume.
     pub(crate) fn change(&self) -> Change {
-        let limit = WhatIf { retention_ms: self.value("retention.ms"), retention_bytes: self.value("retention.bytes") };
         Change {
-            limits: [(self.topic.clone(), limit)].into(),
+            limits: [(self.topic.clone(), self.what_if())].into(),
             segment_bytes: self.value("segment.bytes").and_then(|bytes| bytes.try_into().ok()),
             ..Change::default()
         }

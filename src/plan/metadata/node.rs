@@ -145,6 +145,17 @@ impl LocalNode {
         Some(QuorumState::encode_without_vote(LeaderEpoch(epoch.filter(|_| is_voter)?), None))
     }
 
+    /// Returns the topics with records in stray dirs, if the log has the cluster's whole history and never created them.
+    pub(crate) fn topics_before_log(&self) -> BTreeSet<&str> {
+        let records = &self.records;
+        if !records.has_whole_history || !records.is_whole() {
+            return BTreeSet::new();
+        }
+        let was_created = |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
+        let strays = self.replicas.iter().map(|replica| &replica.facts).filter(|it| it.is_stray && !it.is_empty());
+        strays.filter(|stray| !was_created(stray.topic_id)).map(|stray| stray.topic.as_str()).collect()
+    }
+
     /// Counts the `-stray` dirs.
     pub(crate) fn stray_count(&self) -> u64 {
         self.replicas.iter().filter(|it| it.facts.is_stray).count() as u64

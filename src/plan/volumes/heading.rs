@@ -27,6 +27,13 @@ pub(crate) enum Heading {
 }
 
 impl Heading {
+    pub(crate) fn percent(self) -> u64 {
+        match self {
+            Self::Stays(percent) | Self::LevelsOff(percent) | Self::Rises { percent, .. } => percent,
+            Self::Fills { .. } => 100,
+        }
+    }
+
     /// Judges the `samples` of a volume's usage at the `times`. It has `used` of `capacity` bytes now.
     pub(super) fn of(times: &[f64], samples: &[f64], used: u64, capacity: u64) -> Option<Self> {
         let percent = |bytes: f64| bytes * 100.0 / float(capacity).max(1.0);

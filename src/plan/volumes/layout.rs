@@ -238,6 +238,14 @@ impl Layout {
         (0..self.volumes.len()).map(|volume| whole(self.peak_of(&usage, volume))).collect()
     }
 
+    /// Returns the highest usage of `volume` from the next retention check until at least `seconds` have passed.
+    pub(crate) fn peak_within(&self, volume: usize, seconds: u64) -> u64 {
+        let (times, _) = self.times(&Change::default());
+        let count = times.partition_point(|time| *time < float(seconds)) + 1;
+        let samples = self.usage(None, &Change::default()).volumes.into_iter().nth(volume).unwrap_or_default();
+        whole(samples.into_iter().take(count).fold(0.0, f64::max))
+    }
+
     /// Returns where each volume is heading.
     pub(crate) fn headings(&self) -> Vec<Option<Heading>> {
         let mut proved = self.clone();
@@ -423,6 +431,12 @@ impl Projection {
     /// Checks whether the writes of `topic` have fallen far below the rate that the forecast counts on.
     pub(crate) fn is_pausing(&self, topic: &str) -> bool {
         self.sources.iter().any(|source| source.cause.topic() == Some(topic) && source.if_ended.is_some())
+    }
+
+    /// Checks whether it counts on a higher `retention.bytes` for `topic` than `limit`, or on none.
+    pub(crate) fn lacks_size_limit(&self, topic: &str, limit: Option<u64>) -> bool {
+        let mut sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
+        sources.any(|source| source.limits.bytes.unwrap_or(u64::MAX) > limit.unwrap_or(u64::MAX))
     }
 
     /// Checks whether Kafka is moving a replica here.

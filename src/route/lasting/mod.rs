@@ -19,7 +19,7 @@ use std::path::Path;
 
 use super::{Attempt, ClusterChange, Space, Step};
 use crate::check::step::{NextStep, SpaceStep};
-use crate::plan::budget::VolumeBudget;
+use crate::plan::budget::{SHORT_SECONDS, VolumeBudget};
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::{
     Cause, Change, Layout, NEARLY_FULL, Pressure, Projection, ReplicaMove, WEEK_SECONDS, move_limit, size_for,
@@ -167,6 +167,22 @@ pub(super) fn keep_quota(space: Space<'_>) -> Option<NextStep> {
     let seconds = budget.retention_delay_s();
     let bytes = budget.pressure.as_ref()?.projection.deleted_at_check();
     Some(SpaceStep::AwaitFreeing { dir: budget.dirs.first()?.clone(), bytes, within_ms: seconds * 1000 }.into())
+}
+
+/// Checks whether a quota can be lifted at once. A volume may still fill then, but there is time for another step.
+pub(crate) fn is_quota_needless(space: Space<'_>) -> bool {
+    let pressures = || space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
+    let is_settled = |it: &Pressure| it.is_served && !it.is_nearly_full() && !it.projection.is_move_target();
+    if !pressures().any(|it| it.has_quota) || !pressures().all(is_settled) || !space.choices.pending.is_empty() {
+        return false;
+    }
+    let Planner { mut layout, volumes, .. } = Planner::new(space);
+    layout.lift_quota();
+    volumes.iter().all(|volume| {
+        let seconds = SHORT_SECONDS + volume.budget.retention_delay_s();
+        layout.written_until_check(volume.index) < volume.budget.free
+            && !volume.fills_at(layout.peak_within(volume.index, seconds))
+    })
 }
 
 /// A volume of the layout.

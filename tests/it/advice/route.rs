@@ -69,3 +69,45 @@ fn the_first_format_of_a_waiting_limit_is_read_and_a_damaged_one_is_named() {
     let status = broker.result("status --state-dir kept");
     assert!(status["in_force"][0].as_str().unwrap().contains("limits.json"), "{status}");
 }
+
+#[test]
+fn the_loss_includes_what_a_waiting_limit_deletes_at_once() {
+    let broker = Broker::sole();
+    let files = std::fs::read_dir(broker.partition("plain-0")).unwrap().map(|entry| entry.unwrap().file_name());
+    let mut bases: Vec<i64> = files.filter_map(|name| name.to_str()?.strip_suffix(".log")?.parse().ok()).collect();
+    bases.sort_unstable();
+    // Kafka deletes a segment only if the rest still reaches the limit, so this one takes exactly the oldest.
+    let kept: u64 = bases[1..].iter().map(|base| broker.file("plain-0", *base, "log").metadata().unwrap().len()).sum();
+    broker.run(&format!("retention plain --set retention.bytes={kept} --after-start")).exits(0);
+    for summary in [broker.verdict(), broker.result("status")] {
+        let entries = summary["route"]["loss_account"]["entries"].as_array().unwrap().iter();
+        let by_limit = entries.filter(|entry| entry["partition"] == "plain-0" && entry["cause"] == "plan");
+        let ranges: Vec<Value> = by_limit.map(|entry| json!([entry["first_offset"], entry["last_offset"]])).collect();
+        assert_eq!(ranges, [json!([bases[0], bases[1] - 1])], "{summary}");
+    }
+}
+
+#[test]
+fn strays_that_a_whole_metadata_log_never_created_forbid_the_start() {
+    let broker = Broker::sole();
+    let stray = broker.path("data1/older-0.0123456789abcdef0123456789abcdef-stray");
+    std::fs::create_dir(&stray).unwrap();
+    std::fs::write(stray.join("partition.metadata"), "version: 0\ntopic_id: J8aAPcfLQt2bqs1JT_rMgQ").unwrap();
+    let segment = stray.join(format!("{:020}.log", 0));
+    std::fs::write(&segment, "").unwrap();
+    assert_ne!(broker.verdict()["verdict"], "do_not_start");
+    std::fs::copy(broker.file("plain-0", 0, "log"), segment).unwrap();
+    let summary = broker.verdict();
+    assert_eq!([&summary["verdict"], &summary["next_code"]], ["do_not_start", "metadata_log"], "{summary}");
+}
+
+#[test]
+fn a_move_states_its_duration_and_the_usage_of_its_destination() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    let to = if broker.partition("plain-0").starts_with(broker.path("data1")) { "data2" } else { "data1" };
+    let plan = broker.run(&format!("move plain-0 --to {to}")).out;
+    assert!(plan.contains("The copy takes under 10 s, and leaves ") && plan.contains("% full."), "{plan}");
+}

@@ -196,15 +196,16 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
 #[ignore = "slow"]
 fn the_full_disk_is_full_and_then_projected_to_fill_again() {
     let (_temp, mut terminal) = demo((160, 45), &["full-disk"]);
-    terminal.see("Next: press R to free");
+    demos::stop_the_loop(&mut terminal);
     terminal.wait_for("a full volume", |it| it.lines().any(|row| row.contains(" 0 B") && row.contains("100%")));
-    apply(&mut terminal, "R");
-    terminal.see("press R to salvage");
-    recover(&mut terminal, "");
-    terminal.see("press B");
+    terminal.type_keys("F");
+    terminal.see("Press Space if this is no longer needed");
+    apply(&mut terminal, " \r");
+    terminal.wait_for("a step after the cleanup", |it| it.contains("START WITH CARE") && it.contains("Next: press"));
+    // Without the limit, the flood goes on.
     apply(&mut terminal, "B");
     screens_until(&mut terminal, "DISK FILLING");
-    terminal.see("data1 will be full in");
+    terminal.see("will be full in");
 }
 
 #[test]

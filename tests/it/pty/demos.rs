@@ -3,7 +3,9 @@
 use tempfile::TempDir;
 
 use super::*;
+use crate::support::namespace::mount_tmpfs;
 use crate::support::namespace::needs_privileges;
+use crate::support::volumes::remount_tmpfs;
 
 const PANES: [&str; 4] = ["┌ 2 Recovery", "┌ 3 Segments", "┌ 4 Volumes", "┌ 5 Replicas"];
 
@@ -58,10 +60,7 @@ fn the_retention_demo_opens_on_segments() {
 #[test]
 #[ignore = "slow"]
 fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
-    if !needs_privileges() {
-        return;
-    }
-    let (_temp, mut terminal) = demo(&["full-disk"], (160, 45));
+    let (_temp, mut terminal) = demo(&[], (160, 45));
     terminal.see("Next: press R");
     terminal.type_keys(":cleanup --stale-files\r");
     let screen = terminal.see("Adds no loss");
@@ -72,7 +71,7 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or F to choose.");
+    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "for the whole way back.");
 }
 
 #[test]
@@ -407,4 +406,32 @@ fn the_records_of_an_election_show_the_loss_that_the_verdict_names() {
     let screen = terminal.see("The broker has lost offsets");
     assert!(screen.contains("Missing records at offsets 751 to 856"), "{screen}");
     quit(terminal);
+}
+
+/// Stops the restart loop in which `demo full-disk` begins.
+pub(super) fn stop_the_loop(terminal: &mut Terminal) {
+    terminal.see("CRASH LOOP");
+    terminal.type_keys("H");
+    terminal.see("w Enable changes");
+    confirm(terminal);
+    terminal.see("Next: press F");
+}
+
+/// Opens the broker of the default demo, on a volume that deleted partitions have filled. It needs a mount namespace.
+pub(super) fn damaged_and_full(size: (u16, u16)) -> (TempDir, Terminal) {
+    let temp = tempfile::tempdir().unwrap();
+    let (home, dir) = (temp.path(), temp.path().join("data1"));
+    mount_tmpfs(&dir, "size=64m");
+    let tree = krescue::demo::write_broker(home).unwrap();
+    krescue::disk::unpack(include_bytes!("../../../demo-data/only-copy.tar.zst"), home).unwrap();
+    for number in 0..3 {
+        let deleted = dir.join(format!("old-clicks-{number}.{number:032x}-delete"));
+        let copied = std::process::Command::new("cp").arg("-a").arg(home.join("data2/clicks-0")).arg(deleted).status();
+        assert!(copied.unwrap().success());
+    }
+    let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
+    remount_tmpfs(&dir, &format!("size={}", (stat.blocks() - stat.blocks_free()) * stat.block_size()));
+    let words = ["--config", tree.config.to_str().unwrap(), "--kafka-version", "4.4.0"];
+    let terminal = open_terminal(&words, home, size);
+    (temp, terminal)
 }

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::support::fake_broker::unreachable_cluster;
 use crate::support::lock::{hold_lock, hold_lock_as_broker};
-use crate::support::namespace::{mount_tmpfs, needs_privileges};
+use crate::support::namespace::mount_tmpfs;
 use crate::support::release::hide_release;
 use crate::support::terminal::{confirmation_phrase, shows_whole};
 
@@ -60,7 +60,7 @@ fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) 
             let is_step = [START, START_WITH_CARE, "press B to start", "Next: press B", "Next: press R"]
                 .iter()
                 .any(|words| step(it).is_some_and(|line| line.contains(words)));
-            // The freed volume of the full-disk demo holds less than an hour of its growth.
+            // A small volume that was freed holds less than an hour of its growth.
             let may_refill =
                 shows_whole(it, "may soon be full.") && it.contains("Next: read the findings, then start the broker");
             (is_step || may_refill) && !taken.contains(&step(it))
@@ -129,14 +129,19 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
     // A full volume is mounted only for the demo's own process.
     let pid = terminal.child.process_id().unwrap();
     let broker = PathBuf::from(format!("/proc/{pid}/root{}", broker.display()));
-    let before = segments(&broker);
+    assert_can_start(terminal, &broker, steps, told)
+}
+
+/// Does the same for any dashboard of the folder `broker`.
+fn assert_can_start(mut terminal: Terminal, broker: &Path, steps: usize, told: &[&str]) -> String {
+    let before = segments(broker);
     assert!(!before.is_empty());
     let mut details = String::new();
     let confirmed = follow_with(&mut terminal, |terminal| {
         terminal.type_keys("d");
         details += &terminal.see("d Hide");
     });
-    let after = segments(&broker);
+    let after = segments(broker);
     quit(terminal);
 
     let all = confirmed.join("\n");
@@ -162,9 +167,9 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
     details
 }
 
-fn assert_crash_is_repaired(demo: &str, steps: usize) {
+fn assert_crash_is_repaired(follow: impl FnOnce(&[&str]) -> String) {
     let own = ["At least 5 records of orders-2 (from offset 1,888, corrupt,", "Kafka refetches them from the leader."];
-    let details = assert_demo_can_start(&[demo], steps, &own);
+    let details = follow(&own);
     for text in [
         "The incomplete last batch of notifications-0 (from offset 1,494,",
         "Kafka fetches the records of orders-2 and notifications-0 again from the leader.",
@@ -177,7 +182,7 @@ fn assert_crash_is_repaired(demo: &str, steps: usize) {
 #[test]
 #[ignore = "slow"]
 fn the_crashed_demo_ends_with_a_broker_that_may_start() {
-    assert_crash_is_repaired("crashed", 1);
+    assert_crash_is_repaired(|told| assert_demo_can_start(&["crashed"], 1, told));
 }
 
 #[test]
@@ -204,9 +209,10 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
 
 #[test]
 #[ignore = "slow"]
-fn the_full_disk_demo_ends_with_a_broker_that_may_start() {
-    if needs_privileges() {
-        assert_crash_is_repaired("full-disk", 2);
+fn a_crash_on_a_full_disk_ends_with_a_broker_that_may_start() {
+    if inside() {
+        let (temp, terminal) = demos::damaged_and_full(SIZE);
+        assert_crash_is_repaired(|told| assert_can_start(terminal, temp.path(), 2, told));
     }
 }
 

@@ -6,7 +6,6 @@ use std::ops::Range;
 use super::demos::demo;
 use super::*;
 use crate::support::fake_broker::unreachable_cluster;
-use crate::support::namespace::needs_privileges;
 use crate::support::terminal::confirmation_phrase;
 
 const SIZE: (u16, u16) = (160, 45);
@@ -124,10 +123,10 @@ fn a_bound_stays_a_bound_after_the_job() {
 #[test]
 #[ignore = "slow"]
 fn the_step_the_form_the_plan_and_the_result_free_the_same_size() {
-    if !needs_privileges() {
+    if !inside() {
         return;
     }
-    let (_temp, mut terminal) = demo(&["full-disk"], SIZE);
+    let (_temp, mut terminal) = demos::damaged_and_full(SIZE);
     let first = terminal.see("Next: press R");
     let size = size_after(&first, "R to free ");
     assert!(!first.contains("be freed"), "{first}");

@@ -28,13 +28,19 @@ fn one_confirmation_takes_the_full_disk_to_healthy() {
         return;
     }
     let (_temp, mut terminal) = demo(&["full-disk"], (80, 24));
-    let first = run_route(&mut terminal, "Salvage payments-1");
-    assert!(first.contains("37 records of telemetry") && first.contains("Ends "), "{first}");
-    terminal.wait_for("the start", |screen| steps(screen, '✓').len() >= 3);
-    terminal.see("HEALTHY");
+    let first = run_route(&mut terminal, "w Run all");
+    for text in ["CRASH LOOP", "1  Stop the restart loop", "Limit clicks", "records of clicks", "levels off at"] {
+        assert!(first.contains(text), "{text}\n{first}");
+    }
+    // A move counts on the room that the steps before it make.
+    assert!(first.contains("fills to ") && !first.contains("fills to 10"), "{first}");
+    terminal.wait_for("the start", |screen| steps(screen, '✓').len() >= 4);
+    terminal.see_wrapped("Kafka checks retention within");
     let last = terminal.see("The run has finished.");
+    terminal.see("HEALTHY");
     let taken = steps(&last, '✓');
-    assert!(taken[1].starts_with("Salvage payments-1") && taken[2] == "Start the broker", "{last}");
+    let verbs: Vec<&str> = taken.iter().filter_map(|title| title.split(' ').next()).collect();
+    assert!(verbs.starts_with(&["Stop", "Delete", "Recover", "Start"]) && verbs.contains(&"Limit"), "{last}");
     assert!(last.contains("READ-ONLY"), "{last}");
     terminal.press_escape();
     terminal.type_keys("U");

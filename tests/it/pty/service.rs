@@ -211,6 +211,8 @@ fn the_flag_and_the_policy_forbid_both() {
         let mut terminal = host.open(arguments);
         for key in ["B", "H"] {
             press(&mut terminal, key, cause);
+            // The notice of the last refusal names the cause too.
+            terminal.see("Esc Close");
             terminal.type_keys("wy");
             terminal.press_escape();
             terminal.wait_for("closed dialog", |it| !it.contains("Esc Close"));
@@ -359,4 +361,31 @@ fn supervisorctl_is_not_used_if_another_user_can_change_its_main_file() {
         let printed = run(host.home(), &["preflight", "--stop"]).out;
         assert_eq!(printed.contains("supervisorctl stop"), owner == 0, "{printed}");
     }
+}
+
+#[test]
+fn the_output_that_supervisord_keeps_is_the_server_log_if_kafka_logs_to_it() {
+    let Some(host) = Host::enter() else { return };
+    let home = host.home().display();
+    let start = format!("command=/k/bin/kafka-server-start.sh {home}/server.properties");
+    write(PROGRAMS, &format!("[program:kafka]\n{start}\nstdout_logfile=/etc/%(program_name)s.out\n"));
+    let names_it =
+        || run(host.home(), &["--config", "server.properties", "preflight", "--json"]).out.contains("/etc/kafka.out");
+    write("/etc/kafka.out", "Picked up JAVA_TOOL_OPTIONS\n");
+    assert!(!names_it());
+    say(&fs::File::create("/etc/kafka.out").unwrap(), BEGUN[0]);
+    assert!(names_it());
+}
+
+#[test]
+fn a_route_with_a_step_of_a_forbidden_class_cannot_be_confirmed() {
+    let Some(host) = Host::with_unit() else { return };
+    let limit = ["--state-dir", "state", "retention", "clicks", "--set", "retention.ms=1h", "--after-start"];
+    run(host.home(), &limit).exits(0);
+    write("/etc/krescue/policy.toml", "forbid_classes = [\"C\"]");
+    let mut terminal = host.open(&[]);
+    terminal.see("Next: press R");
+    terminal.type_keys("R");
+    let screen = terminal.see("The route cannot run as a whole");
+    assert!(screen.contains("Limit clicks") && !screen.contains("w Run all"), "{screen}");
 }

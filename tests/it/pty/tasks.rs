@@ -23,6 +23,9 @@ impl User {
     fn launch(words: &[&str]) -> Self {
         let temp = tempfile::tempdir().unwrap();
         let mut terminal = open_terminal(words, temp.path(), (80, 24));
+        if words.contains(&"full-disk") {
+            super::demos::stop_the_loop(&mut terminal);
+        }
         terminal.see("DO NOT START");
         Self { terminal, temp, presses: 0 }
     }

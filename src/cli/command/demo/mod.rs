@@ -16,7 +16,7 @@ use super::dashboard::{has_terminal, open, open_recording};
 use crate::cli::args::GlobalArgs;
 use crate::dashboard::Show;
 use crate::demo::{
-    DemoTree, FullVolume, Marker, fill_disk, hurry_retention, story, write_dying_disk, write_lost_metadata,
+    DemoError, DemoTree, FullVolume, Marker, fill_disk, hurry_retention, story, write_dying_disk, write_lost_metadata,
     write_mirror, write_no_leader, write_only_copy, write_size_limited, write_undamaged,
 };
 use crate::disk::{enter_user_namespace, tree_usage};
@@ -25,7 +25,7 @@ use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::{Context, ErrorCode, Exit, OpError, simulation};
 use crate::present::service::ServiceAction;
 use crate::settings::Flags;
-use crate::terms::{CommandLine, rights};
+use crate::terms::{CommandLine, Timestamp, rights};
 
 /// The capacity of a simulated volume in the scenarios that are not about space.
 const LARGE_VOLUME: u64 = 100 << 30;
@@ -61,8 +61,8 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     let [first, second] = crate::demo::volumes::capacities(folder.path());
     // A volume that the demo has mounted is its own, and needs no simulation.
     let capacities = match (scenario, &volume) {
-        (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 4],
-        (Scenario::FullDisk, _) => [tree_usage(&folder.path().join("data1")).allocated, second * 4],
+        (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 3 / 10],
+        (Scenario::FullDisk, _) => [tree_usage(&folder.path().join("data1")).allocated, second * 3 / 10],
         (Scenario::Crashed | Scenario::Retention | Scenario::Boot | Scenario::Large, _) => [first, second],
         (Scenario::DyingDisk, _) => [LARGE_VOLUME, 0],
         _ => [LARGE_VOLUME; 2],
@@ -120,7 +120,7 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
                 // Without the namespace, the mount fails and the full volume is simulated.
                 let _ = enter_user_namespace();
             }
-            let full = fill_disk(folder, write_only_copy).map_err(failed)?;
+            let full = fill_disk(folder, write_undamaged, flood).map_err(failed)?;
             volume = Some(full.volume);
             full.tree
         }
@@ -135,6 +135,13 @@ fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written
     };
     hurry_retention(&tree).map_err(failed)?;
     Ok(Written { tree, volume, mirror })
+}
+
+/// Lets a producer flood the broker until a minute before the demo begins.
+fn flood(tree: DemoTree) -> Result<DemoTree, DemoError> {
+    let ended = simulation::write_flood(&tree.log_dirs, scenario::FLOODED_TOPIC, tree.now)
+        .map_err(|error| DemoError::at(&tree.config)(std::io::Error::other(error.to_string())))?;
+    Ok(DemoTree { now: Timestamp(ended.0 + 60_000), ..tree })
 }
 
 /// Starts the demo's clock and returns the context that points at its files.

@@ -11,6 +11,7 @@ use crate::ops::recording::Recording;
 use crate::ops::simulation::Script;
 use crate::present::recording::Fact;
 
+pub(super) const FLOODED_TOPIC: &str = "clicks";
 const SIMULATED: &str = "Demo: the files are real. The brokers and the volumes are simulated.";
 
 /// Returns the pane that a scenario opens on, and its hint.
@@ -20,7 +21,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
         Scenario::Retention => {
             (PaneId::Segments, "Demo: press W for retention. A new limit waits for the simulated broker.")
         }
-        Scenario::FullDisk => (PaneId::Volumes, "Demo: data1 is full. Press R for the whole way back, or F to choose."),
+        Scenario::FullDisk => (PaneId::Volumes, "Demo: clicks has flooded data1. Press R for the whole way back."),
         Scenario::DyingDisk => {
             (PaneId::Overview, "Demo: data2 is dying. Press R to copy it. The demo then edits log.dirs.")
         }
@@ -43,7 +44,6 @@ pub(super) fn start(scenario: Scenario) -> Start {
     };
     let hint_after_job = match scenario {
         Scenario::DyingDisk => "Demo: log.dirs is edited for you after the copy. The broker is simulated.",
-        Scenario::FullDisk => "Demo: a minute after the simulated start, Volumes shows when data1 is full.",
         _ => SIMULATED,
     };
     Start { pane: Some(pane), hint: Some(hint.to_owned()), hint_after_job: Some(hint_after_job.to_owned()) }
@@ -53,7 +53,8 @@ pub(super) fn start(scenario: Scenario) -> Start {
 pub(super) fn script(scenario: Scenario) -> Script {
     Script {
         has_peers: matches!(scenario, Scenario::Crashed | Scenario::Retention | Scenario::FullDisk | Scenario::Boot),
-        busy_topic: (scenario == Scenario::FullDisk).then_some("clicks"),
+        busy_topic: (scenario == Scenario::FullDisk).then_some(FLOODED_TOPIC),
+        is_looping: scenario == Scenario::FullDisk,
         recovery_time: Duration::from_secs(if scenario == Scenario::Boot { 30 } else { 8 }),
         // Gigabytes that were all written a moment ago would look like a flood.
         file_age_ms: if scenario == Scenario::Large { 2 * 86_400_000 } else { 0 },

@@ -22,7 +22,9 @@ pub(crate) fn open_offline(state: &mut State, effects: &mut Effects) {
         return;
     };
     let facts = state.view.dialogs.facts_of(shown);
-    let content = PlanReview::of_offline(&shown.plan, &shown.hash, &facts.loss).with_backup(&facts.backup);
+    let content = PlanReview::of_offline(&shown.plan, &shown.hash, &facts.loss)
+        .with_backup(&facts.backup)
+        .with_copy(facts.copy.as_deref());
     let review = Review {
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
         ..Review::new(&content, &state.offline_review_context(shown), shell_commands::text::plan_command(state, shown))

@@ -35,7 +35,11 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     let mut dialog = Dialog::new("Retention", screen.width);
     dialog.anchor = Anchor::Bottom;
     if state.world.presence() == Some(&Presence::Down) {
-        let text = "Stopped broker: deletes once, changes no setting";
+        let text = if form.pending_limits().is_empty() {
+            "Stopped broker: deletes once, changes no setting"
+        } else {
+            "Stopped broker: the limit waits for its start"
+        };
         dialog.badge = Some(Span::styled(text, theme.warn));
     }
     dialog.scroll = form.scroll;

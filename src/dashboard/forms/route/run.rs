@@ -350,6 +350,7 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
         return state.view.tell(level, text, state.now);
     }
     route.end = Some(how);
+    route.has_left_quota = active.run.has_quota();
     if is_hidden {
         open(state, None, effects);
         effects.push(AppEffect::DrainInput);

@@ -23,6 +23,8 @@ pub(crate) struct RouteView {
     pub(crate) taken: Vec<TakenStep>,
     pub(crate) run: Option<ActiveRun>,
     pub(crate) end: Option<RunEnd>,
+    /// Whether the last run has ended before it could lift its quota.
+    pub(crate) has_left_quota: bool,
     pub(crate) preview: Preview,
     /// The limits of the retention form, while its cleanup is being reviewed.
     pub(crate) wanted: Option<WantedLimits>,

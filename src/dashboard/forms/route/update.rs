@@ -22,7 +22,13 @@ use crate::present::service::ServiceAction;
 /// Returns why the outline cannot be run now, in full sentences.
 pub(crate) fn obstacle(state: &State) -> Option<String> {
     let is_busy = state.world.busy().is_some() || state.world.logs.is_at_gate() || state.world.live_work.is_some();
-    state.session.refusal().or_else(|| is_busy.then(|| "A job is running. The route can continue after it.".to_owned()))
+    if let Some(refusal) = state.session.refusal() {
+        return Some(refusal);
+    }
+    if let Some(ban) = state.route().current().and_then(|outline| outline.ban.as_ref()) {
+        return Some(format!("The route cannot run as a whole, because {ban}."));
+    }
+    is_busy.then(|| "A job is running. The route can continue after it.".to_owned())
 }
 
 /// Returns the outline if a run would have something to do in it.

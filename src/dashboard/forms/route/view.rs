@@ -155,7 +155,9 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
         } else if step.cost.class == Class::C && !is_selected {
             style = theme.danger;
         }
-        rows.push(Row { mark, title: short(&step.title), effect: step.effect.clone(), style, progress: None });
+        let is_by_hand = matches!(step.task, Task::Stop | Task::Start) && !state.can_start_and_stop();
+        let effect = if is_by_hand && step.effect.is_empty() { "by hand".to_owned() } else { step.effect.clone() };
+        rows.push(Row { mark, title: short(&step.title), effect, style, progress: None });
     }
     rows
 }
@@ -201,6 +203,11 @@ fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
     if let Some(end) = &state.route().end {
         let style = if *end == RunEnd::Finished { theme.good } else { theme.warn };
         dialog.pinned.text(with_dir_labels(&state.world, &end.text()), style);
+        if state.route().has_left_quota {
+            dialog
+                .pinned
+                .text("The run has left its quota on all producers. To lift it, close this and press U.", style);
+        }
     }
     if let Some(why) = obstacle(state).filter(|_| runnable(state).is_some()) {
         dialog.pinned.text(why, theme.warn);

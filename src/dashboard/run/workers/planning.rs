@@ -22,6 +22,7 @@ use crate::host::{Host, HostAccess};
 use crate::ops::cleanup::{CleanupInspection, still_missing};
 use crate::ops::clock::now;
 use crate::ops::next_step::Advisor;
+use crate::ops::next_step::moves;
 use crate::ops::offline::PreparedPlan;
 use crate::ops::offline::backup_room::backup_evidence;
 use crate::ops::offline::evacuation::EvacuationRequest;
@@ -161,6 +162,7 @@ impl Worker {
         self.emit(AppEvent::PlanFacts(Arc::new(PlanFacts {
             gate,
             backup: backup_evidence(context, &plan),
+            copy: moves::of_plan(&plan),
             arguments: Some(arguments(context, &host, &request)),
             ..PlanFacts::of_loss(&hash, prepared.loss)
         })));

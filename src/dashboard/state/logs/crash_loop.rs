@@ -6,6 +6,8 @@ use crate::terms::Timestamp;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct LoopWatch {
     pub(super) current: Option<CrashLoop>,
+    /// The last loop, if it has ended because its broker came up.
+    pub(super) paused: Option<CrashLoop>,
     /// When this dashboard has last stopped the broker. What was seen until then shows no loop.
     pub(super) stopped_at: Option<Timestamp>,
     /// The startups in a row that this dashboard has seen fail. They count where there is no server log.

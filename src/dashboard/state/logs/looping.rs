@@ -16,12 +16,24 @@ impl Logs {
     }
 
     pub(crate) fn set_crash_loop(&mut self, current: Option<CrashLoop>) {
-        self.results.check.looping.current = current;
+        let looping = &mut self.results.check.looping;
+        if current.is_some() {
+            looping.paused = None;
+        }
+        looping.current = current;
+    }
+
+    pub(crate) fn paused_crash_loop(&self) -> Option<&CrashLoop> {
+        self.results.check.looping.paused.as_ref()
+    }
+
+    pub(crate) fn pause_crash_loop(&mut self, ended: Option<CrashLoop>) {
+        self.results.check.looping.paused = ended;
     }
 
     /// Notes that this dashboard has stopped the broker and its restarts.
     pub(crate) fn end_crash_loop(&mut self, at: Timestamp) {
-        self.results.check.looping = LoopWatch { current: None, stopped_at: Some(at), failures: 0 };
+        self.results.check.looping = LoopWatch { stopped_at: Some(at), ..LoopWatch::default() };
     }
 
     pub(crate) fn seen_failures(&self) -> usize {
