@@ -85,6 +85,8 @@ pub(crate) struct StepCost {
     pub(crate) needs_phrase: bool,
     /// Whether it removes something and keeps no backup of it.
     pub(crate) lacks_backup: bool,
+    /// Whether it has class C only because it moves the only copy of a partition.
+    pub(crate) is_sole_copy_move: bool,
     pub(crate) loss: LossAccount,
     /// The option that it takes for each damaged partition.
     pub(crate) decisions: Vec<(String, OnLoss)>,
@@ -215,6 +217,7 @@ impl Default for StepCost {
             claim: LossClaim::NoLoss,
             needs_phrase: false,
             lacks_backup: false,
+            is_sole_copy_move: false,
             loss: LossAccount::default(),
             decisions: Vec::new(),
             files: BTreeSet::new(),

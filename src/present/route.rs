@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::account::{claim, count_text};
 use super::confirm::Phrase;
+use super::offline::review::ONLY_COPY;
 use super::plan_line::{PlanLine, Tone, line};
 use super::pressure::rough_duration;
 use super::retention::limit_text::time_limit_text;
@@ -87,6 +88,11 @@ fn kept_text(limit: &PendingLimit) -> Option<String> {
 /// Returns the label of the highest risk, and its tone.
 pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
     let worst = outline.claim();
+    let mut riskiest = outline.costs().filter(|cost| cost.claim.class() == Class::C);
+    if worst.class() == Class::C && riskiest.all(|cost| cost.is_sole_copy_move) {
+        let (label, tone, _) = ONLY_COPY;
+        return (label, tone);
+    }
     let tone = match worst.class() {
         Class::A => Tone::Good,
         Class::B => Tone::Warn,
@@ -145,8 +151,8 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         let topics = short_list(limited, MAX_NAMES);
         sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {topics}."));
     }
-    let tone = match outline.claim().class() {
-        Class::C => Tone::Danger,
+    let tone = match risk(outline) {
+        (_, Tone::Danger) => Tone::Danger,
         _ if sentences.is_empty() => Tone::Plain,
         _ => Tone::Warn,
     };
@@ -227,7 +233,7 @@ pub(crate) fn hint_text(hint: &Hint, options: &GlobalOptions) -> (String, Option
         Hint::ShorterSegments(saving) => {
             let setting = format!("segment.ms={}", saving.segment_seconds * 1000);
             let text = format!(
-                "Kafka deletes only whole segments, so {} keeps expired records. A segment.ms of {} would save about {}.",
+                "Kafka deletes only whole segments, so {} keeps records after they expire. A segment.ms of {} would save about {}.",
                 saving.topic,
                 time_limit_text(i64::try_from(saving.segment_seconds * 1000).unwrap_or(i64::MAX)),
                 bytes(saving.bytes)

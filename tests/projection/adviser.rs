@@ -281,6 +281,7 @@ impl<'a> Driver<'a> {
                 ReportedDir { total, free, replicas: replicas.collect() }
             };
             BrokerSpace::of(&(0..broker.volumes.len()).map(dir).collect::<Vec<_>>())
+                .with_own(std::ptr::eq(broker, self.view.broker))
         };
         reporting.into_iter().map(space).collect()
     }

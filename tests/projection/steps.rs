@@ -31,6 +31,17 @@ impl Scene {
         Self { cluster, planner: Planner::default() }
     }
 
+    /// Adds a broker with a replica of each partition, on a volume of this size.
+    fn with_peer(mut self, capacity: f64) -> Self {
+        let mut peer = self.cluster.brokers[0].clone();
+        peer.volumes[0].capacity = capacity * GIB;
+        for (replica, partition) in self.cluster.partitions.iter_mut().enumerate() {
+            partition.placements.push(Placement { broker: self.cluster.brokers.len(), replica });
+        }
+        self.cluster.brokers.push(peer);
+        self
+    }
+
     /// Lets topic 0 get `mib_per_s` more from now on, and lets `seconds` pass.
     fn surge(mut self, mib_per_s: f64, seconds: f64) -> Self {
         self.cluster.topics[0].surge = Surge { rate: mib_per_s * MIB, from: self.cluster.now, until: f64::MAX };
@@ -205,4 +216,18 @@ fn a_limit_that_has_waited_follows_a_quota_if_it_would_be_late() {
     assert!(matches!(first_step(3_000.0, true), Step::SendLimits(_)));
     assert!(matches!(first_step(5_700.0, true), Step::SlowProducers { .. }));
     assert!(matches!(first_step(5_700.0, false), Step::SendLimits(_)));
+}
+
+#[test]
+fn hosts_with_unequal_volumes_propose_one_limit_that_all_can_hold() {
+    for (mib_per_s, seconds) in [(20.0, 15_000.0), (100.0, 3_000.0), (300.0, 600.0), (600.0, 200.0)] {
+        let scene = Scene::new(&[(1000.0, &[100.0, 300.0])]).with_peer(1100.0).with_peer(1250.0);
+        let mut cluster = scene.surge(mib_per_s, seconds).cluster;
+        let proposals = [0, 1, 2].map(|host| Planner::default().advise(&cluster, host));
+        assert!(matches!(proposals[0], Action::SetLimits(_)), "{proposals:?}");
+        assert!(proposals.iter().all(|it| *it == proposals[0]), "{mib_per_s} MiB/s: {proposals:?}");
+        cluster.apply(2, &proposals[2]).unwrap();
+        cluster.run(12.0 * HOUR);
+        assert!(cluster.brokers.iter().all(|broker| broker.failures == 0), "{mib_per_s} MiB/s");
+    }
 }

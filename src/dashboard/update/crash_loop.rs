@@ -1,5 +1,7 @@
 //! Decides when a crash loop begins and ends for the screen.
 
+use std::path::Path;
+
 use crate::check::step::StepKind;
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::effect::{AppEffect, Effects};
@@ -66,10 +68,9 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
     }
     // A startup may fail before its check has ended.
     let hazard = state.startup_hazard();
-    let full = world.volumes.iter().flat_map(|it| &it.report.rows).find(|row| row.is_exhausted());
-    let cause = match full {
-        Some(row) if hazard.is_some() || logs.seen_failures() >= MIN_FAILURES => {
-            format!("Log dir {} is full.", dir_label(world, &row.facts.dir))
+    let cause = match full_dir(state) {
+        Some(dir) if hazard.is_some() || logs.seen_failures() >= MIN_FAILURES => {
+            format!("Log dir {} is full.", dir_label(world, dir))
         }
         _ => hazard?.reason.clone(),
     };
@@ -77,14 +78,19 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
     Some(CrashLoop { cause, is_forbidden: hazard.is_some(), stop, seen_at: state.now })
 }
 
+/// Returns a log dir that has no more room than a failed startup frees by itself.
+fn full_dir(state: &State) -> Option<&Path> {
+    let mut dirs = state.world.volumes.iter().flat_map(|it| &it.report.rows).map(|row| &row.facts);
+    let full = dirs.find(|facts| facts.space.is_some_and(|space| space.free < freed_threshold(space.total)))?;
+    Some(&full.dir)
+}
+
 /// Returns the last loop if its broker has served for a moment, and is down again on a volume that is still full.
 fn resumed(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
     let paused = world.logs.paused_crash_loop()?;
-    let mut spaces = world.volumes.iter().flat_map(|it| &it.report.rows).filter_map(|row| row.facts.space);
-    let is_full = spaces.any(|space| space.free < freed_threshold(space.total));
     let is_recent = state.now.0 - paused.seen_at.0 < PAUSE_MS;
-    if world.presence() != Some(&Presence::Down) || !is_recent || !is_full {
+    if world.presence() != Some(&Presence::Down) || !is_recent || full_dir(state).is_none() {
         return None;
     }
     Some(CrashLoop { seen_at: state.now, ..paused.clone() })

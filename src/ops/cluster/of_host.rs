@@ -43,7 +43,7 @@ pub(crate) async fn broker_spaces(client: &Client, own: Option<i32>) -> Vec<Brok
     if reports.iter().all(|(id, _)| Some(*id) == own) {
         return Vec::new();
     }
-    reports.iter().map(|(_, dirs)| BrokerSpace::of(dirs)).collect()
+    reports.iter().map(|(id, dirs)| BrokerSpace::of(dirs).with_own(Some(*id) == own)).collect()
 }
 
 /// Returns `None` unless the broker reports the size of all its log dirs. An offline one hides its replicas.

@@ -4,7 +4,7 @@ use crate::check::outline::StepCost;
 use crate::host::Host;
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{AffectedGroup, Cause, GroupEffect, LossAccount, LossClaim, LossEvidence, Outlook};
-use crate::plan::{AdminPlan, ChangeRequest, Class, PendingLimit, PlanKind, RecoveryPlan, Verdict};
+use crate::plan::{AdminPlan, ChangeRequest, Class, PartitionPlan, PendingLimit, PlanKind, RecoveryPlan, Verdict};
 use crate::present::confirm::Phrase;
 use crate::present::loss::decision;
 use crate::present::review::PlanReview;
@@ -18,11 +18,16 @@ pub(crate) fn of_offline(host: &Host, plan: &RecoveryPlan) -> StepCost {
         loss.unchecked.clear();
     }
     let class = plan.class().unwrap_or(Class::A);
+    let is_safe_or_move = |log: &PartitionPlan| match &log.verdict {
+        Verdict::Delete(deletion) => deletion.cost.class() < Class::C && !log.deletes_unrecognized(),
+        _ => true,
+    };
     let mut cost = StepCost {
         class,
         claim: LossEvidence::of_offline(plan, &loss).claim(),
         needs_phrase: PlanReview::of_offline(plan, "", &loss).confirmation("").shown != Phrase::Yes,
         lacks_backup: !plan.keeps_backup() && (class > Class::A || plan.partitions().any(|log| log.is_outside())),
+        is_sole_copy_move: class == Class::C && plan.has_move() && plan.partitions().all(is_safe_or_move),
         loss,
         ..StepCost::default()
     };

@@ -34,6 +34,8 @@ struct TopicSpace {
 /// All volumes of a broker together, because moves can even them out.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct BrokerSpace {
+    /// Whether it is this host's broker.
+    pub(super) is_own: bool,
     capacity: u64,
     /// The bytes of all replicas, and those of the other files as far as they count.
     used: u64,
@@ -65,6 +67,10 @@ impl BrokerSpace {
         space
     }
 
+    pub(crate) fn with_own(self, is_own: bool) -> Self {
+        Self { is_own, ..self }
+    }
+
     /// Returns the `segment.bytes` that `topic` needs here, or `None` if `current` is small enough.
     pub(super) fn segment_bytes(&self, topic: &str, current: u64) -> Option<u64> {
         fitting_segment_bytes(self.capacity, self.topics.get(topic)?.partitions, current)
@@ -76,7 +82,13 @@ impl BrokerSpace {
         let others = self.used.saturating_sub(bytes);
         // A partition exceeds its limit by up to one segment.
         let fitting = (self.goal().saturating_sub(others) / partitions).saturating_sub(segment_bytes);
-        Some(fitting.max(self.capacity.saturating_sub(others) / MIN_KEPT_DIVISOR / partitions))
+        Some(fitting.max(self.lowest_limit(topic)?))
+    }
+
+    /// Returns the `retention.bytes` below which `topic` would pay for the growth of others.
+    pub(super) fn lowest_limit(&self, topic: &str) -> Option<u64> {
+        let TopicSpace { bytes, partitions } = *self.topics.get(topic)?;
+        Some(self.capacity.saturating_sub(self.used.saturating_sub(bytes)) / MIN_KEPT_DIVISOR / partitions)
     }
 
     /// Returns the share of their retention that topics can keep here. Each comes with the factor by which it grows

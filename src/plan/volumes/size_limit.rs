@@ -3,7 +3,7 @@
 use super::brokers::MIN_KEPT_DIVISOR;
 use super::source::Source;
 use super::trace::whole;
-use super::{Cause, Change, GOAL_PERCENT, Layout, move_limit};
+use super::{BrokerSpace, Cause, Change, GOAL_PERCENT, Layout, move_limit};
 use crate::plan::retention::WhatIf;
 use crate::plan::retention::segment_size::fitting_segment_bytes;
 
@@ -74,17 +74,8 @@ impl Layout {
             bytes = largest.next_multiple_of(unit_of(largest));
         }
         let segment = segment_bytes.unwrap_or(current.segment_bytes);
-        let of_brokers = self.brokers.iter().filter_map(|broker| broker.size_limit(topic, segment));
-        let near: Vec<u64> = of_brokers.filter(|it| *it <= bytes.saturating_mul(MAX_SHARED_FACTOR.into())).collect();
-        // If only this host needs a limit, there is nobody to agree with.
-        if let Some(shared) = near.iter().copied().min()
-            && (shared < bytes || near.len() > 1)
-        {
-            // Each host tries the same values, so different estimates of the rates rarely give different limits.
-            let mut tried = std::iter::successors(Some(shared), |it| Some(it - it.div_ceil(MIN_CUT_DIVISOR)));
-            let fits = |tried: u64| tried <= bytes || peak(tried) <= move_limit(projection.capacity);
-            bytes = rounded_bytes(tried.find(|it| fits(rounded_bytes(*it)))?);
-        }
+        let fits = |tried| peak(tried) <= move_limit(projection.capacity);
+        bytes = self.shared_size_limit(topic, segment, bytes, fits).unwrap_or(bytes);
         if let Some(old) = current.bytes {
             if old <= bytes + bytes / MIN_CUT_DIVISOR && segment_bytes.is_none() {
                 return None;
@@ -92,6 +83,42 @@ impl Layout {
             bytes = bytes.min(old);
         }
         Some(SizeLimit { kept_s: projection.seconds_in(topic, bytes), ..limit(bytes) })
+    }
+
+    /// Returns the limit for the fullest broker of `topic`, or `None` if only this one needs a limit.
+    ///
+    /// `alone` is the limit for this broker by itself, and `fits` says whether it could also hold a higher one.
+    fn shared_size_limit(&self, topic: &str, segment: u64, alone: u64, fits: impl Fn(u64) -> bool) -> Option<u64> {
+        let reported = |broker: &BrokerSpace| broker.size_limit(topic, segment);
+        let mut own = self.brokers.iter().find(|broker| broker.is_own).and_then(reported);
+        let mut highest = alone.saturating_mul(MAX_SHARED_FACTOR.into());
+        // With one volume, only growth makes a limit lower than the report suggests, and the other brokers have that
+        // too. With several, the cause may be that they are uneven.
+        if self.volumes.len() == 1 {
+            highest = highest.saturating_add(own.unwrap_or(0).saturating_sub(alone));
+        } else if own > Some(highest) {
+            own = None;
+        }
+        let near: Vec<u64> = self.brokers.iter().filter_map(reported).filter(|limit| *limit <= highest).collect();
+        let shared = near.iter().copied().min()?;
+        if shared >= alone && near.len() == 1 {
+            return None;
+        }
+        // The reports show no growth. The fullest broker is taken to grow like this one, with this much less room.
+        let less_room = own.map_or(0, |own| own - shared);
+        let lowest = self.brokers.iter().filter_map(|broker| broker.lowest_limit(topic)).min()?;
+        // Each host tries the same values, so different estimates of the rates rarely give different limits.
+        let mut tried = shared;
+        loop {
+            let here = rounded_bytes(tried).saturating_add(less_room);
+            if here <= alone || fits(here) || tried <= KIB {
+                return Some(rounded_bytes(tried));
+            }
+            tried -= tried.div_ceil(MIN_CUT_DIVISOR);
+            if tried <= lowest {
+                return (lowest <= alone + alone / MIN_CUT_DIVISOR).then(|| rounded_bytes(lowest));
+            }
+        }
     }
 }
 

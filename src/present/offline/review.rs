@@ -148,7 +148,7 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
 type RiskText = (&'static str, Tone, &'static str);
 
 const MOVED: &str = "The original is removed only once the partition is complete in its new log dir.";
-const ONLY_COPY: RiskText =
+pub(in crate::present) const ONLY_COPY: RiskText =
     ("Moves the only copy", Tone::Warn, "No record is deleted, but no other replica is known to be in sync.");
 const DROPS_REPLICA: RiskText = (
     "Deletes this replica",
