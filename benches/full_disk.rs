@@ -3,7 +3,12 @@
 //! `cargo bench --bench full_disk [-- status|busy|cleanup...]`. `KRESCUE` names another binary, and `KRESCUE_BENCH_DIR`
 //! the folder, else the system's temporary one. It must be on a real disk. `status` needs a running broker of production
 //! size, whose `server.properties` is `KRESCUE_BENCH_CONFIG`. Nothing is asserted, because a shared machine may be busy.
-#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
+#![expect(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::print_stdout,
+    reason = "a bench prints, and fails by panicking"
+)]
 #![expect(dead_code, reason = "the tests use the rest of these modules")]
 
 #[path = "../tests/it/growth/cases.rs"]
@@ -12,11 +17,11 @@ mod cases;
 mod clusters;
 
 use std::env;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use clusters::Shape;
 use tempfile::TempDir;
@@ -25,6 +30,9 @@ const ROUNDS: usize = 5;
 /// The MiB that another program has written, and that the kernel has yet to put on the disk.
 const DIRTY_MIB: usize = 1500;
 const SEGMENTS: i32 = 90_000;
+/// A variable that the measured command passes on to its job.
+const MARK: &str = "MEASURED_CLEANUP";
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 
 fn main() {
     let words: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
@@ -77,14 +85,26 @@ fn small_plan_on_busy_disk(binary: &Path) {
 
 fn large_cleanup(binary: &Path) {
     let folder = folder_with(&Shape { topics: 1, partitions: 90, segments: SEGMENTS / 90 + 1, groups: Vec::new() });
-    let cleanup =
+    let mut cleanup =
         cases::command(binary, folder.path(), "cleanup --past-retention --quarantine none --apply --yes-to-all");
-    let mut measured = Command::new("python3");
-    measured.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/peak_memory.py"));
-    let output = measured.arg(binary).args(cleanup.get_args()).current_dir(folder.path()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let kib: u64 = String::from_utf8_lossy(&output.stdout).trim().parse().unwrap();
-    println!("a cleanup of {SEGMENTS} segments: {} MiB (goal: 256 MiB)", kib / 1024);
+    let mut command = cleanup.env(MARK, "1").stdout(Stdio::null()).spawn().unwrap();
+    let mut peak = 0;
+    while command.try_wait().unwrap().is_none() {
+        peak = peak.max(marked_kib());
+        std::thread::sleep(SAMPLE_INTERVAL);
+    }
+    assert!(command.wait().unwrap().success());
+    println!("a cleanup of {SEGMENTS} segments, with its job: {} MiB (goal: 256 MiB)", peak / 1024);
+}
+
+/// Returns the memory of all processes that have [`MARK`]. A page that they share counts once.
+fn marked_kib() -> u64 {
+    let of_process = |dir: PathBuf| -> Option<u64> {
+        fs::read_to_string(dir.join("environ")).ok()?.find(MARK)?;
+        let sizes = fs::read_to_string(dir.join("smaps_rollup")).ok()?;
+        sizes.split_once("\nPss:")?.1.split_whitespace().next()?.parse().ok()
+    };
+    fs::read_dir("/proc").unwrap().flatten().filter_map(|entry| of_process(entry.path())).sum()
 }
 
 fn folder_with(shape: &Shape) -> TempDir {

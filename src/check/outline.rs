@@ -13,6 +13,7 @@ use crate::plan::{Class, OnLoss, PendingLimit};
 
 /// The whole way back. Its first step is the next step.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Outline {
     pub(crate) steps: Vec<OutlineStep>,
     /// Whether the result of a step can add others.
@@ -88,6 +89,8 @@ pub(crate) struct StepCost {
     /// Whether it has class C only because it moves the only copy of a partition.
     pub(crate) is_sole_copy_move: bool,
     pub(crate) loss: LossAccount,
+    /// Whether other brokers may lose more than `loss`, which is from this host's files.
+    pub(crate) is_local_count: bool,
     /// The option that it takes for each damaged partition.
     pub(crate) decisions: Vec<(String, OnLoss)>,
     /// The files outside the partitions that it deletes.
@@ -219,6 +222,7 @@ impl Default for StepCost {
             lacks_backup: false,
             is_sole_copy_move: false,
             loss: LossAccount::default(),
+            is_local_count: false,
             decisions: Vec::new(),
             files: BTreeSet::new(),
             segments: BTreeMap::new(),

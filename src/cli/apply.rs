@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::output;
 use super::report::{PartitionState, ProgressLine, ProgressReport};
 use super::signals::StopSignal;
-use crate::disk::release_free_memory;
 use crate::engine::{Confirmed, JobOutcome, JobState, LogState};
 use crate::ops::offline::gate::Token;
 use crate::ops::offline::{exit_of, killed_cause, start_job};
@@ -60,8 +59,6 @@ pub(super) fn apply(
 ) -> Result<Applied, OpError> {
     output::verdict::withdraw();
     let signal = StopSignal::on_signals();
-    // The job reads its own copy of the plan.
-    release_free_memory();
     let mut handle = start_job(context, token, confirmed)?;
     let job = handle.id().to_string();
     let mut progress = ProgressReport::start();

@@ -44,6 +44,16 @@ impl Snapshot {
         Self(Some(Arc::default()))
     }
 
+    /// Frees what this view and its clones remember.
+    pub(crate) fn forget(&self) {
+        if let Some(memory) = &self.0 {
+            *lock(&memory.listings) = HashMap::default();
+            *lock(&memory.files) = HashMap::default();
+            memory.listing_bytes.store(0, Ordering::Relaxed);
+            memory.file_bytes.store(0, Ordering::Relaxed);
+        }
+    }
+
     fn memory(&self) -> Option<Arc<Memory>> {
         self.0.clone()
     }

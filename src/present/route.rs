@@ -1,5 +1,6 @@
 //! Words the outline of a route: its totals, its confirmation and its JSON.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -18,7 +19,7 @@ use crate::format::quantity::short_list;
 use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::plan::volumes::Heading;
 use crate::plan::{Class, PendingLimit};
-use crate::terms::{CommandLine, GlobalOptions};
+use crate::terms::{CommandLine, GlobalOptions, Order};
 
 const MAX_NAMES: usize = 3;
 /// The topics that have already lost records share one count, so more of them fit.
@@ -128,13 +129,16 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
     let mut loss = stored_loss(outline);
     let gone: Vec<LossEntry> = loss.entries.extract_if(.., |entry| entry.cause == Cause::AlreadyLost).collect();
     let mut sentences = Vec::new();
-    let by_topic = by_topic(&loss);
+    let mut by_topic = Vec::from_iter(by_topic(&loss));
+    by_topic.order_by_cached_key(|(_, entries)| {
+        Reverse(Count::total(entries.iter().copied()).number().unwrap_or(u64::MAX))
+    });
     if !by_topic.is_empty() {
-        let text = |(topic, entries): (&String, &Vec<&LossEntry>)| {
+        let text = |(topic, entries): &(String, Vec<&LossEntry>)| {
             format!("{} of {topic}", count_text(Count::total(entries.iter().copied())))
         };
         let mut parts: Vec<String> = by_topic.iter().take(MAX_NAMES).map(text).collect();
-        let rest: Vec<&LossEntry> = by_topic.values().skip(MAX_NAMES).flatten().copied().collect();
+        let rest: Vec<&LossEntry> = by_topic.iter().skip(MAX_NAMES).flat_map(|(_, entries)| entries).copied().collect();
         if !rest.is_empty() {
             let topics = plural((by_topic.len() - MAX_NAMES) as u64, "more topic", "more topics");
             parts.push(format!("{} of {topics}", count_text(Count::total(rest))));
@@ -142,13 +146,19 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         sentences.push(format!("{}.", capitalized(&enumeration(&parts))));
         sentences.extend(groups_text(&loss));
     }
+    if !by_topic.is_empty() && outline.costs().any(|cost| cost.is_local_count) {
+        sentences.push("Other brokers may lose more.".to_owned());
+    }
     if !gone.is_empty() {
         let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_LOST_NAMES);
         sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&gone))));
     }
     let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
     if !limited.is_empty() {
-        let topics = short_list(limited, MAX_NAMES);
+        let topics = match limited.len() {
+            ..=MAX_NAMES => short_list(limited, MAX_NAMES),
+            count => format!("{count} topics"),
+        };
         sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {topics}."));
     }
     let tone = match risk(outline) {
@@ -262,17 +272,17 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
     if loss.entries.iter().any(|entry| entry.cause == Cause::Plan) {
         loss.entries.retain(|entry| entry.cause == Cause::Plan);
     }
-    let lost = by_topic(&loss);
+    let topics = by_topic(&loss);
     let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
     let subject = |names: Vec<&str>| match names.as_slice() {
         [only] if only.len() <= MAX_TYPED_NAME => (*only).to_owned(),
         all => plural(all.len() as u64, "topic", "topics"),
     };
-    let records = Count::total(lost.values().flatten().copied()).number().filter(|count| *count > 0);
+    let records = Count::total(topics.values().flatten().copied()).number().filter(|count| *count > 0);
     Phrase::Exactly(match records {
         Some(count) if outline.class() == Class::C => {
             let records = plural(count, "record", "records").replace(',', "");
-            format!("{} {records}", subject(lost.keys().map(String::as_str).collect()))
+            format!("{} {records}", subject(topics.keys().map(String::as_str).collect()))
         }
         _ if !limited.is_empty() => format!("limit {}", subject(limited.into_iter().collect())),
         _ => format!("run {}", plural(outline.steps.len() as u64, "step", "steps")),

@@ -65,6 +65,11 @@ impl Consent {
         self.shown.steps.iter().any(|shown| shown.task == step.task && (!is_told_by_code || shown.code == step.code))
     }
 
+    /// Checks whether the outline had a cleanup, and left nothing for the operator to do in its place.
+    pub(crate) fn keeps_unknown_files(&self) -> bool {
+        self.shown.has(Task::Cleanup) && !self.shown.has(Task::Outside)
+    }
+
     /// Returns what `step` would do beyond the outline if its plan has this `cost`.
     pub(crate) fn excess(&self, step: &OutlineStep, cost: &StepCost) -> Option<Excess> {
         if !self.has_shown(step) && !self.is_routine(step.task) {

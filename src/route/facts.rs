@@ -44,6 +44,8 @@ pub(crate) struct RouteChoices {
     pub(crate) spared: BTreeSet<String>,
     /// The limits that wait for a broker.
     pub(crate) pending: Vec<PendingLimit>,
+    /// Whether the operator has confirmed a cleanup that leaves the unrecognized files. None is then worth a question.
+    pub(crate) keeps_unknown_files: bool,
 }
 
 impl RouteChoices {

@@ -94,7 +94,10 @@ pub(super) fn add_steps(space: Space<'_>, goals: &[VolumeGoal], size: Size, step
     let mut volumes = Vec::new();
     for volume in cleanups.volumes {
         let Some(goal) = goals.iter().find(|goal| volume.part.log_dirs.contains(&goal.dir)) else { continue };
-        let list = cleanups.candidates.on(&volume.part, &rooms);
+        let mut list = cleanups.candidates.on(&volume.part, &rooms);
+        if space.choices.keeps_unknown_files {
+            list.keep_unknown_files();
+        }
         let mut planner = VolumePlanner { space, cleanups, volume, list, needed: goal.bytes, size };
         if planner.delete_files(steps)? {
             continue;

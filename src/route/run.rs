@@ -6,10 +6,13 @@ use crate::check::outline::{Outline, OutlineStep, Task};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
+use crate::plan::budget::SHORT_SECONDS;
 use crate::terms::Timestamp;
 
 /// A broker has a process within this many ms after its start, and none within as many after its stop.
 const SERVICE_MS: i64 = 60_000;
+/// For this many ms after a startup, the writes are mostly a backlog.
+const SETTLE_MS: i64 = 60_000;
 /// A run takes at most this many steps of one kind. More show that they do not help.
 const MAX_ALIKE: usize = 4;
 
@@ -20,9 +23,11 @@ pub(crate) struct Run {
     /// The kind of each step that was taken, and when it ended.
     taken: Vec<(Task, Timestamp)>,
     /// Whether the broker was seen to run since its start.
-    has_run: bool,
+    was_up: bool,
     /// When Kafka has acted on the last limit at the latest. A volume can still fill until then.
     watch_until: Option<Timestamp>,
+    /// When the rates after the start begin to count.
+    settles_at: Option<Timestamp>,
 }
 
 /// What a run does now.
@@ -54,7 +59,7 @@ pub(crate) enum Halt {
 
 impl Run {
     pub(crate) fn new(consent: Consent) -> Self {
-        Self { consent, taken: Vec::new(), has_run: false, watch_until: None }
+        Self { consent, taken: Vec::new(), was_up: false, watch_until: None, settles_at: None }
     }
 
     /// Notes that `step` has ended at this time, with the cost of its real plan.
@@ -72,7 +77,15 @@ impl Run {
         if was_awaited && !self.has_started() {
             self.taken.push((Task::Start, now));
         }
-        self.has_run = self.has_started();
+        if self.has_started() && !self.was_up {
+            self.on_startup(now);
+        }
+        self.was_up = self.has_started();
+    }
+
+    /// Notes that the broker is still starting.
+    pub(crate) fn on_startup(&mut self, now: Timestamp) {
+        self.settles_at = Some(Timestamp(now.0 + SETTLE_MS));
     }
 
     pub(crate) fn has_started(&self) -> bool {
@@ -93,7 +106,7 @@ impl Run {
             }
             if is_stopped {
                 let is_restarting = report.last_stop.as_ref().is_some_and(|stop| stop.series.is_restarting);
-                let is_launching = !self.has_run && now.0 - started.0 < SERVICE_MS;
+                let is_launching = !self.was_up && now.0 - started.0 < SERVICE_MS;
                 return if is_restarting || is_launching { Decision::Wait } else { Decision::Ask(Halt::FailedStart) };
             }
         }
@@ -104,9 +117,10 @@ impl Run {
             return Decision::LiftQuota;
         }
         // Producers send their backlog after an outage. That rate is no reason for a second cut while nothing is at risk.
-        if let Some(until) = self.watch_until
+        let has_time = report.pressure.iter().all(|it| it.full_in().is_none_or(|seconds| seconds > SHORT_SECONDS));
+        if let Some(until) = self.watch_until.max(self.settles_at)
             && now < until
-            && (report.label() == Label::Healthy || self.has_quota())
+            && (has_time && !is_stopped || self.has_quota())
             && first.is_some_and(|step| self.is_further_limit(step))
         {
             return Decision::Watch(until);

@@ -48,7 +48,11 @@ impl Planner {
     /// Returns what `work` makes of the first broker's facts.
     pub(super) fn ask<T>(&self, cluster: &Cluster, choices: &RouteChoices, work: impl FnOnce(Facts<'_>) -> T) -> T {
         let view = View { cluster, broker: &cluster.brokers[0], memory: &self.memory };
-        Driver::new(view, pressures(view, 0)).with_facts(choices, work)
+        let mut driver = Driver::new(view, pressures(view, 0));
+        while let Some(fact) = driver.with_facts(choices, route::choose).unread {
+            driver.read(&fact);
+        }
+        driver.with_facts(choices, work)
     }
 
     /// Returns the action of the first step that is possible.

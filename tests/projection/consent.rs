@@ -11,7 +11,7 @@ use crate::plan::loss::{AffectedGroup, Cause, GroupEffect, LossAccount, LossEntr
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::{Class, OnLoss, PendingLimit};
 use crate::present::confirm::Phrase;
-use crate::present::route::phrase;
+use crate::present::route::{phrase, totals};
 use crate::route::consent::{Consent, Excess};
 use crate::route::run::{Decision, Halt, Run};
 use crate::terms::{Offset, Timestamp};
@@ -181,4 +181,23 @@ fn a_run_lifts_its_quota_once_the_limit_has_acted_and_before_it_asks_for_another
     run.on_taken(&step(Task::LiftQuota), acted);
     run.on_taken(&step(Task::Quota), Timestamp(361_000));
     assert_eq!(run.decide(&report, &needless, Timestamp(362_000)), Decision::Take);
+}
+
+#[test]
+fn the_topic_that_loses_most_is_named_first() {
+    let steps = [("a-0", 1), ("b-0", 2), ("c-0", 3), ("web-0", 900)].map(|(name, end)| cleanup(name, 0..end));
+    let loses = totals(&outline(&steps)).remove(0).text;
+    assert!(loses.starts_with("Up to 900 records of web, "), "{loses}");
+}
+
+#[test]
+fn a_run_asks_for_no_new_limit_in_the_first_minute_after_the_startup() {
+    let mut run = Run::new(consent(&[step(Task::Start)]));
+    run.on_taken(&step(Task::Start), Timestamp(0));
+    run.on_process(Timestamp(1_000), false);
+    run.on_startup(Timestamp(30_000));
+    let report = HostReport { broker: BrokerState::Running, ..stopped(Vec::new()) };
+    let further = outline(&[limit("audit", "retention.ms", 1)]);
+    assert_eq!(run.decide(&report, &further, Timestamp(89_000)), Decision::Watch(Timestamp(90_000)));
+    assert_eq!(run.decide(&report, &further, Timestamp(90_000)), Decision::Take);
 }

@@ -231,3 +231,16 @@ fn hosts_with_unequal_volumes_propose_one_limit_that_all_can_hold() {
         assert!(cluster.brokers.iter().all(|broker| broker.failures == 0), "{mib_per_s} MiB/s");
     }
 }
+
+#[test]
+fn a_confirmed_cleanup_is_not_replaced_by_a_question_about_an_unknown_file() {
+    let mut scene = Scene::new(&[(1000.0, &[400.0, 300.0])]);
+    assert_eq!(scene.step(), Action::Nothing);
+    let scene = scene.with_file(FileKind::Unknown, 250.0, 0.0).full(0.0, State::Stopped, &[]);
+    let first_step = |keeps_unknown_files| {
+        let choices = RouteChoices { keeps_unknown_files, ..RouteChoices::default() };
+        scene.planner.ask(&scene.cluster, &choices, route::choose).steps.remove(0)
+    };
+    assert!(matches!(first_step(false), Step::AskAboutFiles { .. }));
+    assert!(matches!(first_step(true), Step::Cleanup(_)));
+}

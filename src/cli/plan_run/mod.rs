@@ -19,6 +19,7 @@ use super::report::repair_options::write_options;
 use super::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::check::step::NextStep;
 use crate::check::verdict::StartVerdict;
+use crate::disk::release_free_memory;
 use crate::engine::{CleanupDraft, Confirmed, DraftPlan, PlanHandle, PlanStore, Reading, StoredPlan};
 use crate::host::{Candidate, Host};
 use crate::ops::check::check_structure;
@@ -343,6 +344,9 @@ impl<'a> PlanRun<'a> {
         };
         self.out.flush()?;
         let (context, plan) = (self.context, shown.plan);
+        // The job outdates the listings, and needs their memory for its own copy of the plan.
+        shown.host.disk().forget();
+        release_free_memory();
         let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
         let shown = Shown { host: &shown.host.refreshed(), ..shown };
         self.print_partitions(plan, |dir, log| applied.reached(dir, log))?;

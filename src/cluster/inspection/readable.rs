@@ -49,6 +49,7 @@ pub(crate) struct ReplicaChange {
 
 /// What can be read from a metadata log. The values hold secrets and are never shown.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ReadableRecords {
     pub(crate) image: MetadataImage,
     /// What the image does not hold.

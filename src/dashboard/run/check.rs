@@ -136,6 +136,7 @@ impl Dashboard {
             access: if self.check.is_requested { HostAccess::PREFLIGHT } else { HostAccess::DASHBOARD },
             unrecorded: unrecorded.collect(),
             spared: self.state.route().spared.clone(),
+            consent: self.state.route_run().map(|active| active.run.consent.clone()),
             messages: self.messages.clone(),
             is_cancelled: Arc::default(),
         };

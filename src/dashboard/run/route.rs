@@ -100,7 +100,7 @@ impl Dashboard {
 
     /// A session may have left a full state dir. The next dashboard looks there first, so the record goes to both.
     fn save_run(&self, record: Option<&RunRecord>) {
-        let state_dirs = [&self.context, &self.first_context].map(|context| state_dir(context));
+        let state_dirs = [&self.context, &self.first_context].map(state_dir);
         let dirs = self.run_dirs();
         for state_dir in state_dirs.into_iter().flatten().collect::<std::collections::BTreeSet<_>>() {
             let store = RouteStore::new(&state_dir);

@@ -149,7 +149,9 @@ impl Storage for ChangedFiles<'_> {
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
         let missing: Vec<&Path> = dir.ancestors().take_while(|path| self.storage.stat(path).is_err()).collect();
         self.storage.create_dir(dir)?;
-        missing.into_iter().for_each(|created| self.note(created));
+        for created in missing {
+            self.note(created);
+        }
         Ok(())
     }
 

@@ -95,6 +95,11 @@ pub(crate) trait CheckObserver: Observer {
         None
     }
 
+    /// Checks whether the operator has confirmed a cleanup that leaves the unrecognized files.
+    fn keeps_unknown_files(&self) -> bool {
+        false
+    }
+
     /// Returns whether an operator acts on each partial result. A step that is certain before the scan then has its
     /// outline too, and a stop waits for none: the caller uses [`outline_after_stop`] for that.
     fn is_interactive(&self) -> bool {
@@ -267,7 +272,11 @@ impl Checked {
         if is_awaited && route::is_certain_before_scan(&checked.report, &broker_of(host)) {
             let is_stop = route::end_crash_loop(&checked.report, &broker_of(host)).is_some();
             let spared = observer.wants_outline().filter(|_| observer.is_interactive() && !is_stop);
-            let request = spared.map(|spared| OutlineRequest { spared, startup_bytes: crash_cost(&startup, false) });
+            let request = spared.map(|spared| OutlineRequest {
+                spared,
+                keeps_unknown_files: observer.keeps_unknown_files(),
+                startup_bytes: crash_cost(&startup, false),
+            });
             let proposal = Advisor::new(context, host, None, observer).first_step(&checked.report, request);
             checked = checked.with_step(proposal);
             observer.on_partial(&checked)?;
@@ -297,7 +306,11 @@ impl Checked {
         let must_stop = route::end_crash_loop(&self.report, &broker_of(host)).is_some() && host.presence.is_down();
         let spared = observer.wants_outline().filter(|_| !(must_stop && is_interactive));
         let startup_bytes = self.plan.as_deref().map_or(0, |plan| PlanSummary::of(plan).boot_reads);
-        let request = spared.clone().map(|spared| OutlineRequest { spared, startup_bytes });
+        let request = spared.clone().map(|spared| OutlineRequest {
+            spared,
+            keeps_unknown_files: observer.keeps_unknown_files(),
+            startup_bytes,
+        });
         // The gate refuses every trial plan while a restart is coming.
         let stopped = (must_stop && request.is_some()).then(|| host.as_stopped());
         let mut advisor = Advisor::new(host.context(), stopped.as_ref().unwrap_or(host), scan, observer);

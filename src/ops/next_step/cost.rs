@@ -26,7 +26,7 @@ pub(crate) fn of_offline(host: &Host, plan: &RecoveryPlan) -> StepCost {
         class,
         claim: LossEvidence::of_offline(plan, &loss).claim(),
         needs_phrase: PlanReview::of_offline(plan, "", &loss).confirmation("").shown != Phrase::Yes,
-        lacks_backup: !plan.keeps_backup() && (class > Class::A || plan.partitions().any(|log| log.is_outside())),
+        lacks_backup: !plan.keeps_backup() && (class > Class::A || plan.partitions().any(PartitionPlan::is_outside)),
         is_sole_copy_move: class == Class::C && plan.has_move() && plan.partitions().all(is_safe_or_move),
         loss,
         ..StepCost::default()

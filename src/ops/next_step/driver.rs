@@ -123,7 +123,7 @@ impl Advisor<'_> {
     /// Returns the first step of the route for `report`, and on request the outline of all its steps.
     pub(crate) fn first_step(&mut self, report: &HostReport, request: Option<OutlineRequest>) -> Proposal {
         self.is_outlining = request.is_some();
-        let OutlineRequest { spared, startup_bytes } = request.unwrap_or_default();
+        let OutlineRequest { spared, keeps_unknown_files, startup_bytes } = request.unwrap_or_default();
         let startup = self.host.startup();
         let is_scanned = self.scan.is_some();
         // A startup may have to be stopped at once, so its step waits for no sample of the volumes.
@@ -131,7 +131,8 @@ impl Advisor<'_> {
         let choose =
             |space: Space<'_>, has_repair_needs| route::choose(Facts { report, is_scanned, has_repair_needs, space });
         let found = Situation { facts: &startup, report };
-        let mut known = Known::new(self.host, budgets, RouteChoices { spared, pending: self.unmet_limits(report) });
+        let choices = RouteChoices { spared, keeps_unknown_files, pending: self.unmet_limits(report) };
+        let mut known = Known::new(self.host, budgets, choices);
         let voters = &startup.config.controllers;
         known.broker.lacks_voters =
             voters.iter().any(|it| it.is_self) && voters.iter().any(|it| !it.is_self && it.refused.is_some());

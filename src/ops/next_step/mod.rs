@@ -57,6 +57,7 @@ pub(crate) struct Proposal {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct OutlineRequest {
     pub(crate) spared: BTreeSet<String>,
+    pub(crate) keeps_unknown_files: bool,
     /// The bytes that the next startup reads.
     pub(crate) startup_bytes: u64,
 }

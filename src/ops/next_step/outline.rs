@@ -306,6 +306,8 @@ impl Outliner<'_, '_> {
         let mut shown = self.worded(step)?;
         if !shown.cost.limits.is_empty() {
             shown.cost.loss = limit_loss::account(&self.advisor.context, self.advisor.host, &shown.cost.limits);
+            let image = self.advisor.host.topics().image.as_ref();
+            shown.cost.is_local_count = image.is_none_or(|image| image.brokers().count() > 1);
             shown.details.extend(first_check_text(&shown.cost.loss).map(|text| ("Deletes", text)));
         }
         Some(shown)

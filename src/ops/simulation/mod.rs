@@ -47,6 +47,7 @@ static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
 
 /// What differs between the scenarios.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Script {
     /// Whether the other brokers are simulated at once. Otherwise, their recording answers until the first start.
     pub(crate) has_peers: bool,

@@ -73,6 +73,18 @@ pub(super) fn date_by_records(load: &mut VolumeLoad) {
     });
 }
 
+/// Dates the active segments that the broker has fetched since it `started`.
+pub(super) fn date_fetched_ends(load: &mut VolumeLoad, started: Timestamp) {
+    let now = load.now;
+    for replica in load.datable().take(MAX_REPLICAS) {
+        replica.date_fetched_end(started, now, |replica, base_offset| {
+            let (count, read) = open::<{ time_index::ENTRY_LEN }>(&replica.path, base_offset, FileKind::TimeIndex)?;
+            let last = read(last_where(count, |number| read(number).is_some())?)?;
+            time_index::decode(&last).next().map(|entry| entry.timestamp).filter(|at| at.0 > 0)
+        });
+    }
+}
+
 /// Adds how the large active segments grew before they were first sampled. Their files show only the average.
 pub(super) fn add_earlier_samples(load: &mut VolumeLoad) {
     let mut replicas = load.busiest();

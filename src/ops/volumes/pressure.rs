@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::indexes::{add_earlier_samples, date_by_records};
+use super::indexes::{add_earlier_samples, date_by_records, date_fetched_ends};
 use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::ListedVolume;
 pub(crate) use super::watch::Examine;
@@ -11,6 +11,7 @@ use super::watch::{has_history, watch};
 use crate::cluster::ConfigSource;
 use crate::engine::{ActiveChange, LiveStore};
 use crate::host::{Host, TopicSettings};
+use crate::observe::ProcessIdentity;
 use crate::ops::cleanup::cleaned_up_topics;
 use crate::ops::retention::EffectiveConfig;
 use crate::ops::retention::host_logs::cleaner_log;
@@ -66,6 +67,9 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
                 } else if let Some(image) = topics.image.as_ref().filter(|_| may_wait) {
                     add_catch_ups(volume, context, host, image);
                 }
+                if let Some(started) = follower_start(host, topics) {
+                    date_fetched_ends(&mut volume.load, started);
+                }
                 date_by_records(&mut volume.load);
                 if examine == Examine::UntilDecided || is_short(&volume.load) || Projection::of(&volume.load).may_fill()
                 {
@@ -78,6 +82,13 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
         all.order_by_key(Pressure::rank);
         all
     })
+}
+
+/// Returns when the running broker started, if it has peers to fetch from.
+fn follower_start(host: &Host, topics: &TopicSettings) -> Option<Timestamp> {
+    topics.image.as_ref()?.brokers().nth(1)?;
+    let proc = Path::new("/proc");
+    ProcessIdentity::of(proc, host.presence.pid()?)?.began_ms(proc).map(Timestamp)
 }
 
 /// Returns the changes to the cluster that were made from this host, and are still in effect.

@@ -57,6 +57,10 @@ impl VolumeList<'_> {
             VolumeBudget { repairs: budget.repairs.saturating_sub(files.gain()), ..budget.without_files(files.gain()) };
     }
 
+    pub(crate) fn keep_unknown_files(&mut self) {
+        self.others.ways.retain(|way| !way.is_unrecognized());
+    }
+
     /// Adds a selection from this list to one from the list of all volumes.
     fn add_to(&self, joint: &mut Selection, own: Selection) {
         let log_index = |at: usize| self.log_indexes.get(at).copied();

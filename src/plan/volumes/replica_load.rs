@@ -11,6 +11,8 @@ use crate::terms::{Order, Timestamp};
 pub(crate) const MIN_WRITING_MS: u64 = 5_000;
 /// A record is not current if its time is this many seconds from that of its file.
 const MAX_LAG: f64 = 600.0;
+/// A fetch has ended if nothing was written for this many seconds.
+const FETCH_PAUSE: f64 = 2.0;
 /// A catch-up writes at least this many times as fast as the producers.
 const CATCH_UP_SPEED: f64 = 4.0;
 /// A copy is dated by about this many of its segments.
@@ -258,6 +260,29 @@ impl ReplicaLoad {
         if trace.span() - trace.idle() < least { Trace::new([]) } else { trace }
     }
 
+    /// Gives the active segment the time of its `newest` record, if its last write was a fetch of older records just
+    /// after the broker had `started`. The time of its file would make an idle topic look busy.
+    pub(crate) fn date_fetched_end(
+        &mut self,
+        started: Timestamp,
+        now: Timestamp,
+        newest: impl FnOnce(&Self, i64) -> Option<Timestamp>,
+    ) {
+        let Some(active) = self.segments.last().copied() else { return };
+        let follows_start = active.written_at >= started && age(started, active.written_at) < MAX_LAG;
+        // A mirror writes old records too, but does not stop.
+        if !follows_start || age(active.written_at, now) < FETCH_PAUSE {
+            return;
+        }
+        let Some(newest) = newest(self, active.base_offset) else { return };
+        if newest < started
+            && let Some(segment) = self.segments.last_mut()
+        {
+            segment.written_at = newest;
+            self.samples.clear();
+        }
+    }
+
     /// Checks whether it was seen to grow about as fast as the times of its files say.
     fn keeps_its_rate(&self) -> bool {
         let (Some(first), Some(last)) = (self.samples.first(), self.samples.last()) else {
@@ -355,5 +380,26 @@ impl ReplicaLoad {
             segment.written_at = Timestamp(start.0.saturating_add(step * number));
         }
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_ended_fetch_of_records_from_before_the_start_is_dated_back() {
+        // The broker started at second 1,000.
+        let dated = |written: i64, newest: i64, now: i64| {
+            let at = |seconds: i64| Timestamp(seconds * 1000);
+            let mut replica = ReplicaLoad::new(PathBuf::new(), Cause::Topic("video".to_owned()));
+            replica.segments.push(SegmentTimes { base_offset: 0, bytes: 1 << 20, written_at: at(written) });
+            replica.date_fetched_end(at(1_000), at(now), |_, _| Some(at(newest)));
+            replica.written_at().unwrap().0 / 1000
+        };
+        assert_eq!(dated(1_010, 700, 1_015), 700);
+        assert_eq!(dated(1_010, 700, 1_011), 1_010, "it is still being written");
+        assert_eq!(dated(1_010, 1_005, 1_015), 1_010, "a producer has written since the start");
+        assert_eq!(dated(5_000, 700, 5_015), 5_000, "the catch-up has long ended");
     }
 }

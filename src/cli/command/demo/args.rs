@@ -21,7 +21,7 @@ pub(in crate::cli) enum Scenario {
     Crashed,
     /// The same broker, undamaged: preview a retention, and set it
     Retention,
-    /// The same broker with a full volume, which then fills again
+    /// The same broker in a crash loop, on a volume that a topic has flooded
     FullDisk,
     /// A disk with the only copy of its partitions is read-only
     DyingDisk,

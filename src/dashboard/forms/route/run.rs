@@ -78,7 +78,10 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         return;
     }
     if world.logs.crash_loop().is_some() || state.must_stop() && !active.has_reached_start() {
-        return if active.is_for_limits { () } else { end_crash_loop(state, effects) };
+        if !active.is_for_limits {
+            end_crash_loop(state, effects);
+        }
+        return;
     }
     if matches!(world.presence(), Some(Presence::Running { .. })) {
         follow_process(state, effects);
@@ -126,6 +129,9 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
     let Some(active) = &mut state.view.dialogs.route.run else { return };
     let started = active.awaited.take_if(|step| step.task == Task::Start);
     active.run.on_process(now, started.is_some());
+    if world.booting().is_some() {
+        active.run.on_startup(now);
+    }
     let checked_at = world.logs.advice().map(|advice| advice.at);
     let due = match (active.asked_at, checked_at) {
         (None, _) => now.0,
@@ -202,7 +208,8 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
         // A preview for the newly spared topics is on its way.
         RouteEvent::Previewed(Ok(outline)) if outline.spared != route.spared => {}
         RouteEvent::Previewed(Ok(outline)) => {
-            (route.outline, route.preview) = (Some(outline), Preview::Current(state.now))
+            route.outline = Some(outline);
+            route.preview = Preview::Current(state.now);
         }
         RouteEvent::Previewed(Err(cause)) => route.preview = Preview::Failed(cause),
         RouteEvent::OfflineReady { plan, facts, cost } => {
@@ -277,7 +284,7 @@ pub(crate) fn on_job_ended(state: &mut State, hash: &str, outcome: &JobOutcome, 
     let failure = match outcome {
         JobOutcome::Done | JobOutcome::DoneButLeft { .. } => None,
         JobOutcome::Refused { cause } | JobOutcome::Failed { cause } => Some(cause.as_str()),
-        _ => Some("the job was stopped"),
+        JobOutcome::Stopped => Some("the job was stopped"),
     };
     on_applied(state, hash, failure, effects);
 }

@@ -23,6 +23,7 @@ use crate::ops::clock::now;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::StartupFacts;
+use crate::route::consent::Consent;
 
 /// How often the thread reports its progress, and looks whether it was cancelled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -57,6 +58,8 @@ pub(crate) struct CheckWorker {
     pub(crate) unrecorded: HashMap<String, Vec<Finding>>,
     /// The topics that the route must spare.
     pub(crate) spared: BTreeSet<String>,
+    /// What the operator has confirmed, while a route runs.
+    pub(crate) consent: Option<Consent>,
     pub(crate) messages: UnboundedSender<Message>,
     pub(crate) is_cancelled: Arc<AtomicBool>,
 }
@@ -187,6 +190,10 @@ impl CheckObserver for CheckWorker {
 
     fn wants_outline(&self) -> Option<BTreeSet<String>> {
         Some(self.spared.clone())
+    }
+
+    fn keeps_unknown_files(&self) -> bool {
+        self.consent.as_ref().is_some_and(Consent::keeps_unknown_files)
     }
 
     fn is_interactive(&self) -> bool {
