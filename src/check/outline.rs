@@ -23,8 +23,8 @@ pub(crate) struct Outline {
     pub(crate) hints: Vec<Hint>,
     /// The topics that the operator has kept from losing records.
     pub(crate) spared: BTreeSet<String>,
-    /// Whether there is a quota, and no volume would soon fill without it.
-    pub(crate) is_quota_needless: bool,
+    /// Whether there is a quota, and enough room to find out whether it is still needed.
+    pub(crate) may_lift_quota: bool,
     /// The rule of the host's policy that forbids one of the steps.
     pub(crate) ban: Option<String>,
 }

@@ -15,7 +15,7 @@ const MOVE_GOAL_SECONDS: u64 = 2 * GOAL_SECONDS;
 /// A reserve for root below this many bytes may be the file system's own.
 pub(crate) const MIN_ROOT_RESERVE: u64 = 32 << 20;
 /// Room for fewer seconds than this leaves no time to remove the cause.
-pub(crate) const SHORT_SECONDS: u64 = 900;
+const SHORT_SECONDS: u64 = 900;
 /// A stopped broker is expected to run this many seconds after its cleanup was planned.
 const REPAIR_SECONDS: u64 = 300;
 /// A cleanup for a flood frees at most one part in this many of the volume, if the producers must slow down anyway.

@@ -48,7 +48,7 @@ pub(crate) use self::facts::{
 };
 pub(crate) use self::health::{Planned, health_first, health_step};
 pub(crate) use self::lasting::ahead::{headings, hints};
-pub(crate) use self::lasting::{is_at_risk, is_quota_needless};
+pub(crate) use self::lasting::{is_at_risk, may_lift_quota};
 pub(crate) use self::listed::{after_list, best_for_amount, best_for_volume, tidy_up};
 pub(crate) use self::repairs::Repair;
 pub(crate) use self::room::VolumeCleanup;

@@ -6,12 +6,11 @@ use crate::check::outline::{Outline, OutlineStep, Task};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
-use crate::plan::budget::SHORT_SECONDS;
 use crate::terms::Timestamp;
 
 /// A broker has a process within this many ms after its start, and none within as many after its stop.
 const SERVICE_MS: i64 = 60_000;
-/// For this many ms after a startup, the writes are mostly a backlog.
+/// For this many ms after a startup or the end of a quota, the writes are mostly a backlog.
 const SETTLE_MS: i64 = 60_000;
 /// A run takes at most this many steps of one kind. More show that they do not help.
 const MAX_ALIKE: usize = 4;
@@ -66,6 +65,9 @@ impl Run {
     pub(crate) fn on_taken(&mut self, step: &OutlineStep, at: Timestamp) {
         self.consent.spend(step.task, &step.cost);
         self.taken.push((step.task, at));
+        if step.task == Task::LiftQuota {
+            self.watch_until = self.watch_until.max(Some(Timestamp(at.0 + SETTLE_MS)));
+        }
         if step.task == Task::Limit {
             let delay_ms = i64::try_from(step.seconds).unwrap_or(0).saturating_mul(1000);
             self.watch_until = self.watch_until.max(Some(Timestamp(at.0.saturating_add(delay_ms))));
@@ -113,14 +115,13 @@ impl Run {
         // The quota only had to bridge the time until the limit acts. No producer waits for a later question.
         let has_limit_acted = self.watch_until.is_some_and(|until| now >= until);
         // A quota that was needed again stays until the route itself lifts it.
-        if self.has_quota() && self.count(Task::Quota) == 1 && has_limit_acted && outline.is_quota_needless {
+        if self.has_quota() && self.count(Task::Quota) == 1 && has_limit_acted && outline.may_lift_quota {
             return Decision::LiftQuota;
         }
-        // Producers send their backlog after an outage. That rate is no reason for a second cut while nothing is at risk.
-        let has_time = report.pressure.iter().all(|it| it.full_in().is_none_or(|seconds| seconds > SHORT_SECONDS));
+        // A backlog and a catch-up are no reason for a second cut. If that could not wait, a quota would come first.
         if let Some(until) = self.watch_until.max(self.settles_at)
             && now < until
-            && (has_time && !is_stopped || self.has_quota())
+            && (Some(now) < self.settles_at || report.label() == Label::Healthy || self.has_quota())
             && first.is_some_and(|step| self.is_further_limit(step))
         {
             return Decision::Watch(until);

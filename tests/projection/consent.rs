@@ -173,14 +173,15 @@ fn a_run_lifts_its_quota_once_the_limit_has_acted_and_before_it_asks_for_another
     run.on_taken(&step(Task::Quota), Timestamp(1));
     let report = HostReport { broker: BrokerState::Running, ..stopped(Vec::new()) };
     let needed = outline(&[limit("audit", "retention.ms", 1)]);
-    let needless = Outline { is_quota_needless: true, ..needed.clone() };
+    let needless = Outline { may_lift_quota: true, ..needed.clone() };
     let acted = Timestamp(360_000);
     assert_eq!(run.decide(&report, &needless, Timestamp(2)), Decision::Watch(acted));
     assert_eq!(run.decide(&report, &needed, acted), Decision::Take);
     assert_eq!(run.decide(&report, &needless, acted), Decision::LiftQuota);
     run.on_taken(&step(Task::LiftQuota), acted);
     run.on_taken(&step(Task::Quota), Timestamp(361_000));
-    assert_eq!(run.decide(&report, &needless, Timestamp(362_000)), Decision::Take);
+    assert_eq!(run.decide(&report, &needless, Timestamp(362_000)), Decision::Watch(Timestamp(420_000)));
+    assert_eq!(run.decide(&report, &needless, Timestamp(420_000)), Decision::Take);
 }
 
 #[test]

@@ -188,18 +188,14 @@ fn other_files_go_before_any_record() {
 }
 
 #[test]
-fn a_quota_is_needless_only_once_the_new_limit_has_freed_space() {
-    let mut scene = Scene::new(&[(200.0, &[20.0, 60.0])]).surge(200.0, 420.0);
-    scene.cluster.brokers[0].timer = scene.cluster.now + 300.0;
-    let is_needless = |scene: &Scene| {
-        scene.planner.ask(&scene.cluster, &RouteChoices::default(), |facts| route::is_quota_needless(facts.space))
-    };
-    for _ in ["the quota", "the limit"] {
-        scene.step();
-        assert!(!is_needless(&scene));
+fn a_quota_may_be_lifted_on_trial_only_if_the_free_space_lasts_a_minute_without_it() {
+    // A minute of this flood takes 59 GiB.
+    for (seconds, may_lift) in [(60.0, true), (120.0, false)] {
+        let mut scene = Scene::new(&[(250.0, &[20.0, 60.0])]).surge(1000.0, seconds);
+        assert!(matches!(scene.step(), Action::SetQuota(_)));
+        let ask = |facts: route::Facts<'_>| route::may_lift_quota(facts.space);
+        assert_eq!(scene.planner.ask(&scene.cluster, &RouteChoices::default(), ask), may_lift);
     }
-    scene.cluster.run(340.0);
-    assert!(is_needless(&scene));
 }
 
 #[test]

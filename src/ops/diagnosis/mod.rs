@@ -6,6 +6,7 @@ mod cleaner;
 mod edited_config;
 mod errors;
 mod followers;
+mod lost_topics;
 mod open_files;
 mod outage;
 mod past_actions;
@@ -42,6 +43,7 @@ type Rule = fn(&RunningFacts<'_>) -> Vec<Diagnosis>;
 
 /// Of two diagnoses with the same harm, the earlier one gives the verdict.
 const RULES: &[Rule] = &[
+    |facts| Vec::from_iter(lost_topics::diagnose(facts)),
     |facts| Vec::from_iter(outage::leaderless(facts)),
     |facts| Vec::from_iter(open_files::diagnose(facts)),
     replication,

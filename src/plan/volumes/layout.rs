@@ -238,14 +238,6 @@ impl Layout {
         (0..self.volumes.len()).map(|volume| whole(self.peak_of(&usage, volume))).collect()
     }
 
-    /// Returns the highest usage of `volume` from the next retention check until at least `seconds` have passed.
-    pub(crate) fn peak_within(&self, volume: usize, seconds: u64) -> u64 {
-        let (times, _) = self.times(&Change::default());
-        let count = times.partition_point(|time| *time < float(seconds)) + 1;
-        let samples = self.usage(None, &Change::default()).volumes.into_iter().nth(volume).unwrap_or_default();
-        whole(samples.into_iter().take(count).fold(0.0, f64::max))
-    }
-
     /// Returns where each volume is heading.
     pub(crate) fn headings(&self) -> Vec<Option<Heading>> {
         let mut proved = self.clone();
@@ -265,9 +257,13 @@ impl Layout {
 
     /// Returns the bytes that `volume` gets before the next retention check has freed anything.
     pub(crate) fn written_until_check(&self, volume: usize) -> u64 {
+        self.written_within(volume, self.volumes.get(volume).map_or(0.0, Projection::first_check))
+    }
+
+    pub(crate) fn written_within(&self, volume: usize, seconds: f64) -> u64 {
         let Some(volume) = self.volumes.get(volume) else { return 0 };
         let topics = volume.sources.iter().filter(|source| source.cause.topic().is_some());
-        whole(topics.map(|source| self.rate_of(source).written(volume.first_check(), Reach::Sustained)).sum())
+        whole(topics.map(|source| self.rate_of(source).written(seconds, Reach::Sustained)).sum())
     }
 
     /// Returns the seconds after which `volume` stays below `bytes`, or `None` if it does not.

@@ -19,7 +19,7 @@ use std::path::Path;
 
 use super::{Attempt, ClusterChange, Space, Step};
 use crate::check::step::{NextStep, SpaceStep};
-use crate::plan::budget::{SHORT_SECONDS, VolumeBudget};
+use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::{
     Cause, Change, Layout, NEARLY_FULL, Pressure, Projection, ReplicaMove, WEEK_SECONDS, move_limit, size_for,
@@ -30,6 +30,8 @@ use crate::terms::TopicPartition;
 const ENOUGH_PERCENT: u64 = NEARLY_FULL - 2;
 /// A volume that peaks at this usage is taken to fill. Only that is a reason for a loss before the alarm.
 const FILLS_PERCENT: u64 = 95;
+/// A run notices a flood, and sets a quota, within this many seconds.
+const TRIAL_SECONDS: f64 = 60.0;
 /// A file that may be needed is worth a question if it is enough, or has one part in this many of the volume.
 pub(super) const QUESTION_DIVISOR: u64 = 5;
 
@@ -169,8 +171,10 @@ pub(super) fn keep_quota(space: Space<'_>) -> Option<NextStep> {
     Some(SpaceStep::AwaitFreeing { dir: budget.dirs.first()?.clone(), bytes, within_ms: seconds * 1000 }.into())
 }
 
-/// Checks whether a quota can be lifted at once. A volume may still fill then, but there is time for another step.
-pub(crate) fn is_quota_needless(space: Space<'_>) -> bool {
+/// Checks whether a run that watches the volumes may lift its quota, because there would be time to set it again.
+///
+/// Only that shows whether the rate before the quota was a backlog or a flood.
+pub(crate) fn may_lift_quota(space: Space<'_>) -> bool {
     let pressures = || space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
     let is_settled = |it: &Pressure| it.is_served && !it.is_nearly_full() && !it.projection.is_move_target();
     if !pressures().any(|it| it.has_quota) || !pressures().all(is_settled) || !space.choices.pending.is_empty() {
@@ -178,11 +182,7 @@ pub(crate) fn is_quota_needless(space: Space<'_>) -> bool {
     }
     let Planner { mut layout, volumes, .. } = Planner::new(space);
     layout.lift_quota();
-    volumes.iter().all(|volume| {
-        let seconds = SHORT_SECONDS + volume.budget.retention_delay_s();
-        layout.written_until_check(volume.index) < volume.budget.free
-            && !volume.fills_at(layout.peak_within(volume.index, seconds))
-    })
+    volumes.iter().all(|volume| layout.written_within(volume.index, TRIAL_SECONDS) < volume.budget.free)
 }
 
 /// A volume of the layout.

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::broker::Broker;
+use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::inside;
 
 fn tasks(summary: &Value) -> Vec<&str> {
@@ -99,6 +100,10 @@ fn strays_that_a_whole_metadata_log_never_created_forbid_the_start() {
     std::fs::copy(broker.file("plain-0", 0, "log"), segment).unwrap();
     let summary = broker.verdict();
     assert_eq!([&summary["verdict"], &summary["next_code"]], ["do_not_start", "metadata_log"], "{summary}");
+
+    let _locks = ["data1", "data2"].map(|dir| hold_lock_as_broker(&broker.path(dir)));
+    let status = broker.result("status");
+    assert_eq!([&status["health"], &status["next_code"]], ["degraded", "metadata_log"], "{status}");
 }
 
 #[test]
