@@ -88,23 +88,29 @@ fn large_cleanup(binary: &Path) {
     let mut cleanup =
         cases::command(binary, folder.path(), "cleanup --past-retention --quarantine none --apply --yes-to-all");
     let mut command = cleanup.env(MARK, "1").stdout(Stdio::null()).spawn().unwrap();
-    let mut peak = 0;
+    let mut largest = 0;
+    let mut together = 0;
     while command.try_wait().unwrap().is_none() {
-        peak = peak.max(marked_kib());
+        largest = marked_kib("status", "VmHWM:").fold(largest, u64::max);
+        // A page that the processes share counts once.
+        together = marked_kib("smaps_rollup", "Pss:").sum::<u64>().max(together);
         std::thread::sleep(SAMPLE_INTERVAL);
     }
     assert!(command.wait().unwrap().success());
-    println!("a cleanup of {SEGMENTS} segments, with its job: {} MiB (goal: 256 MiB)", peak / 1024);
+    println!(
+        "a cleanup of {SEGMENTS} segments: {} MiB in one process, {} MiB in the command and its job (goal: 256 MiB)",
+        largest / 1024,
+        together / 1024
+    );
 }
 
-/// Returns the memory of all processes that have [`MARK`]. A page that they share counts once.
-fn marked_kib() -> u64 {
-    let of_process = |dir: PathBuf| -> Option<u64> {
-        fs::read_to_string(dir.join("environ")).ok()?.find(MARK)?;
-        let sizes = fs::read_to_string(dir.join("smaps_rollup")).ok()?;
-        sizes.split_once("\nPss:")?.1.split_whitespace().next()?.parse().ok()
-    };
-    fs::read_dir("/proc").unwrap().flatten().filter_map(|entry| of_process(entry.path())).sum()
+/// Returns the size after `label` in a `file` of each process that has [`MARK`].
+fn marked_kib(file: &str, label: &str) -> impl Iterator<Item = u64> {
+    fs::read_dir("/proc").unwrap().flatten().filter_map(move |process| {
+        fs::read_to_string(process.path().join("environ")).ok()?.find(MARK)?;
+        let sizes = fs::read_to_string(process.path().join(file)).ok()?;
+        sizes.split_once(label)?.1.split_whitespace().next()?.parse().ok()
+    })
 }
 
 fn folder_with(shape: &Shape) -> TempDir {

@@ -118,7 +118,7 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
     lines
 }
 
-/// Returns the loss without the half-written batches, because no producer was told that those are stored.
+/// Returns the loss without the half-written batches, because Kafka never acknowledged those.
 fn stored_loss(outline: &Outline) -> LossAccount {
     let mut loss = outline.loss();
     loss.entries.retain(|entry| entry.state != RecordState::Incomplete);

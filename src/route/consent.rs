@@ -140,7 +140,7 @@ impl Consent {
     }
 
     fn other_range(&self, cost: &StepCost) -> Option<Excess> {
-        // No producer was told that a half-written batch is stored.
+        // Kafka never acknowledged a half-written batch.
         let mut lost = cost.lost().filter(|entry| entry.state != RecordState::Incomplete && !entry.accepted);
         let is_shown = |entry: &LossEntry| self.shown.costs().flat_map(StepCost::lost).any(|it| covers(it, entry));
         lost.find(|entry| !is_shown(entry)).map(|entry| Excess::Range(entry.partition.clone()))

@@ -60,7 +60,7 @@ pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFa
         None if !older.is_empty() => (
             Severity::Loss,
             format!(
-                "The metadata log has begun again, and has no record of {}. Kafka has renamed their partitions to \
+                "The metadata log shows neither the creation nor the deletion of {}. Kafka has renamed their partitions to \
                  -stray, where the records still are.",
                 short_list(older, MAX_TOPICS)
             ),

@@ -291,12 +291,15 @@ fn the_backup_is_proposed_after_kafka_has_started_without_its_metadata() {
     let node = Node::small();
     let backup = backup_of(&node);
     node.log.end_before("orders");
-    for dir in ["data1/orders-0", "data2/orders-1", "data1/orders-2"] {
-        node.make_stray(dir);
-    }
+    let strays = ["data1/orders-0", "data2/orders-1", "data1/orders-2"].map(|dir| node.make_stray(dir));
     let summary = node.run(&["preflight"]).summary();
     assert_eq!(summary["verdict"], "do_not_start");
     assert!(summary["next_command"].to_string().contains(&backup), "{summary}");
     fs::remove_file(backup).unwrap();
+    // The log begins at offset 0 and never deleted the topic, which proves the loss too.
+    assert_eq!(node.run(&["preflight"]).finding("metadata_log")["severity"], "loss");
+    for stray in strays {
+        fs::write(node.path(&stray).join("00000000000000000000.log"), "").unwrap();
+    }
     assert_eq!(node.run(&["preflight"]).finding("metadata_log")["severity"], "warning");
 }

@@ -8,6 +8,7 @@ use super::route::Obstacle;
 use super::state::{CurrentLimit, FormRow, FormStatus, RetentionForm};
 use crate::dashboard::action::Action;
 use crate::dashboard::forms::forecast::state::VolumePreview;
+use crate::dashboard::forms::route::limits::is_sent_by_default;
 use crate::dashboard::forms::{forecast, retention};
 use crate::dashboard::kit::Field;
 use crate::dashboard::kit::view::drawn::Target;
@@ -35,7 +36,7 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     let mut dialog = Dialog::new("Retention", screen.width);
     dialog.anchor = Anchor::Bottom;
     if state.world.presence() == Some(&Presence::Down) {
-        let text = if form.pending_limits().is_empty() {
+        let text = if form.pending_limits().is_empty() || !is_sent_by_default(state) {
             "Stopped broker: deletes once, changes no setting"
         } else {
             "Stopped broker: the limit waits for its start"
