@@ -95,6 +95,7 @@ fn one_confirmation_ends_a_restart_loop_without_a_server_log() {
     let route = terminal.see("w Run all");
     assert!(route.contains("1  Stop the restart loop") && route.contains("2  Delete java_pid1.hprof"), "{route}");
     confirm(&mut terminal);
-    assert!(terminal.see("The run has finished.").contains("HEALTHY"));
+    let last = terminal.see("The run has finished.");
+    assert!(last.contains("HEALTHY"), "{last}");
     host.run(&format!("supervisorctl status kafka | grep RUNNING && test ! -e '{}/java_pid1.hprof'", data.display()));
 }

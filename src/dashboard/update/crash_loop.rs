@@ -8,6 +8,7 @@ use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::forms::route;
 use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::state::State;
+use crate::dashboard::state::lifecycle::Phase;
 use crate::dashboard::state::logs::crash_loop::CrashLoop;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::verdict::stopped;
@@ -25,6 +26,9 @@ const MIN_FAILURES: usize = 2;
 pub(super) fn follow(state: &mut State, effects: &mut Effects) {
     if !state.world.logs.has_check() {
         return;
+    }
+    if let Some(Phase::Launching(at)) = state.world.logs.lifecycle().map(|it| it.phase) {
+        state.world.logs.on_launch(at);
     }
     let known = state.world.logs.crash_loop().cloned();
     let current = match (sign_of_loop(state), known.clone()) {
@@ -62,7 +66,9 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
         let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
         return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: state.now });
     }
-    let boot = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen))?;
+    let Some(boot) = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen)) else {
+        return quick_failures(state);
+    };
     if boot.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
         return None;
     }
@@ -76,6 +82,17 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
     };
     let stop = logs.startup_check().and_then(|check| check.stop_command.clone());
     Some(CrashLoop { cause, is_forbidden: hazard.is_some(), stop, seen_at: state.now })
+}
+
+/// Returns the loop of startups that fail on a full volume so soon that none is seen in progress.
+fn quick_failures(state: &State) -> Option<CrashLoop> {
+    let world = &state.world;
+    let Phase::Launching(at) = world.logs.lifecycle()?.phase else { return None };
+    if world.logs.seen_launches() <= MIN_FAILURES || state.now.0 - at.0 >= QUIET_MS {
+        return None;
+    }
+    let cause = format!("Log dir {} is full.", dir_label(world, full_dir(state)?));
+    Some(CrashLoop { cause, is_forbidden: false, stop: None, seen_at: at })
 }
 
 /// Returns a log dir that has no more room than a failed startup frees by itself.

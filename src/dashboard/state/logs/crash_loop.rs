@@ -1,5 +1,7 @@
 //! Holds a crash loop as one state. Its broker is down, launching, starting and failing by turns.
 
+use std::collections::BTreeSet;
+
 use crate::terms::Timestamp;
 
 /// What the dashboard knows of a crash loop.
@@ -12,6 +14,8 @@ pub(crate) struct LoopWatch {
     pub(super) stopped_at: Option<Timestamp>,
     /// The startups in a row that this dashboard has seen fail. They count where there is no server log.
     pub(super) failures: usize,
+    /// When each process of the last minute began, as far as no startup has succeeded since.
+    pub(super) launches: BTreeSet<Timestamp>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -5,6 +5,9 @@ use super::crash_loop::{CrashLoop, LoopWatch};
 use crate::observe::server_log::BootEnd;
 use crate::terms::Timestamp;
 
+/// Launches within this many ms belong to one loop.
+const LAUNCHES_MS: i64 = 60_000;
+
 impl Logs {
     pub(crate) fn crash_loop(&self) -> Option<&CrashLoop> {
         self.results.check.looping.current.as_ref()
@@ -40,8 +43,24 @@ impl Logs {
         self.results.check.looping.failures
     }
 
+    pub(crate) fn seen_launches(&self) -> usize {
+        self.results.check.looping.launches.len()
+    }
+
+    /// Notes a process of the broker that began at this time.
+    pub(crate) fn on_launch(&mut self, at: Timestamp) {
+        let launches = &mut self.results.check.looping.launches;
+        launches.retain(|earlier| at.0 - earlier.0 < LAUNCHES_MS);
+        launches.insert(at);
+    }
+
     pub(crate) fn on_startup_ended(&mut self, end: &BootEnd) {
-        let failures = &mut self.results.check.looping.failures;
-        *failures = if matches!(end, BootEnd::Up | BootEnd::Stopped { .. }) { 0 } else { *failures + 1 };
+        let looping = &mut self.results.check.looping;
+        if matches!(end, BootEnd::Up | BootEnd::Stopped { .. }) {
+            looping.failures = 0;
+            looping.launches.clear();
+        } else {
+            looping.failures += 1;
+        }
     }
 }
