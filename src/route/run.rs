@@ -90,6 +90,10 @@ impl Run {
         self.settles_at = Some(Timestamp(now.0 + SETTLE_MS));
     }
 
+    pub(crate) fn has_just_started(&self, now: Timestamp) -> bool {
+        Some(now) < self.settles_at
+    }
+
     pub(crate) fn has_started(&self) -> bool {
         self.last(Task::Start).is_some()
     }
@@ -121,7 +125,7 @@ impl Run {
         // A backlog and a catch-up are no reason for a second cut. If that could not wait, a quota would come first.
         if let Some(until) = self.watch_until.max(self.settles_at)
             && now < until
-            && (Some(now) < self.settles_at || report.label() == Label::Healthy || self.has_quota())
+            && (self.has_just_started(now) || report.label() == Label::Healthy || self.has_quota())
             && first.is_some_and(|step| self.is_further_limit(step))
         {
             return Decision::Watch(until);

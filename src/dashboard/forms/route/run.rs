@@ -103,6 +103,9 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         return;
     }
     let decision = active.run.decide(report, &outline, state.now);
+    // The banner needs a sample of the cluster, which can come seconds after the check's own answer.
+    let cluster = &state.world.cluster;
+    let awaits_sample = active.run.has_just_started(state.now) && (cluster.facts.is_none() || cluster.lost.is_some());
     note_awaited(state, first, effects);
     match decision {
         Decision::Take => take(state, &outline, effects),
@@ -110,6 +113,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         Decision::Wait => set_phase(state, Phase::Waiting),
         Decision::Watch(until) => set_phase(state, Phase::Watching(until)),
         Decision::Ask(halt) => end(state, RunEnd::Halted(halt), effects),
+        Decision::Finish if awaits_sample => set_phase(state, Phase::Waiting),
         Decision::Finish => end(state, RunEnd::Finished, effects),
     }
 }
