@@ -123,7 +123,9 @@ fn audited(
             journaled(state_dir, &ready, stored, spec, |journal| {
                 // A run that ended before its first step may have left backups that it had not synced.
                 let has_backups = ready.quarantine.as_ref().is_some_and(|dir| storage.stat(dir).is_ok());
-                let changed = &ChangedFiles::new(storage, ready.is_resumed() || has_backups);
+                // An undo builds on the files of another job.
+                let follows_job = ready.is_resumed() || has_backups || stored.plan.undoes.is_some();
+                let changed = &ChangedFiles::new(storage, follows_job);
                 let storage = changed;
                 let job = ApplyJob {
                     changed,
