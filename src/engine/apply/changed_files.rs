@@ -19,7 +19,7 @@ pub(super) struct ChangedFiles<'a> {
 }
 
 impl<'a> ChangedFiles<'a> {
-    /// The first sync of a job that `is_resumed` must also cover what its earlier run has changed.
+    /// With `is_resumed`, the first sync covers the whole volumes, because an earlier job has changed them too.
     pub(super) fn new(storage: &'a dyn Storage, is_resumed: bool) -> Self {
         Self { storage, paths: Mutex::new((!is_resumed).then(BTreeSet::new)) }
     }

@@ -202,7 +202,7 @@ fn the_full_disk_is_full_and_then_projected_to_fill_again() {
     terminal.see("Press Space if this is no longer needed");
     apply(&mut terminal, " \r");
     terminal.wait_for("a step after the cleanup", |it| it.contains("START WITH CARE") && it.contains("Next: press"));
-    // Without the limit, the flood goes on.
+    // Without the limit, the flood continues.
     apply(&mut terminal, "B");
     screens_until(&mut terminal, "DISK FILLING");
     terminal.see("will be full in");
