@@ -3,7 +3,8 @@
 use std::io;
 
 use crate::disk::ReadAt;
-use crate::format::{offset_index, time_index};
+use crate::format::offset_index::{self, OffsetEntry};
+use crate::format::time_index;
 use crate::terms::{Position, Timestamp};
 
 /// Returns the timestamp of a time index's last complete entry, as Kafka reads it; `None` if there is none.
@@ -38,12 +39,21 @@ pub(super) fn last_written_position(file: &dyn ReadAt, len: u64) -> io::Result<P
 
 /// Returns the largest position below `limit` in an offset index, or 0 if there is none.
 pub(in crate::engine) fn last_position_before(file: &dyn ReadAt, len: u64, limit: u64) -> io::Result<Position> {
+    last_position_where(file, len, |entry| i128::from(entry.position) < i128::from(limit))
+}
+
+/// Returns the position of the last indexed batch that ends before `relative_offset`, or 0 if there is none.
+pub(super) fn position_before_offset(file: &dyn ReadAt, len: u64, relative_offset: i64) -> io::Result<Position> {
+    last_position_where(file, len, |entry| i64::from(entry.relative_offset) < relative_offset)
+}
+
+fn last_position_where(file: &dyn ReadAt, len: u64, is_before: impl Fn(&OffsetEntry) -> bool) -> io::Result<Position> {
     let slots = data_len(file, len) / offset_index::ENTRY_LEN as u64;
     let last = last_written(slots, |slot| {
         let mut bytes = [0; offset_index::ENTRY_LEN];
         file.fill(&mut bytes, slot * offset_index::ENTRY_LEN as u64)?;
         let entry = offset_index::decode(&bytes).next().filter(|_| bytes != [0; offset_index::ENTRY_LEN]);
-        Ok(entry.map(|entry| entry.position).filter(|position| i128::from(*position) < i128::from(limit)))
+        Ok(entry.filter(&is_before).map(|entry| entry.position))
     })?;
     Ok(Position(last.and_then(|position| u64::try_from(position).ok()).unwrap_or(0)))
 }
@@ -82,7 +92,6 @@ fn last_written<T>(slots: u64, entry: impl Fn(u64) -> io::Result<Option<T>>) -> 
 mod tests {
     use super::*;
     use crate::disk::{RealStorage, Storage as _};
-    use crate::format::offset_index::OffsetEntry;
     use crate::format::time_index::TimeEntry;
 
     fn file(bytes: &[u8]) -> (Box<dyn ReadAt>, u64, tempfile::TempDir) {

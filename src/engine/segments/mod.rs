@@ -3,6 +3,7 @@
 //! This is cheap enough for a running broker. It reads each segment's last time index entry, and the headers after each
 //! active segment's last index entry. Segments that startup would scan are judged by their headers, without checksums.
 
+mod cleaned_part;
 mod frontier;
 mod index_end;
 mod log_facts;
@@ -13,6 +14,7 @@ mod read_logs;
 mod sampler;
 mod segment_age;
 
+pub(crate) use cleaned_part::read_kept_share;
 pub(crate) use frontier::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
 pub(crate) use index_end::last_timed_offset;
 pub(in crate::engine) use index_end::{last_position_before, last_written_time};

@@ -14,6 +14,7 @@ mod evaluate;
 mod evidence;
 mod facts;
 mod host;
+pub(crate) mod kept_share;
 mod limits;
 mod passes;
 pub(crate) mod segment_size;
