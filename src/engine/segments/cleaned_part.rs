@@ -4,10 +4,12 @@ use std::path::Path;
 
 use super::index_end::position_before_offset;
 use crate::disk::Storage;
-use crate::format::file_name::{FileKind, segment_file_name};
+use crate::engine::read::dir_facts::read_whole;
+use crate::format::file_name::{CLEANER_CHECKPOINT, FileKind, segment_file_name};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::plan::retention::kept_share::{BatchSample, CleanedPart, CleanedRange, KeptShare, cleaned_segments};
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
 /// A sample is read in blocks of this size, until it has this many batches.
 const BLOCK_LEN: usize = 4096;
@@ -19,6 +21,12 @@ struct Piece {
     base_offset: Offset,
     position: u64,
     bytes: u64,
+}
+
+/// Returns the first dirty offsets of a log dir. A checkpoint that cannot be read has none.
+pub(crate) fn read_cleaner_checkpoint(storage: &dyn Storage, log_dir: &Path) -> OffsetCheckpoint {
+    let bytes = read_whole(storage, &log_dir.join(CLEANER_CHECKPOINT), limits::OFFSET_CHECKPOINT.bytes());
+    bytes.ok().and_then(|bytes| OffsetCheckpoint::parse(&bytes).ok()).unwrap_or_default()
 }
 
 /// Returns what the cleaner has kept of the log in `dir`. `segments` has the base offset and the size of each segment,

@@ -17,7 +17,7 @@ use crate::ops::offline::repeated_options;
 use crate::ops::volumes::pressure::pressures;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
-use crate::plan::volumes::SizeLimits;
+use crate::plan::volumes::{CleanerSettings, SizeLimits};
 use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PendingLimit, QuotaLimit};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
@@ -201,6 +201,8 @@ async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {
     let is_tiered = value("remote.storage.enable") == Some("true");
     let delays = [retention_check_interval(client).await, number("file.delete.delay.ms")];
     let known_delay: u64 = delays.into_iter().flatten().fold(0, u64::saturating_add);
+    let ratio = value("min.cleanable.dirty.ratio").and_then(|text| text.parse().ok());
+    let default = CleanerSettings::DEFAULT;
     // This host knows the local limits of a tiered topic.
     (!is_tiered).then_some(SizeLimits {
         ms: number("retention.ms").filter(|_| deletes),
@@ -211,5 +213,11 @@ async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {
         segment_bytes: number("segment.bytes")?,
         segment_ms: number("segment.ms").unwrap_or(SizeLimits::NONE.segment_ms),
         delay_ms: if delays.contains(&None) { known_delay.max(SizeLimits::NONE.delay_ms) } else { known_delay },
+        cleaner: CleanerSettings {
+            min_dirty_ratio: ratio.unwrap_or(default.min_dirty_ratio),
+            min_lag_ms: number("min.compaction.lag.ms").unwrap_or(default.min_lag_ms),
+            max_lag_ms: number("max.compaction.lag.ms").unwrap_or(default.max_lag_ms),
+            delete_delay_ms: number("file.delete.delay.ms").unwrap_or(default.delete_delay_ms),
+        },
     })
 }

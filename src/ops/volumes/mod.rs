@@ -1,5 +1,6 @@
 //! Measures the volumes of the log dirs and what fills them.
 
+mod cleaned;
 pub(crate) mod cluster;
 pub(crate) mod growable;
 mod indexes;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use super::cleaned::add_cleaner_progress;
 use super::indexes::{add_earlier_samples, date_by_records, date_fetched_ends};
 use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::ListedVolume;
@@ -19,7 +20,7 @@ use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
-use crate::plan::volumes::{Cause, NEARLY_FULL, Pressure, Projection, Quota, SizeLimits, VolumeLoad};
+use crate::plan::volumes::{Cause, CleanerSettings, NEARLY_FULL, Pressure, Projection, Quota, SizeLimits, VolumeLoad};
 use crate::terms::{Order, Timestamp};
 
 const NEW_LIMIT_MS: i64 = 86_400_000;
@@ -53,6 +54,9 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
                 for volume in &mut volumes {
                     add_replication(volume, image, broker);
                 }
+            }
+            for volume in &mut volumes {
+                add_cleaner_progress(volume, host.disk());
             }
             // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
             let may_wait = starting_process(host).is_err();
@@ -161,6 +165,7 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
             segment_ms: u64::try_from(limits.segment_ms).unwrap_or(u64::MAX),
             segment_bytes: u64::try_from(settings.segment_bytes.value).unwrap_or(0),
             delay_ms: u64::try_from(delay_ms).unwrap_or(0),
+            cleaner: CleanerSettings::of(&settings),
         })
     };
     let cleaner = std::cell::LazyCell::new(|| cleaner_log(host));

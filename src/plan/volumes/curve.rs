@@ -4,6 +4,13 @@ use super::trace::{DAY, float, whole};
 
 /// Each point of a curve is this share further from now than the one before.
 const STEP: f64 = 0.08;
+/// The seconds from now to the second point.
+const FIRST_STEP: f64 = 5.0;
+
+/// Returns a time that is not before the first point after `time`.
+pub(super) fn next_time(time: f64) -> f64 {
+    (time + time * STEP).max(FIRST_STEP)
+}
 
 /// The totals from now until `time`.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -34,7 +41,7 @@ impl Curve {
     /// Returns a curve without changes. In the first day, its points are at most `max_step` seconds apart.
     pub(super) fn flat(max_step: f64) -> Self {
         let next = |time: &f64| Some(time + (time * STEP).min(if *time < DAY { max_step } else { f64::MAX }));
-        let later = std::iter::successors(Some(5.0), next).take_while(|time| *time < 365.0 * DAY);
+        let later = std::iter::successors(Some(FIRST_STEP), next).take_while(|time| *time < 365.0 * DAY);
         Self(std::iter::once(0.0).chain(later).map(Totals::at).collect())
     }
 

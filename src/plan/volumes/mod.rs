@@ -6,6 +6,7 @@
 //! The forecast goes from a `VolumeLoad`, through the `Trace` and the `Rate` of each source, to one `Projection`.
 
 mod brokers;
+mod cleaner;
 mod curve;
 mod facts;
 mod fit;
@@ -25,6 +26,7 @@ mod state;
 mod trace;
 
 pub(crate) use brokers::{BrokerSpace, ReportedDir};
+pub(crate) use cleaner::{CleanerProgress, CleanerSettings};
 pub(crate) use curve::Curve;
 pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, VolumeFacts, Written,

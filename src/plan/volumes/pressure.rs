@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::curve::Totals;
+use super::curve::{Totals, next_time};
 use super::rate::Reach;
 use super::trace::{HOUR, float, whole};
 use super::{Change, Forecast, Projection, SpaceFacts, VolumeLoad};
@@ -265,7 +265,9 @@ fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> V
         let share = by_cause.entry(&source.cause).or_insert_with(|| Share::new(source.cause.clone()));
         share.bytes_per_s += whole(source.rate.bytes_per_s);
         share.next_hour += growth(HOUR, Reach::Sustained);
-        share.until_full += growth(end, Reach::Proved);
+        // The curve shows the cleaner's copy at its next point, which is after the time at which the volume is full.
+        let with_copy = if source.has_cleaner_runs() { growth(next_time(end), Reach::Proved) } else { 0 };
+        share.until_full += growth(end, Reach::Proved).max(with_copy);
         share.last_day += whole(source.grown);
         share.has_jumped |= source.has_jumped;
     }

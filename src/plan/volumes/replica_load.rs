@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
-use super::{Cause, NEARLY_FULL, SegmentTimes, SpaceFacts};
-use crate::terms::{Order, Timestamp};
+use super::{Cause, CleanerProgress, CleanerSettings, NEARLY_FULL, SegmentTimes, SpaceFacts};
+use crate::plan::retention::kept_share::cleaned_segments;
+use crate::terms::{Offset, Order, Timestamp};
 
 /// Files that were all written within this many ms, as by a restore, show no rate.
 pub(crate) const MIN_WRITING_MS: u64 = 5_000;
@@ -20,6 +21,8 @@ const PROBES: usize = 6;
 /// The search for copies ends after this many replicas in a row without one, or after this many in all.
 const MAX_ORIGINALS: usize = 64;
 const MAX_DATED: usize = 2_000;
+/// If the cleaner keeps less than this share, the cleaned segments do not show how fast they were written.
+const MIN_TRACEABLE_SHARE: f64 = 0.05;
 /// Replicas that hold less than one part in this many of the free space cannot fill it soon.
 const NEGLIGIBLE_DIVISOR: u64 = 200;
 
@@ -37,6 +40,7 @@ pub(crate) struct SizeLimits {
     pub(crate) segment_ms: u64,
     /// The longest time from reaching a limit to the removal of the file.
     pub(crate) delay_ms: u64,
+    pub(crate) cleaner: CleanerSettings,
 }
 
 impl SizeLimits {
@@ -50,6 +54,7 @@ impl SizeLimits {
         segment_bytes: 1 << 30,
         segment_ms: 7 * 86_400_000,
         delay_ms: 360_000,
+        cleaner: CleanerSettings::DEFAULT,
     };
 }
 
@@ -188,6 +193,8 @@ pub(crate) struct ReplicaLoad {
     pub(crate) new_limits: Option<SizeLimits>,
     /// Whether retention is known not to delete its oldest segment when that is due.
     pub(crate) is_blocked: bool,
+    /// `None` unless it is compacted, and the cleaner has finished a segment.
+    pub(crate) cleaned: Option<CleanerProgress>,
 }
 
 impl ReplicaLoad {
@@ -207,6 +214,7 @@ impl ReplicaLoad {
             limits: None,
             new_limits: None,
             is_blocked: false,
+            cleaned: None,
         }
     }
 
@@ -238,8 +246,26 @@ impl ReplicaLoad {
             || limits.bytes.is_some_and(|bytes| settled() > bytes)
     }
 
+    /// Counts the segments that the cleaner has finished.
+    pub(super) fn cleaned_segments(&self) -> usize {
+        let bases = self.segments.iter().map(|it| Offset(it.base_offset));
+        self.cleaned.map_or(0, |cleaned| cleaned_segments(bases, cleaned.first_dirty))
+    }
+
+    /// Works like [`Self::trace`], but includes the records that the cleaner has removed.
+    pub(super) fn trace_before_cleaning(&self, until: Timestamp) -> Trace {
+        let kept = self.cleaned.map(|it| it.kept.lasting).filter(|kept| *kept >= MIN_TRACEABLE_SHARE);
+        self.scaled_trace(until, kept.unwrap_or(1.0))
+    }
+
     /// Returns its writes until `until`, by the times of its files and by its samples.
     pub(super) fn trace(&self, until: Timestamp) -> Trace {
+        self.scaled_trace(until, 1.0)
+    }
+
+    /// Returns the trace if the cleaned segments have the share `kept` of their original size.
+    fn scaled_trace(&self, until: Timestamp, kept: f64) -> Trace {
+        let cleaned = self.cleaned_segments();
         let (mut points, mut after) = (Vec::<Point>::new(), 0.0);
         let mut samples = self.samples.iter().rev().peekable();
         for (index, segment) in self.segments.iter().enumerate().rev() {
@@ -247,7 +273,7 @@ impl ReplicaLoad {
             if segment.bytes > 0 && points.last().is_none_or(|it| it.age < DETAILED_SPAN || index == 0) {
                 points.push(Point { age: end, bytes: after });
             }
-            after += float(segment.bytes);
+            after += float(segment.bytes) / if index < cleaned { kept } else { 1.0 };
             while let Some(sample) = samples.next_if(|it| it.base_offset >= segment.base_offset) {
                 if sample.base_offset == segment.base_offset && sample.bytes < segment.bytes {
                     points.push(Point { age: age(sample.written_at, until), bytes: after - float(sample.bytes) });

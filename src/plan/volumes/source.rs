@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use super::cleaner::{CleanerRuns, SegmentEnds};
 use super::curve::Totals;
 use super::rate::{MIN_PAUSE, Rate, Reach};
 use super::trace::{DAY, HOUR, Trace, age, float, whole};
 use super::{Cause, ReplicaLoad, SizeLimits, VolumeLoad};
+use crate::plan::retention::kept_share::KeptShare;
 use crate::terms::Timestamp;
 
 /// A quota can pause a client for this many seconds after one large request.
@@ -18,6 +20,9 @@ const OUTAGE_PAUSE: f64 = 600.0;
 const COPY_WINDOW: f64 = 60.0;
 /// The log that a catch-up copies is taken to have this many segments, of even ages.
 const COPY_SEGMENTS: u32 = 32;
+
+/// Something holds up the cleaner if a log has been due for this many seconds.
+const CLEANER_TIMEOUT: f64 = 600.0;
 
 /// A segment on disk.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -41,6 +46,19 @@ struct Log {
     /// Its part of the topic's writes.
     share: f64,
     is_blocked: bool,
+    /// `None` if nothing shows what the cleaner keeps of it.
+    compaction: Option<Compaction>,
+}
+
+/// What the cleaner has done to a log so far.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct Compaction {
+    kept: KeptShare,
+    cleaned_bytes: f64,
+    /// The files of a run that is under way.
+    copied: f64,
+    /// Whether the cleaner should have compacted the log some time ago.
+    is_overdue: bool,
 }
 
 /// What a topic has written until one time of a curve, as far as each limit can have acted on it by then.
@@ -49,6 +67,23 @@ struct Moment {
     time: f64,
     checked: f64,
     expired: f64,
+    /// All writes until this time, and those until one `file.delete.delay.ms` before it. Only the cleaner needs them.
+    written: f64,
+    settled: f64,
+}
+
+/// What Kafka does to the logs of a source, at each time of a curve.
+struct Effects {
+    /// The bytes that are deleted since the time before.
+    deleted: Vec<f64>,
+    /// The space that the cleaner needs for a moment. It compacts one log at a time, so the largest need counts.
+    peaks: Vec<f64>,
+}
+
+impl Effects {
+    fn new(count: usize) -> Self {
+        Self { deleted: vec![0.0; count], peaks: vec![0.0; count] }
+    }
 }
 
 /// The replicas of a topic, the copies of one kind, or other files.
@@ -104,7 +139,7 @@ impl Source {
 
     /// Returns the producers of a topic. Its rate is the one at the time `until`.
     pub(super) fn of_topic(cause: Cause, replicas: &[&ReplicaLoad], load: &VolumeLoad, until: Timestamp) -> Self {
-        let own = |it: &&ReplicaLoad| if it.is_copying() { Trace::new([]) } else { it.trace(until) };
+        let own = |it: &&ReplicaLoad| if it.is_copying() { Trace::new([]) } else { it.trace_before_cleaning(until) };
         let mut traces: Vec<Trace> = replicas.iter().map(own).collect();
         let limits = limits_of(replicas, until);
         let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
@@ -123,7 +158,12 @@ impl Source {
         let rate = if is_current { Rate::of(&sum, MIN_PAUSE) } else { Rate::of(&sum, OUTAGE_PAUSE).without_bursts() };
         let basis = sum.idle() + rate.basis().max(MIN_PAUSE);
         let all = traces.iter().map(|it| it.within(basis)).sum::<f64>().max(1.0);
-        let log = |(it, trace): (&&ReplicaLoad, &Trace)| Log::of(it, limits, trace.within(basis) / all, load);
+        let log = |(it, trace): (&&ReplicaLoad, &Trace)| {
+            let mut log = Log::of(it, limits, trace.within(basis) / all, load);
+            log.note_compaction(it, limits, rate.sustained(), age(until, load.now));
+            log
+        };
+        let logs = replicas.iter().zip(&traces).map(log).collect();
         // A topic that had stopped before the quota was set was not stopped by it.
         let quota = load.quota.filter(|it| it.since > load.now || sum.idle() < age(it.since, load.now) + QUOTA_SLACK);
         let slowed = quota.and_then(|quota| held_back(&sum, &rate, float(quota.bytes_per_s)));
@@ -144,7 +184,7 @@ impl Source {
             jump_bytes: rate.bytes_of_jump(&sum),
             before_quota,
             limits,
-            logs: replicas.iter().zip(&traces).map(log).collect(),
+            logs,
             grown,
             ..Self::new(cause, rate)
         }
@@ -223,14 +263,15 @@ impl Source {
             totals.written += (staying * self.rate.written(totals.time, reach)).min(self.end);
         }
         let moments = moments(curve.iter().map(|it| it.time), &self.rate, limits, reach);
-        let mut steps = vec![0.0; moments.len()];
+        let mut effects = Effects::new(moments.len());
         for log in self.logs.iter().filter(|it| !is_moved(it)) {
-            self.delete_from(log, &self.rate, limits, &moments, &mut steps);
+            self.delete_from(log, &self.rate, limits, log.cleaning(reach), &moments, &mut effects);
         }
         let mut deleted = 0.0;
-        for (totals, step) in curve.iter_mut().zip(steps) {
+        for ((totals, step), peak) in curve.iter_mut().zip(effects.deleted).zip(effects.peaks) {
             deleted += step;
             totals.deleted += deleted;
+            totals.written += peak;
         }
     }
 
@@ -242,39 +283,77 @@ impl Source {
         }
         let moments = moments(times.iter().copied(), rate, limits, Reach::Sustained);
         let mut futures = Vec::with_capacity(self.logs.len());
+        let mut effects = Effects::new(times.len());
         for log in &self.logs {
-            let mut bytes = vec![0.0; times.len()];
-            self.delete_from(log, rate, limits, &moments, &mut bytes);
+            // The peaks of all logs add up to the highest one.
+            let earlier_peaks = effects.peaks.clone();
+            effects.deleted.fill(0.0);
+            // No record is given up for growth that the cleaner's history does not show.
+            self.delete_from(log, rate, limits, log.cleaning(Reach::Proved), &moments, &mut effects);
+            let peaks = effects.peaks.iter().zip(earlier_peaks).map(|(peak, earlier)| peak - earlier);
+            let mut bytes = Vec::with_capacity(times.len());
             let mut kept = log.allocated;
-            for (bytes, written) in bytes.iter_mut().zip(&written) {
-                kept -= *bytes;
-                *bytes = kept + log.share * written;
+            for ((deleted, written), peak) in effects.deleted.iter().zip(&written).zip(peaks) {
+                kept -= deleted;
+                bytes.push(kept + log.share * written + peak);
             }
             futures.push(Future { path: Some(&log.path), now: log.allocated, bytes });
         }
         futures
     }
 
-    /// Adds to each of the `steps` what retention deletes from `log` since the moment before.
-    fn delete_from(&self, log: &Log, rate: &Rate, limits: SizeLimits, moments: &[Moment], steps: &mut [f64]) {
+    /// Checks whether its curve has the peaks of the cleaner's runs.
+    pub(super) fn has_cleaner_runs(&self) -> bool {
+        self.logs.iter().any(|log| log.compaction.is_some())
+    }
+
+    /// Adds to `effects` what retention and the cleaner do to `log`.
+    fn delete_from(
+        &self,
+        log: &Log,
+        rate: &Rate,
+        limits: SizeLimits,
+        cleaning: Cleaning,
+        moments: &[Moment],
+        effects: &mut Effects,
+    ) {
         if moments.is_empty() {
             return;
         }
+        let bytes_per_s = log.share * rate.newer_than(f64::MAX);
+        if let Some(compaction) = cleaning.on_schedule.filter(|_| limits.is_compacted) {
+            let runs = log.cleaner_runs(compaction, cleaning.kept, limits, bytes_per_s);
+            let has_retention = limits.ms.is_some() || limits.bytes.is_some();
+            log.add_runs(runs, has_retention, moments, effects);
+            if !has_retention {
+                return;
+            }
+        }
         let delay = float(limits.delay_ms) / 1000.0;
         let kept = if log.is_blocked { f64::MAX } else { kept_seconds(limits) };
-        let retention = Retention { log, limits, kept, rate: log.share * rate.newer_than(f64::MAX) };
+        let retention = Retention { log, limits, kept, rate: bytes_per_s, kept_by_cleaner: cleaning.kept };
         // What is overdue now waits for the next retention check.
-        let present = Moment { time: 0.0, checked: rate.written(-delay, Reach::Sustained), expired: f64::MIN };
+        let checked = rate.written(-delay, Reach::Sustained);
+        let present = Moment { time: 0.0, checked, expired: f64::MIN, written: 0.0, settled: 0.0 };
         let is_overdue = log.segments.first().is_some_and(|it| retention.is_due(it, &present));
         if is_overdue && log.is_blocked && limits.bytes == self.limits.bytes {
             return;
         }
         let first = moments.partition_point(|it| it.time <= if is_overdue { delay } else { 0.0 });
-        if let Some((moments, steps)) = moments.get(first..).zip(steps.get_mut(first..)) {
+        if let Some((moments, steps)) = moments.get(first..).zip(effects.deleted.get_mut(first..)) {
             retention.delete_existing(moments, steps);
             retention.delete_future(moments, steps);
         }
     }
+}
+
+/// What a curve expects of the cleaner for one log.
+#[derive(Debug, Clone, Copy)]
+struct Cleaning {
+    /// The share of the new writes that stays.
+    kept: f64,
+    /// The state from which its runs follow. `None` if nothing says when they come, or what they free.
+    on_schedule: Option<Compaction>,
 }
 
 /// The size of one replica over time.
@@ -303,7 +382,14 @@ fn moments(times: impl Iterator<Item = f64>, rate: &Rate, limits: SizeLimits, re
         // Nothing is known beyond the horizon, so what was written until then stays.
         let expired = time.min(horizon) - kept;
         let expired = if expired > 0.0 { rate.written(expired, reach) } else { f64::MIN };
-        Moment { time, checked: checked(time), expired }
+        let mut moment = Moment { time, checked: checked(time), expired, written: 0.0, settled: 0.0 };
+        if limits.is_compacted {
+            // No run has begun in the past, or it would show on the volume.
+            let since_now = |time: f64| if time > 0.0 { rate.written(time, reach) } else { f64::MIN };
+            moment.written = since_now(time);
+            moment.settled = since_now(time - float(limits.cleaner.delete_delay_ms) / 1000.0);
+        }
+        moment
     };
     times.map(moment).collect()
 }
@@ -327,6 +413,8 @@ struct Retention<'a> {
     /// The seconds from a segment's last record to the removal of its file.
     kept: f64,
     rate: f64,
+    /// The share of the new writes that compaction leaves.
+    kept_by_cleaner: f64,
 }
 
 impl Retention<'_> {
@@ -356,24 +444,25 @@ impl Retention<'_> {
         }
     }
 
-    /// Deletes the active segment and those after it. A working cleaner is assumed to remove what is new in them.
+    /// Deletes the active segment and those after it. The cleaner is taken to compact each one when it is closed.
     fn delete_future(&self, moments: &[Moment], steps: &mut [f64]) {
         if self.rate <= 0.0 {
             return;
         }
         let (log, limits, bytes) = (self.log, self.limits, self.log.bytes());
-        let active = bytes - log.segments.iter().rev().nth(1).map_or(0.0, |it| it.end);
-        let (roll_bytes, roll_time) = (float(limits.segment_bytes), float(limits.segment_ms) / 1000.0);
-        let until_roll = (roll_bytes - active).min(self.rate * (roll_time - log.active_age)).max(0.0);
-        let size = roll_bytes.min(self.rate * roll_time).max(1.0);
+        let active = log.active_bytes();
+        let (until_roll, size) = log.rolls(limits, self.rate);
         let mut deleted = 0.0;
         for (moment, step) in moments.iter().zip(steps) {
-            let cleaned = if limits.is_compacted { moment.checked } else { f64::MIN };
-            let expired = if log.is_blocked { f64::MIN } else { moment.expired };
-            let beyond = (log.share * expired.max(cleaned)).max(self.excess(moment) - bytes) - until_roll;
+            let mut removed = if log.is_blocked { f64::MIN } else { moment.expired };
+            if limits.is_compacted {
+                removed = self.kept_by_cleaner * removed.max(0.0) + (1.0 - self.kept_by_cleaner) * moment.checked;
+            }
+            let removed = (log.share * removed).max(self.excess(moment) - bytes);
+            let beyond = removed - until_roll;
             if beyond >= 0.0 {
                 let end = active + until_roll + (beyond / size).floor() * size;
-                let end = if limits.is_compacted { end.min(log.share * moment.checked) } else { end };
+                let end = if limits.is_compacted { end.min(removed) } else { end };
                 *step += end - deleted;
                 deleted = end;
             }
@@ -408,7 +497,83 @@ impl Log {
             share,
             // A segment that waits for its upload may wait for ever.
             is_blocked: replica.is_blocked || limits.is_tiered && load.is_served && replica.is_overdue(load.now),
+            compaction: None,
         }
+    }
+
+    /// Adds what the cleaner has done to `replica`. Its topic gets `bytes_per_s`, and its broker has been down for
+    /// `downtime` seconds.
+    fn note_compaction(&mut self, replica: &ReplicaLoad, limits: SizeLimits, bytes_per_s: f64, downtime: f64) {
+        let last_cleaned = replica.cleaned_segments().checked_sub(1).and_then(|index| self.segments.get(index));
+        let (Some(progress), Some(last_cleaned)) = (replica.cleaned, last_cleaned) else { return };
+        if replica.is_copying() {
+            return;
+        }
+        let copied = float(replica.returning);
+        let compaction = Compaction { kept: progress.kept, cleaned_bytes: last_cleaned.end, copied, is_overdue: false };
+        let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
+        let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
+        let waited = closed.iter().rfind(|it| it.age > waiting).map_or(0.0, |it| it.end - last_cleaned.end);
+        let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.share * bytes_per_s);
+        runs.ends.closed = waited;
+        let is_overdue = waited > 0.0 && runs.next_end() <= waited && copied == 0.0;
+        self.compaction = Some(Compaction { is_overdue, ..compaction });
+    }
+
+    /// An alarm assumes that the cleaner keeps no more than its history shows, and a promise that it removes no more.
+    fn cleaning(&self, reach: Reach) -> Cleaning {
+        let on_schedule = self.compaction.filter(|it| !it.is_overdue);
+        let kept = match reach {
+            Reach::Proved => self.compaction.map_or(0.0, |it| it.kept.lasting),
+            Reach::Sustained => on_schedule.map_or(1.0, |it| it.kept.at_most),
+        };
+        Cleaning { kept, on_schedule }
+    }
+
+    fn cleaner_runs(&self, compaction: Compaction, kept: f64, limits: SizeLimits, bytes_per_s: f64) -> CleanerRuns {
+        let end = self.bytes() - compaction.cleaned_bytes;
+        // Only a write rolls a segment.
+        let (until_roll, size) = if bytes_per_s > 0.0 { self.rolls(limits, bytes_per_s) } else { (1.0, 1.0) };
+        CleanerRuns {
+            settings: limits.cleaner,
+            segment_bytes: limits.segment_bytes,
+            ends: SegmentEnds { closed: end - self.active_bytes(), active: end + until_roll, now: end, size },
+            bytes_per_s,
+            kept,
+            cleaned_bytes: compaction.cleaned_bytes,
+            cleaned_until: 0.0,
+            copied: compaction.copied,
+        }
+    }
+
+    /// Adds the cleaner's `runs` to `effects`. Retention changes when the later ones come, so with it only the copy of
+    /// the next run counts.
+    fn add_runs(&self, mut runs: CleanerRuns, has_retention: bool, moments: &[Moment], effects: &mut Effects) {
+        let end = runs.ends.now;
+        let position = |written: f64| if written < 0.0 { f64::MIN } else { end + self.share * written };
+        for ((moment, deleted), peak) in moments.iter().zip(&mut effects.deleted).zip(&mut effects.peaks) {
+            let cleaned = runs.advance(position(moment.settled), position(moment.written));
+            if !has_retention {
+                *deleted += cleaned.removed;
+                *peak = peak.max(cleaned.peak);
+                continue;
+            }
+            *peak = peak.max(cleaned.peak - cleaned.removed);
+            if runs.cleaned_until > 0.0 {
+                return;
+            }
+        }
+    }
+
+    /// Returns the bytes until the active segment is rolled, and the size of the later segments.
+    fn rolls(&self, limits: SizeLimits, bytes_per_s: f64) -> (f64, f64) {
+        let (roll_bytes, roll_time) = (float(limits.segment_bytes), float(limits.segment_ms) / 1000.0);
+        let until_roll = (roll_bytes - self.active_bytes()).min(bytes_per_s * (roll_time - self.active_age)).max(0.0);
+        (until_roll, roll_bytes.min(bytes_per_s * roll_time).max(1.0))
+    }
+
+    fn active_bytes(&self) -> f64 {
+        self.bytes() - self.segments.iter().rev().nth(1).map_or(0.0, |it| it.end)
     }
 
     fn bytes(&self) -> f64 {
@@ -445,6 +610,8 @@ fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
 
 /// Returns the growth of a replica in the last day. A time limit has deleted at about the rate of its oldest records.
 fn grown(replica: &ReplicaLoad, trace: &Trace, limits: SizeLimits, until: Timestamp) -> f64 {
+    let cleaned = replica.cleaned.map(|_| replica.trace(until));
+    let trace = cleaned.as_ref().unwrap_or(trace);
     let span = trace.span();
     // A limit that was just set has not deleted anything yet.
     let is_at_limit =
