@@ -53,6 +53,29 @@ pub fn percent(part: u64, whole: u64) -> Option<u64> {
     percent_of(part, whole)
 }
 
+/// Returns `part` of `whole` in units of `1 / steps`, rounded down.
+pub(crate) fn scaled(part: u64, whole: u64, steps: usize) -> usize {
+    let scaled = (u128::from(part.min(whole)) * steps as u128).checked_div(u128::from(whole));
+    scaled.and_then(|it| it.try_into().ok()).unwrap_or(0)
+}
+
+/// Divides the `width` cells of a bar among `amounts`. Every amount above zero gets at least one if the width allows.
+pub(crate) fn share_cells(amounts: &[u64], width: u16) -> Vec<usize> {
+    let width = usize::from(width);
+    let total = amounts.iter().copied().fold(0, u64::saturating_add);
+    let mut lengths: Vec<usize> =
+        amounts.iter().map(|&amount| scaled(amount, total, width).max(usize::from(amount > 0))).collect();
+    // The longest part absorbs the rounding error.
+    loop {
+        let sum: usize = lengths.iter().sum();
+        match lengths.iter_mut().max() {
+            Some(longest) if sum < width && total > 0 => *longest += width - sum,
+            Some(longest) if sum > width => *longest -= 1,
+            _ => return lengths,
+        }
+    }
+}
+
 /// Formats progress as ` (42%, about 4 min left)`, with the parts that are known.
 pub(crate) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> String {
     match (percent, seconds_left.map(duration)) {

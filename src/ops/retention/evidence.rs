@@ -212,6 +212,8 @@ impl<'a> Sources<'a> {
             may_have_remote_data: false,
             uploaded_until: None,
             late_write: None,
+            cleaner_died: log.limits.evidence.cleaner_died,
+            kept: None,
             from_other_brokers: self.is_live() && self.config.is_from_other_brokers(),
         }
     }

@@ -118,11 +118,12 @@ fn retained_log(
     }
 }
 
-/// Records whether the log cleaner marked the partition as uncleanable.
+/// Records whether the log cleaner has died, or has marked the partition as uncleanable.
 fn with_cleaner_error(mut log: RetainedLog, cleaner: &CleanerLog) -> RetainedLog {
     let mut given_up = cleaner.given_up.iter();
     let found = given_up.find(|of| of.partition == log.facts.topic_partition);
     log.limits.cleaner_gave_up = found.is_some();
+    log.limits.evidence.cleaner_died = cleaner.died.is_some();
     log.gave_up = found.map(|of| CleanerGaveUp { at: of.at.clone(), cause: of.cause.clone() });
     log
 }

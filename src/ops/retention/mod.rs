@@ -1,5 +1,6 @@
 //! Reads the segments and the settings that retention depends on.
 
+pub(crate) mod compaction;
 pub(crate) mod effective;
 pub(crate) mod evidence;
 pub(crate) mod extent;

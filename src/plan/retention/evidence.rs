@@ -4,6 +4,7 @@
 //! [`super::plan_retention`], so they all follow this rule.
 
 use super::facts::LogFacts;
+use super::kept_share::KeptShare;
 use super::surprise::LateWrite;
 use super::totals::RetentionTotals;
 use super::verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetention};
@@ -29,6 +30,10 @@ pub struct RetentionEvidence {
     pub uploaded_until: Option<Offset>,
     /// The write whose records were oldest when they arrived, if they had almost no retention left.
     pub(crate) late_write: Option<LateWrite>,
+    /// Whether a log cleaner thread of the running broker has died.
+    pub(crate) cleaner_died: bool,
+    /// What the log cleaner has kept of the cleaned part, if that was sampled.
+    pub(crate) kept: Option<KeptShare>,
 }
 
 /// How the cleanup policy of a log is known.
@@ -53,6 +58,8 @@ impl RetentionEvidence {
         from_other_brokers: false,
         uploaded_until: None,
         late_write: None,
+        cleaner_died: false,
+        kept: None,
     };
 
     /// Checks whether the time limit may delete segments.

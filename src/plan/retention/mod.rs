@@ -9,6 +9,7 @@
 //! never deleted. Compaction follows `LogCleanerManager`.
 
 mod budget;
+pub(crate) mod compacted_size;
 mod compaction;
 mod evaluate;
 mod evidence;

@@ -24,6 +24,16 @@ pub(crate) fn fitting_segment_bytes(volume_bytes: u64, partitions: u64, current:
     Some(1 << share.max(MIN_SEGMENT_BYTES).ilog2()).filter(|it| *it < current)
 }
 
+/// Returns a `segment.bytes` that keeps about a quarter of `active_bytes` in the active segment, or `None` if it is small.
+///
+/// Kafka refuses a batch that is larger than a segment, so the result is at least `max_message_bytes`.
+pub(crate) fn smaller_segment_bytes(active_bytes: u64, max_message_bytes: Option<u64>) -> Option<u64> {
+    // The default of max.message.bytes is a few bytes above 1 MiB.
+    let least = max_message_bytes.unwrap_or(0).max(2 * MIN_SEGMENT_BYTES).checked_next_power_of_two()?;
+    let smaller = 1 << (active_bytes / 4).max(least).ilog2();
+    (smaller <= active_bytes / 2).then_some(smaller)
+}
+
 /// Returns the topics that need smaller segments, internal ones too. `logs` are the partitions of one volume.
 pub(crate) fn oversized_segments<'a>(
     logs: impl Iterator<Item = &'a RetainedLog>,

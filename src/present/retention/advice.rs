@@ -2,26 +2,33 @@
 
 use std::fmt::Write as _;
 
+use super::compaction::CompactedLog;
 use super::{day, roll_time, span};
 use crate::cluster::SettingsTable;
+use crate::plan::retention::compacted_size::{CompactedSize, advised_compaction_lag};
 use crate::plan::retention::surprise::{LateWrite, Surprise};
-use crate::plan::retention::{LogRetention, RetainedLog};
+use crate::plan::retention::{HostRetention, LogRetention, RetainedLog};
 use crate::plan::{AdminRequest, RecordsTo};
 use crate::present::text;
-use crate::terms::{GlobalOptions, Offset, Timestamp, shell};
+use crate::terms::{CommandLine, GlobalOptions, Offset, Timestamp, shell};
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
 
-/// The cause of an unexpected verdict on a partition, with its steps in the order in which they are taken.
+/// The cause of an unexpected verdict on a partition or of its size, with its steps in the order in which they are taken.
 #[derive(Debug, Clone)]
 pub(crate) struct Advice {
-    pub(crate) surprise: Surprise,
+    /// The name of the cause in JSON.
+    pub(crate) code: &'static str,
+    /// The bytes that the cause keeps, if it is about the size.
+    pub(crate) bytes: Option<u64>,
+    /// Whether a healthy partition usually has this cause.
+    pub(crate) is_routine: bool,
     pub(crate) cause: String,
     pub(crate) steps: Vec<Step>,
 }
 
-/// One step on the running cluster.
+/// One step that removes a cause.
 #[derive(Debug, Clone)]
 pub(crate) struct Step {
     pub(crate) text: String,
@@ -35,11 +42,21 @@ pub(crate) enum Change {
     Plan(AdminRequest),
     /// Kafka's own tool sets a config for good. krescue would remind the operator to restore it.
     Setting { topic: String, assignment: String },
-    /// A producer takes the step.
-    Append,
+    /// Another command of krescue takes the step.
+    Command(CommandLine),
+    /// The step has no command.
+    Manual,
 }
 
 impl Step {
+    pub(super) fn manual(text: impl Into<String>) -> Self {
+        Self { text: text.into(), change: Change::Manual }
+    }
+
+    pub(super) fn running(text: &str, line: CommandLine) -> Self {
+        Self { text: text.to_owned(), change: Change::Command(line) }
+    }
+
     /// Returns the command. `options` is the program with its global options, and `client` has the options of Kafka's tools.
     pub(crate) fn command(&self, options: &GlobalOptions, client: &str) -> Option<String> {
         match &self.change {
@@ -49,7 +66,8 @@ impl Step {
                 shell::quote_option("--topic", topic),
                 shell::quote(assignment)
             )),
-            Change::Append => None,
+            Change::Command(line) => Some(line.clone().with(options).to_string()),
+            Change::Manual => None,
         }
     }
 }
@@ -74,11 +92,31 @@ impl Advice {
                 (cause, [delete, broker_time(log, settings)])
             }
             Surprise::ActiveSegment => {
-                let (cause, roll) = active_segment(log, judged, now)?;
-                (cause, [Some(roll), None])
+                let (cause, roll) = active_segment(log, judged, now);
+                (cause, [roll, None])
             }
         };
-        Some(Self { surprise, cause, steps: steps.into_iter().flatten().collect() })
+        Some(Self {
+            code: surprise.name(),
+            bytes: None,
+            is_routine: false,
+            cause,
+            steps: steps.into_iter().flatten().collect(),
+        })
+    }
+
+    /// Returns the advice on the verdicts, and then that on the `size` of a compacted partition. No cause is listed twice.
+    pub(crate) fn all(
+        host: &HostRetention,
+        settings: &SettingsTable,
+        log: &RetainedLog,
+        judged: &LogRetention,
+        size: Option<&CompactedSize>,
+    ) -> Vec<Self> {
+        let of_size = size.map(|size| CompactedLog { host, settings, log, judged, size }.causes()).unwrap_or_default();
+        let of_verdicts = Self::of(log, judged, settings, host.now);
+        let of_verdicts = of_verdicts.filter(|advice| of_size.iter().all(|other| other.code != advice.code));
+        of_verdicts.into_iter().chain(of_size).collect()
     }
 }
 
@@ -142,33 +180,37 @@ fn broker_time(log: &RetainedLog, settings: &SettingsTable) -> Option<Step> {
     })
 }
 
-fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<(String, Step)> {
-    let (facts, rolls_at) = (&log.facts, judged.active_rolls_at?);
-    let is_all = facts.segments.last()?.bytes == facts.bytes();
-    let share = if is_all { "All" } else { "Almost all" };
-    let mut cause = format!("{share} data is in the active segment, which Kafka never compacts.");
-    let append = |when: &str| Step {
-        text: format!("To roll it, write a record to the partition{when}."),
-        change: Change::Append,
+/// Returns how much is in the active segment, and the step that rolls it if its age is known.
+pub(super) fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> (String, Option<Step>) {
+    let active = log.facts.segments.last().map_or(0, |segment| segment.bytes);
+    let share = match log.facts.bytes() - active {
+        0 => "All data".to_owned(),
+        closed if closed <= active / 10 => "Almost all data".to_owned(),
+        _ => text::bytes(active),
     };
+    let mut cause = format!("{share} is in the active segment, which Kafka never compacts.");
+    let Some(rolls_at) = judged.active_rolls_at else {
+        return (cause, None);
+    };
+    let append = |when: &str| Some(Step::manual(format!("To roll it, write a record to the partition{when}.")));
     if rolls_at <= now {
         cause.push_str(" The segment is old enough to roll, but that takes a new record.");
-        return Some((cause, append("")));
+        return (cause, append(""));
     }
     let rolls = roll_time(judged, rolls_at, now);
     let _ = write!(cause, " The segment rolls {rolls}, or when it is full.");
-    // Kafka rejects a maximum lag below the minimum.
-    let lag = log.limits.min_compaction_lag_ms.max(HOUR_MS);
-    if log.limits.segment_ms <= lag {
-        return Some((cause, append(" after that time")));
+    if log.limits.segment_ms <= advised_compaction_lag(&log.limits) {
+        return (cause, append(" after that time"));
     }
+    (cause, Some(smaller_lag(log, "A new record then rolls a segment that")))
+}
+
+/// Returns the step that lowers `max.compaction.lag.ms`. `effect` begins a sentence that ends with "is older than" and the lag.
+pub(super) fn smaller_lag(log: &RetainedLog, effect: &str) -> Step {
+    let lag = advised_compaction_lag(&log.limits);
     let assignment = format!("max.compaction.lag.ms={lag}");
-    let step = Step {
-        text: format!(
-            "To compact sooner, set {assignment}. A new record then rolls a segment that is older than {}.",
-            span(Some(lag))
-        ),
-        change: Change::Setting { topic: facts.topic_partition.topic.clone(), assignment },
-    };
-    Some((cause, step))
+    Step {
+        text: format!("To compact sooner, set {assignment}. {effect} is older than {}.", span(Some(lag))),
+        change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment },
+    }
 }

@@ -1,6 +1,7 @@
 //! The text about retention, for the Segments pane and the commands `segments` and `retention`.
 
 pub(crate) mod advice;
+pub(crate) mod compaction;
 mod explain;
 pub(crate) mod fate;
 pub(crate) mod limit_text;
@@ -10,7 +11,7 @@ pub(crate) mod summary;
 pub(crate) use explain::{explain_segment, explain_stale_file};
 
 pub use settings::{budget, limits, policy, setting, source, sources};
-pub(crate) use settings::{high_watermark_text, limit_rows, limits_label, setting_origin};
+pub(crate) use settings::{high_watermark_text, limit_rows, marked_limits_label, setting_origin};
 
 use std::fmt::Write as _;
 

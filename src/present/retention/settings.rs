@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use super::UNKNOWN;
 use crate::cluster::{CleanupPolicy, EffectiveSetting, LeveledValue, LogConfigValue};
+use crate::plan::retention::compacted_size::IgnoredLimits;
 use crate::plan::retention::{FactSources, HighWatermark, PolicyEvidence, RetainedLog, RetentionLimits, TopicBudget};
 use crate::present::retention::limit_text::time_limit_text;
 use crate::present::text;
@@ -36,9 +37,13 @@ pub(crate) fn limit_rows(log: &RetainedLog) -> [(&'static str, String); 3] {
     let size = size.map_or_else(|_| "unlimited".to_owned(), text::bytes);
     let time = time_limit_text(limits.retention_ms);
     let evidence = limits.evidence;
+    let ignored = IgnoredLimits::of(log);
+    let origin = |setting, is_ignored: bool| {
+        if is_ignored { format!("{}, ignored", source(setting)) } else { source(setting) }
+    };
     [
-        ("retention.ms", limit(evidence.time_applies(), time, source(log.time_setting()))),
-        ("retention.bytes", limit(evidence.size_applies(), size, source(log.size_setting()))),
+        ("retention.ms", limit(evidence.time_applies(), time, origin(log.time_setting(), ignored.time))),
+        ("retention.bytes", limit(evidence.size_applies(), size, origin(log.size_setting(), ignored.size))),
         (
             "cleanup.policy",
             limit(
@@ -51,7 +56,7 @@ pub(crate) fn limit_rows(log: &RetainedLog) -> [(&'static str, String); 3] {
 }
 
 /// Returns the limits of a partition for a table cell: `7 days, 700 MiB` or `compact`.
-pub(crate) fn limits_label(limits: &RetentionLimits) -> String {
+fn limits_label(limits: &RetentionLimits) -> String {
     if !limits.evidence.is_sufficient() {
         return UNKNOWN.to_owned();
     }
@@ -63,6 +68,18 @@ pub(crate) fn limits_label(limits: &RetentionLimits) -> String {
     ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();
     if parts.is_empty() { "unlimited".to_owned() } else { parts.join(", ") }
+}
+
+/// Returns [`limits_label`] for `limits`, with the topic's own limits that Kafka ignores: `compact (1 day ignored)`.
+pub(crate) fn marked_limits_label(log: &RetainedLog, limits: &RetentionLimits) -> String {
+    let ignored = IgnoredLimits::of_topic(log);
+    let values = [
+        ignored.time.then(|| time_limit_text(log.limits.retention_ms)),
+        ignored.size.then(|| text::bytes(log.limits.retention_bytes.unsigned_abs())),
+    ];
+    let values: Vec<String> = values.into_iter().flatten().collect();
+    let label = limits_label(limits);
+    if values.is_empty() { label } else { format!("{label} ({} ignored)", values.join(" and ")) }
 }
 
 /// Returns the high watermark with the kind of its source, because a checkpoint can differ from the value that Kafka will use.

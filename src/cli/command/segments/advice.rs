@@ -5,10 +5,12 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
+use super::compaction::{CompactionReport, large_partitions};
 use crate::cli::output;
 use crate::ops::Context;
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
+use crate::plan::retention::compacted_size::CompactedSize;
 use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{LogRetention, RetainedLog};
 use crate::present::retention::advice::Advice;
@@ -18,11 +20,13 @@ use crate::terms::{Order, shell};
 /// The number of topics that the list of a host explains without `--verbose`.
 const MAX_EXPLAINED: usize = 3;
 
-/// The cause of an unexpected verdict, and the steps that change it.
+/// The cause of an unexpected verdict or of a compacted partition's size, and the steps that change it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Explanation {
-    /// `old_timestamps`, `future_timestamp` or `active_segment`.
-    cause: &'static str,
+    pub(super) cause: &'static str,
+    /// The bytes that the cause keeps, if it is about the size.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bytes: Option<u64>,
     text: String,
     steps: Vec<ExplainedStep>,
 }
@@ -37,7 +41,10 @@ struct ExplainedStep {
 impl Explanation {
     /// Returns the explanation of a partition that was judged by its own limits, if it needs one.
     pub(crate) fn of(context: &Context, read: &HostLogs, log: &RetainedLog, judged: &LogRetention) -> Option<Self> {
-        let advice = Advice::of(log, judged, &read.settings, read.host.now)?;
+        Some(Self::new(context, Advice::of(log, judged, &read.settings, read.host.now)?))
+    }
+
+    pub(super) fn new(context: &Context, advice: Advice) -> Self {
         let options = planning_options(context);
         let address = context.bootstrap.as_deref().unwrap_or("HOST:PORT");
         let mut client = shell::option("--bootstrap-server", address);
@@ -49,13 +56,10 @@ impl Explanation {
             .steps
             .into_iter()
             .map(|step| ExplainedStep { command: step.command(&options, &client), text: step.text });
-        Some(Self { cause: advice.surprise.name(), text: advice.cause, steps: steps.collect() })
+        Self { cause: advice.code, bytes: advice.bytes, text: advice.cause, steps: steps.collect() }
     }
 
-    /// Writes the explanation below the tables.
-    pub(crate) fn write(&self, out: &mut dyn Write, log: &RetainedLog) -> io::Result<()> {
-        let title = format!("Why {} is not what you may expect", log.facts.dir_name);
-        writeln!(out, "\n{}", output::heading(title))?;
+    pub(super) fn write_body(&self, out: &mut dyn Write) -> io::Result<()> {
         output::paragraph(out, 2, &self.text)?;
         for step in &self.steps {
             output::hanging(out, "  - ", &step.text)?;
@@ -67,6 +71,25 @@ impl Explanation {
     }
 }
 
+/// Writes the explanation of a partition's verdicts, and that of its size, below the tables.
+pub(crate) fn write_explanations(
+    out: &mut dyn Write,
+    context: &Context,
+    read: &HostLogs,
+    log: &RetainedLog,
+    judged: &LogRetention,
+) -> io::Result<()> {
+    let compaction = CompactionReport::of(context, read, log, judged);
+    if let Some(explanation) = Explanation::of(context, read, log, judged)
+        && !compaction.as_ref().is_some_and(|report| report.covers(&explanation))
+    {
+        let title = format!("Why {} is not what you may expect", log.facts.dir_name);
+        writeln!(out, "\n{}", output::heading(title))?;
+        explanation.write_body(out)?;
+    }
+    compaction.map_or(Ok(()), |report| report.write(out, log))
+}
+
 /// Explains the most important partition of each topic that needs it, and names the topics that do not fit.
 pub(crate) fn write_host_explanations(
     out: &mut dyn Write,
@@ -74,18 +97,22 @@ pub(crate) fn write_host_explanations(
     read: &HostLogs,
     judged: &[LogRetention],
 ) -> io::Result<()> {
-    let logs = read.host.logs.iter().zip(judged);
+    let large = large_partitions(&read.host);
+    let rank = |number: usize, log, judged| {
+        let surprise = Surprise::of(log, judged, read.host.now).map(Surprise::rank);
+        let is_large = large.contains(&number) && CompactedSize::of(log, judged).is_some();
+        surprise.or(is_large.then_some(Surprise::ActiveSegment.rank()))
+    };
+    let logs = read.host.logs.iter().zip(judged).enumerate();
     let mut found: Vec<_> =
-        logs.filter_map(|(log, judged)| Some((Surprise::of(log, judged, read.host.now)?, log, judged))).collect();
-    found.order_by_cached_key(|(surprise, log, _)| (surprise.rank(), std::cmp::Reverse(log.facts.bytes())));
+        logs.filter_map(|(number, (log, judged))| Some((rank(number, log, judged)?, log, judged))).collect();
+    found.order_by_cached_key(|(rank, log, _)| (*rank, std::cmp::Reverse(log.facts.bytes())));
     let mut topics = BTreeSet::new();
     found.retain(|(_, log, _)| topics.insert(log.facts.topic_partition.topic.clone()));
     let explained = if output::verbose() { found.len() } else { found.len().min(MAX_EXPLAINED) };
     let (shown, hidden) = found.split_at(explained);
     for (_, log, judged) in shown {
-        if let Some(explanation) = Explanation::of(context, read, log, judged) {
-            explanation.write(out, log)?;
-        }
+        write_explanations(out, context, read, log, judged)?;
     }
     if hidden.is_empty() {
         return Ok(());

@@ -3,8 +3,10 @@
 use serde::Serialize;
 
 use super::advice::Explanation;
+use super::compaction::CompactionReport;
 use crate::cli::report::path;
 use crate::cluster::SettingsTable;
+use crate::plan::retention::compacted_size::IgnoredLimits;
 use crate::plan::retention::{
     FactSources, HighWatermark, HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionTotals,
     RetentionVerdict, StaleSegment, StaleSegmentKind, TimeSource,
@@ -28,6 +30,8 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) retention_bytes_source: String,
     /// False if one of the limits above is only assumed. An assumed limit deletes nothing.
     pub(crate) retention_known: bool,
+    /// The limits above that Kafka ignores, because the policy lacks `delete`.
+    pub(crate) ignored_limits: Vec<&'static str>,
     /// Whether the topic has or may have segments in tiered storage.
     pub(crate) tiered: bool,
     /// The local records below this offset are in tiered storage.
@@ -70,6 +74,8 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) leads: Option<bool>,
     /// Why the verdicts may be unexpected, and the steps that change them.
     pub(crate) explanation: Option<Explanation>,
+    /// The parts of a compacted partition, and the causes of its size.
+    pub(crate) compaction: Option<CompactionReport>,
     #[serde(flatten)]
     pub(crate) totals: TotalsLine,
 }
@@ -198,6 +204,7 @@ pub(crate) fn log_line<'a>(
     judged: &LogRetention,
     sources: &FactSources,
     explanation: Option<Explanation>,
+    compaction: Option<CompactionReport>,
 ) -> RetentionLine<'a> {
     let facts = &log.facts;
     let source = |was_asked: bool, fallback: &'static str| if was_asked { "broker" } else { fallback };
@@ -217,6 +224,7 @@ pub(crate) fn log_line<'a>(
         retention_bytes: log.limits.retention_bytes,
         retention_bytes_source: retention::source(log.size_setting()),
         retention_known: log.limits.evidence.is_sufficient(),
+        ignored_limits: IgnoredLimits::of(log).names(),
         tiered: log.limits.may_be_tiered(),
         uploaded_until: number(log.limits.evidence.uploaded_until),
         log_start_offset: facts.log_start_offset.0,
@@ -255,6 +263,7 @@ pub(crate) fn log_line<'a>(
         open_transaction: facts.open_transaction.map(|open| open.first_offset.0),
         leads: log.leads,
         explanation,
+        compaction,
         totals: judged.totals.into(),
     }
 }

@@ -2,6 +2,7 @@
 
 mod advice;
 pub(crate) mod args;
+mod compaction;
 mod json;
 mod text;
 
@@ -9,8 +10,9 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use self::advice::{Explanation, write_host_explanations};
+use self::advice::{Explanation, write_explanations, write_host_explanations};
 use self::args::SegmentsArgs;
+use self::compaction::CompactionReport;
 use self::json::{log_line, segment_lines, setting_lines};
 use self::text::{write_partition, write_topics};
 use crate::cli::output::{self, Style};
@@ -21,11 +23,12 @@ use crate::host::{Host, HostAccess, has_problems};
 use crate::log::{Finding, FindingCode};
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
+use crate::ops::retention::compaction::add_kept_shares;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::retention::surprise::Surprise;
-use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, WhatIf, WhatIfScope};
+use crate::plan::retention::{HostRetention, LogRetention, WhatIf, WhatIfScope};
 use crate::present::retention::summary::RetentionSummary;
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Cleanup, Segments};
@@ -36,6 +39,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
     let mut read = read_logs_with_cluster(context, &host, selection)?;
     check_selection(args, &host, &read)?;
+    add_kept_shares(&host, &mut read.host.logs);
     let what_if = args.what_if.unwrap_or_default();
     for log in &mut read.host.logs {
         log.set_limits(what_if);
@@ -61,10 +65,10 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
             }
         }
         for (log, judged) in read.host.logs.iter().zip(&judged) {
-            report.line_of(
-                "retention",
-                &log_line(log, judged, &read.sources, explanation(context, args, &read, (log, judged))),
-            )?;
+            // A preview of other limits has no unexpected verdicts.
+            let explanation = Explanation::of(context, &read, log, judged).filter(|_| args.what_if.is_none());
+            let compaction = CompactionReport::of(context, &read, log, judged);
+            report.line_of("retention", &log_line(log, judged, &read.sources, explanation, compaction))?;
             for line in segment_lines(&read.host, log, judged) {
                 report.line_of("segment", &line)?;
             }
@@ -92,16 +96,6 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
     Ok(exit)
 }
 
-/// Explains unexpected verdicts, unless they are a preview of other limits.
-fn explanation(
-    context: &Context,
-    args: &SegmentsArgs,
-    read: &HostLogs,
-    (log, judged): (&RetainedLog, &LogRetention),
-) -> Option<Explanation> {
-    Explanation::of(context, read, log, judged).filter(|_| args.what_if.is_none())
-}
-
 /// A topic can have too many partitions to show the segments of each.
 fn shows_totals(args: &SegmentsArgs) -> bool {
     let is_topic = args.partition.len() > 1 && topic_arguments(&args.partition).is_some();
@@ -126,8 +120,8 @@ fn write_tables(
     for (log, judged) in read.host.logs.iter().zip(judged) {
         writeln!(out)?;
         write_partition(out, read, log, judged, clock::now())?;
-        if let Some(explanation) = explanation(context, args, read, (log, judged)) {
-            explanation.write(out, log)?;
+        if args.what_if.is_none() {
+            write_explanations(out, context, read, log, judged)?;
         }
     }
     Ok(())

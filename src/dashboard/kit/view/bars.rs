@@ -4,15 +4,10 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::theme::Theme;
+use crate::present::text::{scaled, share_cells};
 
 /// The glyphs of a sparkline, lowest first.
 const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-
-/// Returns `part` of `whole` in units of `1 / steps`, rounded down.
-fn scaled(part: u64, whole: u64, steps: usize) -> usize {
-    let scaled = (u128::from(part.min(whole)) * steps as u128).checked_div(u128::from(whole));
-    scaled.and_then(|it| it.try_into().ok()).unwrap_or(0)
-}
 
 /// Returns a progress bar of `width` cells. It is full only when all is done, and empty only when nothing is.
 ///
@@ -28,19 +23,8 @@ pub(crate) fn gauge(done: u64, total: u64, width: u16, style: Style, theme: &The
 ///
 /// Every part above zero gets at least one cell if the width allows, so that small shares stay visible.
 pub(crate) fn stacked_bar(parts: &[(u64, char, Style)], width: u16) -> Vec<Span<'static>> {
-    let width = usize::from(width);
-    let total = parts.iter().map(|it| it.0).fold(0, u64::saturating_add);
-    let mut lengths: Vec<usize> =
-        parts.iter().map(|&(amount, ..)| scaled(amount, total, width).max(usize::from(amount > 0))).collect();
-    // The longest part absorbs the rounding error.
-    loop {
-        let sum: usize = lengths.iter().sum();
-        match lengths.iter_mut().max() {
-            Some(longest) if sum < width && total > 0 => *longest += width - sum,
-            Some(longest) if sum > width => *longest -= 1,
-            _ => break,
-        }
-    }
+    let amounts: Vec<u64> = parts.iter().map(|&(amount, ..)| amount).collect();
+    let lengths = share_cells(&amounts, width);
     let span = |(&(_, glyph, style), length): (&(u64, char, Style), usize)| {
         Span::styled(glyph.to_string().repeat(length), style)
     };

@@ -10,12 +10,14 @@ use crate::dashboard::panes::volumes;
 use crate::dashboard::state::world::World;
 use crate::dashboard::state::{State, Subject};
 use crate::plan::retention::LogFacts;
+use crate::plan::retention::compacted_size::CompactedSize;
+use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{RetainedLog, RetentionReason, RetentionVerdict};
 use crate::present::facts::Presence;
 use crate::present::retention::advice::{Advice, Change, Step};
 use crate::present::retention::fate::fate_label;
 use crate::present::retention::fate::{Fate, Tally};
-use crate::present::retention::{limits_label, reason};
+use crate::present::retention::{marked_limits_label, reason};
 use crate::present::text;
 use crate::terms::GlobalOptions;
 
@@ -168,6 +170,12 @@ pub(crate) fn blocker(outlook: &Outlook, row: &HostRow) -> Option<&'static str> 
     }
 }
 
+/// Returns the limits of a row, including those that Kafka ignores.
+pub(crate) fn limits_of_row(facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> Option<String> {
+    let log = facts.host.logs.get(*outlook.logs_of(row).first()?)?;
+    Some(marked_limits_label(log, outlook.limits(row)?))
+}
+
 /// Returns what the columns of a row do not show: where it is, its limits, and what blocks it.
 pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> String {
     let tally = outlook.tally(row);
@@ -187,8 +195,8 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
             format!("{role} {}.", volumes::text::label(state.shown(), &log.facts.log_dir))
         }),
     });
-    sentences.push(match outlook.limits(row).filter(|_| tally.unknown_partitions == 0) {
-        Some(limits) => format!("Retention: {}.", limits_label(limits)),
+    sentences.push(match limits_of_row(facts, outlook, row).filter(|_| tally.unknown_partitions == 0) {
+        Some(limits) => format!("Retention: {limits}."),
         None => "The retention settings are unknown.".to_owned(),
     });
     if tally.before_log_start > 0 {
@@ -199,30 +207,30 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
     sentences.join(" ")
 }
 
-/// Returns the advice on the open or selected partition. For a topic, it is about the first partition that has one.
-pub(crate) fn selected(state: &State) -> Option<(String, Advice)> {
+/// Returns the advice on the open or selected partition, the most important first. It is never empty.
+///
+/// For a topic, it is about the first partition with an unexpected verdict, or else about the largest.
+pub(crate) fn selected(state: &State) -> Option<(String, Vec<Advice>)> {
     let (view, facts) = (&state.view.segments, state.shown().retention.as_ref()?);
     if view.is_preview() {
         return None;
     }
     let judged = view.judged();
-    let of_log = |number: usize| {
-        let (log, verdicts) = facts.host.logs.get(number).zip(judged.logs.get(number))?;
-        let advice = Advice::of(log, verdicts, &facts.settings, facts.host.now)?;
-        Some((log.facts.dir_name.clone(), advice))
+    let pair = |number: &usize| facts.host.logs.get(*number).zip(judged.logs.get(*number));
+    let row = match view.open_log(facts) {
+        Some((number, _)) => &HostRow::Log(number),
+        None => view.rows().get(view.host_cursor(facts)?)?,
     };
-    if let Some((number, _)) = view.open_log(facts) {
-        return of_log(number);
+    let logs = view.outlook().logs_of(row).iter().filter_map(pair);
+    let surprising = logs.clone().find(|(log, verdicts)| Surprise::of(log, verdicts, facts.host.now).is_some());
+    let (log, verdicts) = surprising.or_else(|| logs.max_by_key(|(log, _)| log.facts.bytes()))?;
+    let size = CompactedSize::of(log, verdicts);
+    let mut all = Advice::all(&facts.host, &facts.settings, log, verdicts, size.as_ref());
+    let first = all.first_mut()?;
+    if matches!(row, HostRow::Topic(_)) {
+        first.cause = format!("Partition {}: {}", log.facts.dir_name, first.cause);
     }
-    match *view.rows().get(view.host_cursor(facts)?)? {
-        HostRow::Log(number) => of_log(number),
-        HostRow::Topic(number) => {
-            let mut logs = judged.topics.get(number)?.logs.iter();
-            let (name, mut advice) = logs.find_map(|it| of_log(*it))?;
-            advice.cause = format!("Partition {name}: {}", advice.cause);
-            Some((name, advice))
-        }
-    }
+    Some((log.facts.dir_name.clone(), all))
 }
 
 /// Returns the operation that plans `step`, unless krescue does not plan it or no broker would answer.
@@ -242,7 +250,7 @@ pub(crate) fn steps(state: &State, advice: &Advice) -> Vec<Note> {
     let note = |step: &Step| {
         let key = match (operation_of(state, step), &step.change) {
             (Some(_), _) => " Press f to plan it.",
-            (None, Change::Append) => "",
+            (None, Change::Manual) => "",
             (None, _) => " Press C for the command.",
         };
         Tone::Next.note(format!("{}{key}", step.text))
@@ -250,13 +258,19 @@ pub(crate) fn steps(state: &State, advice: &Advice) -> Vec<Note> {
     advice.steps.iter().map(note).collect()
 }
 
-/// Returns the cause and the steps with their commands, for a dialog.
-pub(crate) fn details(advice: Advice) -> Vec<String> {
-    let mut lines = vec![advice.cause];
-    for step in advice.steps {
-        let command = step.command(&GlobalOptions::default(), "--bootstrap-server HOST:PORT");
-        lines.extend([String::new(), format!("# {}", step.text)]);
-        lines.extend(command);
+/// Returns the causes and their steps with the commands, for a dialog.
+pub(crate) fn details(all: Vec<Advice>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for advice in all {
+        if !lines.is_empty() {
+            lines.push(String::new());
+        }
+        lines.push(advice.cause);
+        for step in advice.steps {
+            let command = step.command(&GlobalOptions::default(), "--bootstrap-server HOST:PORT");
+            lines.extend([String::new(), format!("# {}", step.text)]);
+            lines.extend(command);
+        }
     }
     lines
 }

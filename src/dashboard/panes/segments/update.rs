@@ -27,7 +27,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
             let Some((name, found)) = text::selected(state) else {
                 return false;
             };
-            let mut steps = found.steps.iter().filter(|_| *key == 'f');
+            let mut steps = found.iter().flat_map(|advice| &advice.steps).filter(|_| *key == 'f');
             match steps.find_map(|step| text::operation_of(state, step)) {
                 Some(operation) => state.follow_with(Action::Do(operation)),
                 None => state.view.overlays.push(Overlay::Lines {

@@ -13,7 +13,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::parts::{add_freed, add_steps, headline, render_detail, take_bottom, take_top};
+use super::parts::{add_freed, add_steps, cause_style, headline, render_detail, take_bottom, take_top};
 use super::{legend, map};
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells, with_keys};
@@ -25,7 +25,7 @@ use crate::dashboard::panes::segments::text::torn_bytes;
 use crate::dashboard::state::State;
 use crate::plan::retention::RetainedLog;
 use crate::present::retention::fate::{Fate, Tally};
-use crate::present::{retention as words, text};
+use crate::present::text;
 
 /// From this height on, the pane has a line about the whole host and blank lines between its parts.
 const SPACIOUS: u16 = 20;
@@ -154,8 +154,8 @@ impl<'a> HostMap<'a> {
                 detail.text(name.unwrap_or_default() + &text, theme.danger);
             }
         }
-        if let Some((_, advice)) = segments::text::selected(self.state) {
-            detail.text(&advice.cause, theme.warn);
+        if let Some(advice) = segments::text::selected(self.state).and_then(|(_, all)| all.into_iter().next()) {
+            detail.text(&advice.cause, cause_style(&advice, theme));
             add_steps(&mut detail, self.state, &advice, theme);
         }
         add_freed(&mut detail, self.state, None, theme);
@@ -245,7 +245,7 @@ impl<'a> HostMap<'a> {
         if has_titles {
             let soon = tally.get(Fate::Soon);
             let blocker = segments::text::blocker(self.outlook, row).unwrap_or_default();
-            let limits = self.outlook.limits(row).map(words::limits_label);
+            let limits = segments::text::limits_of_row(self.facts, self.outlook, row);
             cells.extend([
                 match soon.segments {
                     0 => Cell::text("-", theme.dim),

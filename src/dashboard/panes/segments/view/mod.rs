@@ -1,5 +1,6 @@
 //! Pane 3: what retention does with each segment, and why.
 
+mod compaction;
 mod host;
 mod legend;
 mod map;

@@ -5,18 +5,20 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::parts::{add_freed, add_steps, headline, render_detail, take_top};
+use super::parts::{add_freed, add_steps, cause_style, headline, render_detail, take_top};
 use super::strip::Strip;
-use super::{legend, map, strip};
+use super::{compaction, legend, map, strip};
 use crate::dashboard::action::PaneId;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells, with_keys};
 use crate::dashboard::panes::segments;
 use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
 use crate::dashboard::panes::segments::state::map::SegmentMap;
 use crate::dashboard::panes::segments::state::marks::SegmentMark;
 use crate::dashboard::panes::segments::text::torn_bytes;
 use crate::dashboard::state::State;
+use crate::plan::retention::compacted_size::CompactedSize;
 use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, SegmentFacts, StaleSegment};
+use crate::present::retention::advice::Advice;
 use crate::present::retention::fate::{Fate, Tally, fate_label};
 use crate::present::{retention as words, text};
 
@@ -74,9 +76,13 @@ impl<'a> PartitionView<'a> {
         let cursor = view.segment_cursor(self.log).filter(|_| !has_form);
         let legend = legend::with_counts(&self.drawn, area.width, theme);
         let legend_height = cells(legend.len());
-        let spare = |area: Rect| area.height.saturating_sub(MIN_TABLE + legend_height);
+        let bars = self.bars(area.width).filter(|_| !has_form).unwrap_or_default();
+        let bars_height = bars.height(area.width);
+        let spare = |area: Rect| area.height.saturating_sub(MIN_TABLE + legend_height + bars_height);
         if !has_form {
-            render_detail(&self.detail(cursor), 2, theme, &mut area, buf);
+            // The heading and the line above the detail take one line each.
+            let detail = self.detail(cursor, area.width, spare(area).saturating_sub(strip_height + 2));
+            render_detail(&detail, 2, theme, &mut area, buf);
             let mut fitting = [is_spacious, false].map(|it| self.heading(it)).into_iter();
             let fits = |text: &Prose| text.height(area.width) + strip_height <= spare(area);
             if let Some(heading) = fitting.find(fits) {
@@ -97,8 +103,17 @@ impl<'a> PartitionView<'a> {
         strip.render(take_top(&mut area, height), buf);
         take_top(&mut area, gap);
         Paragraph::new(legend).render(take_top(&mut area, legend_height), buf);
+        bars.render(take_top(&mut area, bars_height), buf);
         take_top(&mut area, gap);
         self.render_table(table, cursor, area, buf);
+    }
+
+    /// Returns the bars of a compacted partition that has data.
+    fn bars(&self, width: u16) -> Option<Prose> {
+        if self.log.facts.bytes() == 0 {
+            return None;
+        }
+        Some(compaction::bars(&CompactedSize::of(self.log, self.judged)?, width, self.theme))
     }
 
     fn headline(&self) -> Span<'static> {
@@ -134,7 +149,7 @@ impl<'a> PartitionView<'a> {
         let value = |text: String| Span::styled(text, theme.text);
         let mut heading = Prose::default();
         if !is_long {
-            let limits = value(words::limits_label(&log.limits));
+            let limits = value(words::marked_limits_label(log, &log.limits));
             heading.line(vec![label("Size "), value(size), label("   Retention "), limits]);
             return heading;
         }
@@ -146,8 +161,21 @@ impl<'a> PartitionView<'a> {
         heading
     }
 
-    /// Returns the full reason for the selected row.
-    fn detail(&self, cursor: Option<usize>) -> Prose {
+    /// Returns the reason for the selected row, with as many causes as fit into `height` lines. The first is always there.
+    fn detail(&self, cursor: Option<usize>, width: u16, height: u16) -> Prose {
+        let all = segments::text::selected(self.state).map(|(_, all)| all).unwrap_or_default();
+        let mut shown = all.len();
+        loop {
+            let detail = self.detail_with(cursor, &all, shown);
+            if shown <= 1 || detail.height(width) <= height {
+                return detail;
+            }
+            shown -= 1;
+        }
+    }
+
+    /// Returns the full reason for the selected row, with the first `shown` of `all` causes.
+    fn detail_with(&self, cursor: Option<usize>, all: &[Advice], shown: usize) -> Prose {
         let (host, log) = (&self.facts.host, self.log);
         let index = cursor.unwrap_or(0);
         let text = match self.stale_file(index) {
@@ -165,13 +193,17 @@ impl<'a> PartitionView<'a> {
         if !is_cut || Fate::of(self.judged, index) == Fate::Delete {
             detail.text(text, self.theme.text);
         }
-        if let Some((_, advice)) = segments::text::selected(self.state) {
+        let reason = self.judged.segments.get(index).map(|it| it.reason);
+        for advice in all.iter().take(shown) {
             // The reason of a blocked segment has already named the timestamp.
-            let reason = self.judged.segments.get(index).map(|it| it.reason);
-            if reason != Some(RetentionReason::FutureTimestamp) {
-                detail.text(&advice.cause, self.theme.warn);
+            if reason != Some(RetentionReason::FutureTimestamp) || advice.bytes.is_some() {
+                detail.text(&advice.cause, cause_style(advice, self.theme));
             }
-            add_steps(&mut detail, self.state, &advice, self.theme);
+            add_steps(&mut detail, self.state, advice, self.theme);
+        }
+        if shown < all.len() {
+            let more = text::plural((all.len() - shown) as u64, "more cause", "more causes");
+            detail.line(with_keys(&format!("Press C for {more}."), self.theme));
         }
         let topic = &log.facts.topic_partition.topic;
         add_freed(&mut detail, self.state, Some(topic), self.theme);

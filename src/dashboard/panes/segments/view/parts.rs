@@ -2,6 +2,7 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::map;
@@ -29,7 +30,12 @@ pub(super) fn headline(tally: &Tally, is_preview: bool, theme: &Theme) -> Span<'
     if is_preview { Span::styled(format!("Preview: {text}"), style) } else { Span::styled(text, style) }
 }
 
-/// Adds the steps that change an unexpected verdict.
+/// Returns the style of a cause. The size of a partition that Kafka compacts as usual is no warning.
+pub(super) fn cause_style(advice: &Advice, theme: &Theme) -> Style {
+    if advice.is_routine { theme.text } else { theme.warn }
+}
+
+/// Adds the steps that remove a cause.
 pub(super) fn add_steps(text: &mut Prose, state: &State, advice: &Advice, theme: &Theme) {
     for step in text::steps(state, advice) {
         let arrow = vec![Span::styled("→ ", theme.key)];
