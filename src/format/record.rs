@@ -149,6 +149,12 @@ impl<'a> Records<'a> {
         Self { cursor: Cursor::new(plain), header: *header, read: 0, failed: false }
     }
 
+    /// Returns the position after the last record that was read.
+    pub(crate) fn position(&self) -> usize {
+        self.cursor.position()
+    }
+
+    #[inline]
     fn decode_next(&mut self) -> Result<Record<'a>, RecordError> {
         let count = self.header.records_count;
         if count < 0 {

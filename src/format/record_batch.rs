@@ -87,6 +87,10 @@ impl Attributes {
         Self(self.0 & !0x07 | i16::from(codec.id()))
     }
 
+    pub(crate) fn without_delete_horizon(self) -> Self {
+        Self(self.0 & !Self::DELETE_HORIZON)
+    }
+
     /// Returns the attributes with the bit for transactions set.
     #[must_use]
     pub fn transactional(self) -> Self {

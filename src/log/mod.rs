@@ -3,6 +3,7 @@
 //! This layer does no I/O. Damage is reported as data, such as a [`Finding`], and not as an I/O error.
 
 pub(crate) mod catch_up;
+pub(crate) mod compaction;
 mod cut_search;
 mod damage;
 mod finding;
@@ -35,6 +36,7 @@ mod walk;
 mod whole_batches;
 
 pub(crate) use damage::{DamageCause, DamagedPlace, Surroundings};
+pub(crate) use index_builder::IndexBuilder;
 pub(crate) use scan_state::SavedMark;
 pub(crate) use transaction_walk::OpenTransactions;
 pub(crate) use walk::{

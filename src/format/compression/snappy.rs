@@ -15,6 +15,20 @@ use crate::format::cursor::Cursor;
 const MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const HEADER_LEN: usize = 16;
 const MIN_VERSION: i32 = 1;
+/// The uncompressed size of the blocks that xerial's `SnappyOutputStream` writes.
+const BLOCK_BYTES: usize = 32 << 10;
+
+pub(super) fn compress(plain: &[u8]) -> Option<Vec<u8>> {
+    let version = MIN_VERSION.to_be_bytes();
+    let mut out = [&MAGIC[..], &version, &version].concat();
+    let mut encoder = snap::raw::Encoder::new();
+    for block in plain.chunks(BLOCK_BYTES) {
+        let packed = encoder.compress_vec(block).ok()?;
+        out.extend(i32::try_from(packed.len()).ok()?.to_be_bytes());
+        out.extend(packed);
+    }
+    Some(out)
+}
 
 pub(super) fn decompress(bytes: &[u8], cap: usize) -> Result<Vec<u8>, DecompressError> {
     let mut out = Vec::new();

@@ -16,6 +16,7 @@ mod active;
 mod alternatives;
 mod backup;
 mod choose;
+mod compaction;
 mod deletion;
 mod freeable;
 mod groups;
@@ -38,6 +39,7 @@ pub use alternatives::{
 pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
+pub(crate) use compaction::{Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment};
 pub use deletion::{Deletion, DeletionCost};
 pub use freeable::{freeable, past_retention};
 pub use groups::{GroupCommits, groups_text};

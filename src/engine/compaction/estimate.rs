@@ -1,0 +1,88 @@
+//! Measures what the compaction of a partition frees, without writing anything.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+
+use super::batches::{CompactionError, LogReader};
+use super::survey::{ReadBounds, ReadGoal, Survey};
+use crate::engine::read::file_stamp::stamps_of;
+use crate::log::SegmentLimits;
+use crate::plan::FileStamp;
+use crate::plan::cleanup::{Compaction, SegmentRewrite};
+use crate::terms::Timestamp;
+
+/// The last result for each partition dir. One check asks for it several times, and the dashboard repeats its checks.
+static MEASURED: Mutex<BTreeMap<PathBuf, Measured>> = Mutex::new(BTreeMap::new());
+
+#[derive(Clone)]
+struct Measured {
+    stamps: Vec<FileStamp>,
+    bounds: ReadBounds,
+    goal: ReadGoal,
+    is_cut_short: bool,
+    compaction: Compaction,
+}
+
+impl Measured {
+    fn answers(&self, stamps: &[FileStamp], bounds: ReadBounds, goal: ReadGoal) -> bool {
+        // Records only get older, so an earlier result keeps more than it would have to.
+        const MAX_AGE_MS: i64 = 600_000;
+        let is_recent = (0..=MAX_AGE_MS).contains(&bounds.newest.0.saturating_sub(self.bounds.newest.0));
+        let is_same_log = self.stamps == stamps
+            && ReadBounds { newest: Timestamp(0), ..self.bounds } == ReadBounds { newest: Timestamp(0), ..bounds };
+        let has_given_up = self.compaction.freed() < self.goal.bytes && goal.max_in_vain <= self.goal.max_in_vain;
+        is_same_log && is_recent && (!self.is_cut_short || self.compaction.freed() >= goal.bytes || has_given_up)
+    }
+}
+
+/// Returns the compaction of as many of the oldest segments as `goal` needs.
+pub(crate) fn estimate_compaction(
+    reader: &LogReader<'_>,
+    bounds: ReadBounds,
+    goal: ReadGoal,
+    limits: SegmentLimits,
+) -> Result<Compaction, CompactionError> {
+    let cache = || MEASURED.lock().unwrap_or_else(PoisonError::into_inner);
+    let stamps = stamps_of(&reader.storage.list(reader.dir)?);
+    if let Some(known) = cache().get(reader.dir)
+        && known.answers(&stamps, bounds, goal)
+    {
+        return Ok(Compaction { limits, ..known.compaction.clone() });
+    }
+    let mut estimated = goal;
+    loop {
+        let survey = Survey::read(reader, bounds, estimated)?;
+        let compaction = measure(reader, &survey, limits)?;
+        let is_in_vain = ReadGoal::in_vain(compaction.read_bytes, compaction.freed()) >= goal.max_in_vain;
+        // The survey has judged by the number of records, and the removed ones may be the small ones.
+        if survey.is_cut_short && compaction.freed() < goal.bytes && !is_in_vain && estimated.bytes < u64::MAX {
+            estimated.bytes = estimated.bytes.max(compaction.read_bytes).saturating_mul(2);
+            continue;
+        }
+        let is_cut_short = survey.is_cut_short;
+        let measured = Measured { stamps, bounds, goal, is_cut_short, compaction: compaction.clone() };
+        cache().insert(reader.dir.to_owned(), measured);
+        return Ok(compaction);
+    }
+}
+
+fn measure(reader: &LogReader<'_>, survey: &Survey, limits: SegmentLimits) -> Result<Compaction, CompactionError> {
+    let mut rewrites = Vec::new();
+    for segment in survey.segments.iter().filter(|segment| survey.removed_from(segment) > 0) {
+        rewrites.push(SegmentRewrite {
+            base_offset: segment.file.base_offset,
+            old_len: segment.file.len,
+            allocated: segment.file.allocated,
+            new_len: survey.survivors(reader, segment, limits, None)?.len,
+        });
+    }
+    Ok(Compaction {
+        end: survey.end,
+        rewrites,
+        removed_records: survey.removed.len().into(),
+        read_bytes: survey.segments.iter().map(|segment| segment.file.len).sum(),
+        is_partial: survey.is_cut_short,
+        limits,
+    })
+}

@@ -1,0 +1,22 @@
+//! Reads the keys of a compacted partition, and finds the records that Kafka's cleaner would remove.
+//!
+//! A record is removed if its transaction was aborted, or if a later, committed record has the same key. Both records
+//! must be before the *horizon*: the first offset that is in an open transaction or beyond the [`ReadBounds`]. So the
+//! result is a log that the cleaner has compacted up to the horizon, except that tombstones and markers never expire.
+//!
+//! Nothing here changes a file. `engine::apply::compaction` swaps the new segments in.
+
+mod batches;
+mod estimate;
+mod survey;
+mod survivors;
+#[cfg(test)]
+pub(in crate::engine) mod tests;
+mod usage;
+
+pub(crate) use batches::{CompactionError, LogReader};
+pub(crate) use estimate::estimate_compaction;
+pub(in crate::engine) use survey::Survey;
+pub(crate) use survey::{ReadBounds, ReadGoal};
+pub(in crate::engine) use survivors::Survivors;
+pub(crate) use usage::{KeyUsage, RecordShare, read_key_usage};

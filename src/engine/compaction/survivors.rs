@@ -1,0 +1,119 @@
+//! Produces what is left of a segment once its removed records are gone.
+
+use std::ops::ControlFlow;
+
+use super::batches::{CompactionError, LogReader};
+use super::survey::{Survey, SurveyedSegment};
+use crate::disk::DiskError;
+use crate::format::record_batch::BatchHeader;
+use crate::log::compaction::{without_all_records, without_records};
+use crate::log::{IndexBuilder, SegmentLimits};
+use crate::terms::Offset;
+
+/// The new segment is handed over in pieces of about this many bytes.
+const PIECE_BYTES: usize = 1 << 20;
+
+/// The length and the indexes of a new segment.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct Survivors {
+    pub(in crate::engine) len: u64,
+    pub(in crate::engine) index: Vec<u8>,
+    pub(in crate::engine) time_index: Vec<u8>,
+}
+
+/// Takes the next piece of a new segment.
+pub(in crate::engine) type PieceWriter<'a> = dyn FnMut(&[u8]) -> Result<(), DiskError> + 'a;
+
+struct NewSegment<'a, 'w> {
+    len: u64,
+    piece: Vec<u8>,
+    write: Option<&'a mut PieceWriter<'w>>,
+    indexes: IndexBuilder,
+    is_index_full: bool,
+}
+
+impl NewSegment<'_, '_> {
+    fn add_batch(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
+        if let Some(header) = BatchHeader::decode(bytes) {
+            // A full index only makes a search longer, but its last time must be the segment's.
+            if self.is_index_full {
+                self.indexes.on_timestamp(header.max_timestamp, header.last_offset());
+            } else {
+                self.is_index_full =
+                    self.indexes.on_batch(self.len, header.last_offset(), header.max_timestamp).is_err();
+            }
+        }
+        self.add_bytes(bytes)
+    }
+
+    fn add_bytes(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
+        self.len += bytes.len() as u64;
+        if self.write.is_some() {
+            self.piece.extend_from_slice(bytes);
+        }
+        if self.piece.len() >= PIECE_BYTES {
+            self.flush()?;
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Result<(), DiskError> {
+        if let Some(write) = &mut self.write {
+            write(&self.piece)?;
+        }
+        self.piece.clear();
+        Ok(())
+    }
+}
+
+impl Survey {
+    /// Checks whether nothing at all is left of `segment`.
+    pub(in crate::engine) fn is_emptied(&self, segment: &SurveyedSegment) -> bool {
+        let offsets = segment.file.base_offset..segment.file.next_base.unwrap_or(Offset(i64::MAX));
+        !segment.has_other_bytes
+            && self.removed_from(segment) == segment.records.end - segment.records.start
+            && !self.history.keeps_batch_in(offsets)
+    }
+
+    /// Reads `segment` again, and passes its survivors to `write`. Without one, they are only measured.
+    pub(in crate::engine) fn survivors(
+        &self,
+        reader: &LogReader<'_>,
+        segment: &SurveyedSegment,
+        limits: SegmentLimits,
+        write: Option<&mut PieceWriter<'_>>,
+    ) -> Result<Survivors, CompactionError> {
+        if self.is_emptied(segment) {
+            return Ok(Survivors::default());
+        }
+        let file = &segment.file;
+        let indexes = IndexBuilder::new(file.base_offset, limits);
+        let mut new = NewSegment { len: 0, piece: Vec::new(), write, indexes, is_index_full: false };
+        let mut next_record = segment.records.start;
+        let valid_len = reader.walk(file, 0, |position, batch| {
+            let header = batch.header();
+            let numbers = self.numbers(header, next_record);
+            next_record = numbers.end;
+            let removed = self.removed.count(numbers.clone());
+            // A segment that ends before the next one begins looks like one that has lost its end.
+            let is_last = position + header.size() == segment.valid_len;
+            if removed == 0 {
+                new.add_batch(batch.bytes())?;
+            } else if removed < numbers.end - numbers.start {
+                let smaller = without_records(batch, numbers.start, |number| self.removed.contains(number));
+                new.add_batch(&smaller.map_err(|error| file.undecodable(position, &error))?)?;
+            } else if is_last || self.history.keeps_batch_in(header.base_offset..header.next_offset()) {
+                new.add_batch(&without_all_records(header))?;
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        if valid_len != segment.valid_len || next_record != segment.records.end {
+            return Err(file.changed());
+        }
+        // The recovery decides about a torn batch.
+        new.add_bytes(&reader.torn_tail(file, valid_len)?)?;
+        new.flush()?;
+        let (index, time_index) = new.indexes.finish().map_err(|_| file.damaged_at(0))?;
+        Ok(Survivors { len: new.len, index, time_index })
+    }
+}
