@@ -7,10 +7,11 @@
 //! |---|---|
 //! | `KRESCUE_SEED` | The seed of the damage. A failing run prints it. |
 //! | `KRESCUE_ROUNDS` | The number of rounds of damage, each with the next seed. The default is 1. |
+//! | `KRESCUE_LOGS` | The number of seeded logs in `compaction::oracle`. The default is 100, and the minimum is 12. |
 //! | `KRESCUE_DAMAGE` | Comma-separated words. Only kinds of damage with one in their name are used, so they coincide often. |
 //! | `KRESCUE_SOURCE` | A folder with crashed brokers to reuse instead of making new ones. A failing run prints it. |
 //! | `KRESCUE_FRESH` | If set, `partial_plans` and `kills` crash a new broker instead of using `tests/golden/crashed`. |
-//! | `KRESCUE_BINARY` | The binary for `recovery_equivalence`, the drills and the tests with systemd, such as an installed one. |
+//! | `KRESCUE_BINARY` | The binary for `recovery_equivalence`, `compaction`, the drills and the tests with systemd, such as an installed one. |
 //! | `KRESCUE_KEEP` | If set, the files of a successful run are kept too. |
 
 #![expect(
@@ -25,6 +26,7 @@ mod active_segments;
 mod announced;
 mod broker_operations;
 mod cluster_recovery;
+mod compaction;
 mod decisions;
 mod dedicated_controllers;
 mod demo;

@@ -75,6 +75,7 @@ public final class DrillClient {
     private final Map<String, KafkaProducer<byte[], byte[]>> producers = new ConcurrentHashMap<>();
     private final Map<String, SteadyProducer> steady = new HashMap<>();
     private Thread load;
+    private CommitFlood commitFlood;
     private volatile boolean isStopping;
 
     private DrillClient(String bootstrap, Path path) throws IOException {
@@ -148,6 +149,15 @@ public final class DrillClient {
             case "stop" -> stop();
             // commit GROUP PERCENT with-epoch|without-epoch TOPIC..: the group reads that part of each partition.
             case "commit" -> commit(words[1], Integer.parseInt(words[2]), words[3].equals("with-epoch"), rest.subList(3, rest.size()));
+            // flood-commits TOPIC..: many groups commit in the background, until "end-commits", which counts all groups.
+            case "flood-commits" -> commitFlood = new CommitFlood(this, partitionsOf(rest), groups.keySet());
+            case "end-commits" -> {
+                return "" + commitFlood.stop();
+            }
+            // wrong-groups: those whose offsets are not the ones that they had at "end-commits".
+            case "wrong-groups" -> {
+                return String.join(" ", withAdmin(commitFlood::wrongGroups));
+            }
             case "brokers" -> {
                 return withAdmin(admin -> String.join(" ", admin.describeCluster().nodes().get().stream().map(Node::idString).toList()));
             }

@@ -250,5 +250,6 @@ impl Cluster {
 
 pub(super) fn client_jar(kafka: &Kafka) -> PathBuf {
     let steady = ("SteadyProducer.java", include_str!("SteadyProducer.java"));
-    kafka.jar_from_files("DrillClient", &[("DrillClient.java", CLIENT), steady])
+    let commits = ("CommitFlood.java", include_str!("CommitFlood.java"));
+    kafka.jar_from_files("DrillClient", &[("DrillClient.java", CLIENT), steady, commits])
 }

@@ -6,12 +6,11 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use super::intact::{HIGH_WATERMARKS, base_offset, checkpoint, entries, segments, unflushed};
 use super::node::Node;
 use crate::support::batches::batches;
-use crate::support::kafka::{run, target};
+use crate::support::preload;
 
 /// From this many unflushed bytes on, the operator must be told to recover even an undamaged node.
 pub(super) const LARGE: u64 = 1 << 30;
@@ -107,7 +106,7 @@ impl Meter {
 
     fn environment(&self, program: &str, threads: &str) -> Environment {
         vec![
-            ("LD_PRELOAD", read_logger().into()),
+            ("LD_PRELOAD", preload::library("read-logger", include_str!("read_logger.rs")).into()),
             ("READ_LOG", self.log(program).into()),
             ("READ_LOG_THREADS", threads.into()),
         ]
@@ -133,21 +132,4 @@ fn is_whole(dir: &Path) -> bool {
         })
     });
     are_whole && checkpoint(dir, HIGH_WATERMARKS) <= Some(end)
-}
-
-/// Returns the compiled `read_logger.rs`, which is cached by content.
-fn read_logger() -> PathBuf {
-    const SOURCE: &str = include_str!("read_logger.rs");
-    let folder = target().join("kafka/drills");
-    let library = folder.join(format!("read-logger-{:08x}.so", crc32c::crc32c(SOURCE.as_bytes())));
-    if !library.exists() {
-        let scratch = tempfile::tempdir_in(folder).unwrap();
-        let [source, built] = ["logger.rs", "logger.so"].map(|it| scratch.path().join(it));
-        fs::write(&source, SOURCE).unwrap();
-        let mut rustc = Command::new("rustc");
-        rustc.args(["--edition=2024", "--crate-type=cdylib", "-O", "-o"]);
-        run(rustc.args([&built, &source]), "compiling the read logger");
-        fs::rename(built, &library).unwrap();
-    }
-    library
 }

@@ -12,6 +12,12 @@ drill!(full_of_topics, One, Outage, [dashboard_4_4_0], |scene| {
     scene.unavoidable = Unavoidable::OldestRecords;
 });
 
+drill!(full_of_commits, One, Outage, [dashboard_4_4_0, dashboard_3_9_1], |scene| {
+    scene.use_one_volume(1);
+    scene.cluster.start();
+    scene.fill_with_commits();
+});
+
 drill!(heap_dump, One, Outage, [dashboard_4_4_0], |scene| {
     scene.use_one_small_disk();
     scene.dump_heap();

@@ -21,6 +21,7 @@ pub(crate) mod multiply;
 #[path = "../../it/support/namespace.rs"]
 pub(crate) mod namespace;
 pub(crate) mod pack;
+pub(crate) mod preload;
 pub(crate) mod process;
 pub(crate) mod random;
 mod resident;

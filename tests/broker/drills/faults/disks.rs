@@ -9,6 +9,7 @@ use nix::sys::signal::Signal;
 use super::Scene;
 use super::files::filled_segments;
 use super::volume::{SECTOR, SIZE, Volume};
+use crate::drills::judge::Unavoidable;
 use crate::drills::moments::truth::{Cause, Truth};
 use crate::drills::passes::LARGE;
 
@@ -104,6 +105,23 @@ impl Scene {
         self.on_advice(&["dir_offline"], |scene| {
             scene.cluster.node(scene.victim).stop(Signal::SIGTERM);
         });
+    }
+
+    /// Lets groups commit until `__consumer_offsets` has filled the victim's volume, and leaves the victim dead.
+    ///
+    /// The topic has Kafka's default of 100 MiB segments, so the cleaner never gets to the commits.
+    pub(in crate::drills) fn fill_with_commits(&mut self) {
+        self.cluster.client().run("flood-commits orders audit");
+        let node = self.cluster.node(self.victim);
+        node.wait_for("Stopping serving logs in dir").unwrap();
+        node.stop(Signal::SIGKILL);
+        let files = filled_segments(&node.partition_dir("__consumer_offsets-0").unwrap());
+        let bytes: u64 = files.iter().map(|file| file.metadata().unwrap().len()).sum();
+        assert!(bytes > SIZE / 2, "__consumer_offsets has only {bytes} bytes");
+        assert_eq!(self.cluster.client().run("end-commits"), "32");
+        self.record(self.victim, Cause::FullDisk, "__consumer_offsets filled the volume");
+        self.goals.has_commit_flood = true;
+        self.unavoidable = Unavoidable::Nothing;
     }
 
     /// Fills the victim's volume with a heap dump beside its log dir.

@@ -39,6 +39,8 @@ pub(super) struct Goals {
     pub(super) needless: &'static [&'static str],
     /// The partitions that must keep their log end offsets.
     pub(super) end_offsets: Vec<(String, i64)>,
+    /// Whether commits have filled the volume. Every group must keep its offsets, and the volume must have room again.
+    pub(super) has_commit_flood: bool,
     /// When [`GROWING`] began to grow. One plan must make the volume level off.
     pub(super) growing_since: Option<Instant>,
 }

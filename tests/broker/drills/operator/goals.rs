@@ -49,6 +49,9 @@ impl Shift<'_> {
 
     /// Checks the other goals, even after a dead end.
     pub(super) fn check_goals(&mut self) {
+        if self.scene.goals.has_commit_flood {
+            self.check_commits();
+        }
         let goals = &self.scene.goals;
         for plan in self.plans.iter().filter(|it| it.iter().any(|word| goals.needless.contains(&word.as_str()))) {
             self.failures.add(Check::PlansFit, format!("a plan is needless: {}", plan.join(" ")));
@@ -76,6 +79,23 @@ impl Shift<'_> {
             && let Err(text) = self.check_shares(&mut admin).and_then(|it| self.check_level(&mut admin, since + it))
         {
             self.failures.add(Check::LevelsOff, text);
+        }
+    }
+
+    /// Checks that a volume that commits had filled has room again, and that each group has its last commit.
+    fn check_commits(&mut self) {
+        let node = self.scene.cluster.node(self.scene.victim);
+        // A broker that is down has failed another check.
+        if !node.is_running() || node.has_failed() {
+            return;
+        }
+        let percent = self.scene.usage().percent();
+        if percent >= ALERT_PERCENT {
+            self.failures.add(Check::Lasts, format!("the volume is still {percent}% full"));
+        }
+        let wrong = self.scene.cluster.client().try_run("wrong-groups");
+        if wrong.as_deref() != Ok("") {
+            self.failures.add(Check::GroupsGoOn, format!("groups do not have their last commit: {wrong:?}"));
         }
     }
 
