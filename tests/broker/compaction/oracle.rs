@@ -148,15 +148,14 @@ impl<'a> Oracle<'a> {
         let [untouched, compacted] = ["untouched", "compacted"].map(|name| self.folder.join(name));
         let mut reference = self.copy(&untouched);
         let objections = self.tool(&untouched).objections();
-        let expected = self.serve(&mut reference);
-        assert_none(&self.violations(&expected.logs, true), "on the untouched copy, so the judge is wrong");
-
         let changes = self.compact_without_kills(&objections);
         let mut broker = self.copy(&compacted);
         let unfinished = self.compact_with_kills(&compacted, &changes);
         let cleaned = checkpoints(&compacted, CLEANER);
-        let found = self.serve(&mut broker);
 
+        let expected = self.serve(&mut reference);
+        assert_none(&self.violations(&expected.logs, true), "on the untouched copy, so the judge is wrong");
+        let found = self.serve(&mut broker);
         let mut faults = self.violations(&found.logs, true);
         for (partition, original) in &self.originals {
             let log = &found.logs[partition];
@@ -242,7 +241,8 @@ impl<'a> Oracle<'a> {
 
         let mut partitions: Vec<_> = self.originals.keys().filter(|partition| changes_in(partition) > 0).collect();
         partitions.retain(|partition| !partition_dir(node, partition).starts_with(node.join(whole)));
-        let (repeated, unfinished): (Vec<&String>, Vec<_>) = partitions.iter().copied().partition(|_| self.random.one_in(2));
+        let (repeated, unfinished): (Vec<&String>, Vec<_>) =
+            partitions.iter().copied().partition(|_| self.random.one_in(2));
         for partition in repeated.iter().chain(&unfinished).copied() {
             let is_repeated = repeated.contains(&partition);
             // With its own state dir, no later command learns of a killed job and finishes it.

@@ -164,3 +164,56 @@ pub(super) fn outcomes(log: &Log, end_offset: i64) -> Vec<(&Batch, Outcome)> {
     found.reverse();
     found
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::segments::parse;
+    use super::Original;
+
+    /// The key, the producer, the kind and the timestamp of the batch at each offset. Each has one record.
+    const BATCHES: [(&str, i64, &str, i64); 14] = [
+        ("overwritten", -1, "plain", 1),
+        ("overwritten", 7, "plain", 1),
+        ("then_aborted", -1, "plain", 1),
+        ("then_young", -1, "plain", 1),
+        ("then_open", -1, "plain", 1),
+        ("then_unstable", -1, "plain", 1),
+        ("then_aborted", 8, "transactional", 1),
+        ("overwritten", 8, "transactional", 1),
+        ("", 8, "abort", 1),
+        ("overwritten", -1, "plain", 1),
+        ("then_young", -1, "plain", 9),
+        ("then_open", 9, "transactional", 1),
+        ("then_unstable", -1, "plain", 1),
+        ("last", -1, "plain", 1),
+    ];
+
+    /// Returns the offsets whose batch may be removed without a violation, if the records end at `durable_offset`.
+    fn removable(durable_offset: i64) -> Vec<usize> {
+        let log_without = |removed: usize| {
+            let mut lines = vec!["partition t-0".to_owned(), "segment 0".to_owned()];
+            for (offset, (key, producer, kind, timestamp)) in BATCHES.into_iter().enumerate() {
+                if offset != removed {
+                    lines.push(format!("batch {offset} {offset} 0 {producer} 0 0 {kind} none false 70"));
+                    if kind != "abort" {
+                        lines.push(format!("record {offset} {timestamp} {key} 1 0"));
+                    }
+                }
+            }
+            parse(&lines.join("\n")).remove("t-0").unwrap()
+        };
+        let log = log_without(BATCHES.len());
+        let original = Original { log, durable_offset, high_watermark: 0, lag_timestamp: 5, cleaner_checkpoint: 0 };
+        (0..BATCHES.len()).filter(|offset| original.violations(&log_without(*offset)).is_empty()).collect()
+    }
+
+    #[test]
+    fn only_an_overwritten_or_aborted_batch_may_be_removed() {
+        assert_eq!(removable(14), [0, 6]);
+    }
+
+    #[test]
+    fn a_record_or_marker_that_will_be_truncated_decides_nothing() {
+        assert_eq!(removable(1), [0_usize; 0]);
+    }
+}
