@@ -311,6 +311,7 @@ impl RecoveryPlan {
         let deletes_segments = |log: &PartitionPlan| {
             matches!(&log.verdict, Verdict::Delete(deletion)
                 if matches!(deletion.cost, DeletionCost::PastRetention | DeletionCost::Records))
+                && !log.is_compaction()
         };
         self.undoes.is_none() && (self.act.always_needs_kafka_version() || self.partitions().any(deletes_segments))
     }

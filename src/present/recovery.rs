@@ -119,6 +119,12 @@ pub fn step(step: &Step) -> String {
             Some(_) => format!("rewrite {file} ({})", text::bytes(content.len)),
             None => format!("write {file} ({})", text::bytes(content.len)),
         },
+        // A salvage keeps the old file.
+        StepAction::CopyPart { source, len, replaces: Some(old), .. }
+            if source == file && step.quarantine == Quarantine::Regenerable && len < old =>
+        {
+            format!("rewrite {file} ({} of {} stay)", text::bytes(*len), text::bytes(*old))
+        }
         StepAction::CopyPart { source, start: 0, len, .. } if source == file => {
             format!("rewrite {file} with its repairs ({})", text::bytes(*len))
         }

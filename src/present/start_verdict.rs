@@ -84,6 +84,7 @@ pub(crate) fn failure_text(problem: &Problem) -> &'static str {
     match problem.at_boot {
         _ if problem.kind() == ProblemKind::Unit => "the systemd unit would fail to start",
         _ if problem.kind() == ProblemKind::HalfSplit => "Kafka's recovery could go wrong",
+        _ if problem.kind() == ProblemKind::UnfinishedCompaction => "an unfinished compaction blocks the start",
         StartupEffect::EmptiesSegments => "Kafka would empty segments",
         StartupEffect::DirOffline => "Kafka would take a log dir offline",
         StartupEffect::MarksStray => "Kafka would discard partitions as stray",

@@ -78,6 +78,14 @@ impl Chooser<'_> {
         // No backup or replica is given up only for the space that is not needed.
         let (mut selection, mut choices) = self.lossless(self.needed);
         let mut wanted = hour.max(roomy);
+        // Kafka's cleaner needs room for its own copy, so a compaction frees the headroom too.
+        let with_compaction = Choices { also: &choices.also | &[Also::Compaction].into(), ..choices.clone() };
+        if self.allowed.also.contains(&Also::Compaction)
+            && self.needed > 0
+            && self.select(wanted, &with_compaction).gain > self.select(wanted, &choices).gain + budget.least_step()
+        {
+            choices = with_compaction;
+        }
         if has_move(&selection) {
             // A move takes the growth with it, so it should leave half of the room at its destination.
             let spare: u64 = self.list.others.rooms.iter().map(|room| room.bytes / 2).sum();
@@ -136,14 +144,21 @@ impl Chooser<'_> {
         if !files.is_empty() {
             return Amount { target, choices, files };
         }
-        let choices = Choices { is_lossless: false, topic: self.culprit.map(str::to_owned), ..choices };
+        let mut choices = Choices { is_lossless: false, topic: self.culprit.map(str::to_owned), ..choices };
+        // A compaction that is not worth a step is not worth the backup of the records either.
+        let without_compaction = choices.clone().without(Also::Compaction);
+        if self.select(self.needed, &without_compaction).plan.missing == 0 {
+            choices = without_compaction;
+        }
         let wanted = wanted(&choices);
         Amount { target: self.select(wanted, &choices).gain.min(wanted).max(self.needed), choices, files }
     }
 
-    /// Moves that are not enough come first in a plan of their own, so that the deletion of the rest can have a backup.
+    /// Moves and compactions that are not enough come first in a plan of their own, so that the deletion of the rest can
+    /// have a backup.
     fn is_a_step(&self, lossless: &Selection) -> bool {
-        lossless.plan.missing == 0 || has_move(lossless) && lossless.gain >= self.list.others.budget.least_step()
+        let has_no_undo = lossless.marked().any(Remedy::has_no_undo);
+        lossless.plan.missing == 0 || has_no_undo && lossless.gain >= self.list.others.budget.least_step()
     }
 }
 

@@ -52,7 +52,7 @@ pub(crate) use self::lasting::{is_at_risk, may_lift_quota};
 pub(crate) use self::listed::{after_list, best_for_amount, best_for_volume, tidy_up};
 pub(crate) use self::repairs::Repair;
 pub(crate) use self::room::VolumeCleanup;
-pub(crate) use self::step::{ClusterChange, Route, Step, copy_seconds};
+pub(crate) use self::step::{ClusterChange, Route, Step, compaction_seconds, copy_seconds};
 pub(crate) use self::stopped::{end_crash_loop, is_certain_before_scan};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::NextStep;

@@ -17,6 +17,8 @@ use crate::plan::preflight::{Problem, ProblemKind};
 pub(crate) enum Repair {
     /// Copies the partitions off a failing or read-only disk.
     Evacuate,
+    /// Brings back the records that an interrupted compaction has left in the state dir.
+    FinishCompaction,
     /// Rebuilds or salvages files with bad sectors.
     UnreadableFiles,
     /// Applies the safe fixes of `preflight --fix`.

@@ -212,7 +212,7 @@ impl VolumePlanner<'_> {
         {
             return end_with(steps, Step::AwaitLeaders { dir, needed, partition: doubtful.partition.clone() });
         }
-        if self.needs_active_segments(&cleanup) {
+        if self.needs_active_segments(&cleanup) || self.needs_keys(&cleanup) {
             return end_with(steps, find_repair(FindingCode::NoSpace));
         }
         ControlFlow::Continue(cleanup)
@@ -293,6 +293,13 @@ impl VolumePlanner<'_> {
         let active = self.volume.unread_active_bytes;
         let missing = self.needed.saturating_sub(cleanup.selection.gain);
         active > cleanup.budget.used() / 2 || (1..=active).contains(&missing)
+    }
+
+    /// Checks whether a compaction may spare records or a larger volume. Only the keys show what it frees.
+    fn needs_keys(&self, cleanup: &VolumeCleanup) -> bool {
+        let unread = self.volume.part.others.unread_compacted_bytes;
+        let may_matter = unread > 0 && unread >= self.needed.min(cleanup.budget.least_step());
+        may_matter && (cleanup.loses_records() || cleanup.selection.gain < self.needed)
     }
 
     /// Returns the flooding topic if its settings are unknown, or the largest such topic if the others are not enough.

@@ -144,7 +144,7 @@ impl Step {
     pub(crate) fn seconds(&self) -> u64 {
         let of_remedy = |remedy: &Remedy| {
             let copy = if remedy.is_move() { copy_seconds(remedy.freed) } else { 0 };
-            remedy.within_ms.unwrap_or(0) / 1000 + copy
+            remedy.within_ms.unwrap_or(0) / 1000 + copy + compaction_seconds(remedy)
         };
         match self {
             Self::Cleanup(volumes) => volumes.iter().flat_map(|it| it.selection.marked()).map(of_remedy).sum(),
@@ -156,4 +156,12 @@ impl Step {
 
 pub(crate) fn copy_seconds(bytes: u64) -> u64 {
     bytes / COPY_RATE
+}
+
+/// Returns the time that `remedy` takes if it is a compaction, whose job reads the segments twice.
+pub(crate) fn compaction_seconds(remedy: &Remedy) -> u64 {
+    match &remedy.action {
+        RemedyAction::Compact { compaction, .. } => copy_seconds(2 * compaction.read_bytes),
+        _ => 0,
+    }
 }

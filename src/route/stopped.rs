@@ -76,6 +76,9 @@ pub(crate) fn is_certain_before_scan(report: &HostReport, broker: &Broker) -> bo
     if end_crash_loop(report, broker).is_some() {
         return true;
     }
+    if report.of_kind(ProblemKind::UnfinishedCompaction).is_some() {
+        return true;
+    }
     let sees_wrong_files = report.blocking().any(|problem| Cure::of(problem) == Cure::Host);
     (sees_wrong_files || report.lack_of_space().is_some()) && !report.blocking().any(is_unreadable)
 }
@@ -92,6 +95,13 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     }
     if let Some(problem) = report.blocking().find(|it| Cure::of(it) == Cure::Host && !is_unreadable_file(it)) {
         return end_with(steps, NextStep::fix(problem));
+    }
+    // Until the segment is back, its file looks damaged, and a repair would give up its records.
+    if let Some(guard) = report.of_kind(ProblemKind::UnfinishedCompaction) {
+        if try_plan(facts, steps, Repair::FinishCompaction)? {
+            return ControlFlow::Break(End::Open);
+        }
+        return end_with(steps, NextStep::fix(guard));
     }
     // Any other change would keep the interrupted job from being resumed.
     if let Some(split) = report.problems.iter().find(|problem| problem.kind() == ProblemKind::HalfSplit) {

@@ -363,6 +363,11 @@ pub(super) fn applied_steps(
     let has_steps = plan.verdict.is_applied() && !plan.steps.is_empty();
     let path = dir.path.join(&plan.dir_name);
     let unchanged = check_partition(storage, &path, &plan.stamps);
+    if interrupted.is_some() && plan.is_compaction() {
+        // The job finds its progress in the records.
+        let resumed = super::compaction::check_resumed(storage, &path, plan);
+        return resumed.map(|()| AppliedSteps::default()).map_err(|error| with_replan_hint(&error.message()));
+    }
     // A moved partition stays unchanged until its copy is in place.
     let may_be_done = unchanged.is_err() || matches!(plan.verdict, Verdict::Move(_));
     let done = if interrupted.is_some() && has_steps && may_be_done {

@@ -11,6 +11,7 @@
 pub(in crate::engine) mod apply_log;
 mod changed_files;
 pub(in crate::engine) mod checks;
+mod compaction;
 pub(in crate::engine) mod dir_files;
 pub(in crate::engine) mod dir_progress;
 mod evacuation;
@@ -29,6 +30,7 @@ pub(in crate::engine) mod relocation;
 pub(in crate::engine) mod repair;
 pub(in crate::engine) mod run;
 pub(in crate::engine) mod salvage;
+pub(in crate::engine) mod segment_swap;
 pub(in crate::engine) mod space;
 pub(in crate::engine) mod staging_dir;
 pub(in crate::engine) mod stamps;

@@ -5,7 +5,7 @@
 //! 3. Apply the steps, partitions in parallel, with a sync wherever order matters and at the end.
 //! 4. Write the checkpoints and the clean shutdown markers.
 //!
-//! A cleanup alternates between 2 and 3; see [`Pieces`].
+//! A cleanup alternates between 2 and 3; see [`Pieces`]. Its [`Compactions`] follow its other steps.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -17,6 +17,7 @@ use std::time::Instant;
 use super::apply_log::{ApplyShared, PartitionApply, writes_late};
 use super::changed_files::ChangedFiles;
 use super::checks::{CheckedPlan, check_and_lock};
+use super::compaction::Compactions;
 use super::dir_files::{
     back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker, finish_log_dir, revert_dir_files,
 };
@@ -164,8 +165,8 @@ fn audited(
 pub(super) struct ApplyJob<'a> {
     pub(super) shared: ApplyShared<'a>,
     changed: &'a ChangedFiles<'a>,
-    state_dir: &'a Path,
-    audit: &'a Audit<'a>,
+    pub(super) state_dir: &'a Path,
+    pub(super) audit: &'a Audit<'a>,
     spec: &'a JobSpec,
 }
 
@@ -203,7 +204,8 @@ impl<'a> ApplyJob<'a> {
         let context = self.shared.context;
         let slots = self.slots(ready);
         let steps = slots.iter().map(|(_, _, log)| lock(log).steps_left());
-        context.set_steps_total(steps.sum());
+        let mut compactions = Compactions::of(self.plan());
+        context.set_steps_total(steps.sum::<u64>() + compactions.steps());
         context.enter(Phase::Applying);
         if ready.is_resumed() {
             tracing::info!(target: "engine", "An earlier run of this plan was interrupted. Resuming it.");
@@ -216,7 +218,12 @@ impl<'a> ApplyJob<'a> {
             purge_planned(self.state_dir, self.plan(), by)?;
             self.execute(&slots, pieces.as_mut(), ready).map_err(ApplyFailure::after_changes)
         });
-        if let Some(bytes) = pieces.and_then(|it| it.freed()) {
+        let mut freed = pieces.map(|it| it.freed());
+        let done = done.and_then(|()| compactions.apply(self));
+        if !compactions.is_empty() {
+            freed = Some(freed.unwrap_or(Some(0)).zip(compactions.freed()).map(|(before, more)| before + more));
+        }
+        if let Some(bytes) = freed.flatten() {
             let _ = context.freed.set(bytes);
         }
         if done.is_err() {
@@ -325,6 +332,9 @@ impl<'a> ApplyJob<'a> {
                         counters.bytes_total.fetch_add(bytes, Ordering::Relaxed);
                     }
                 }
+                if plan.is_compaction() {
+                    continue;
+                }
                 if plan.verdict.is_applied() && !plan.steps.is_empty() {
                     let done = ready.steps_done(&dir.path, &plan.dir_name);
                     let log = PartitionApply::new(&dir.path, plan, done, staging);
@@ -413,7 +423,7 @@ impl<'a> ApplyJob<'a> {
         Ok(())
     }
 
-    fn emit_state(&self, dir: &LogDirPlan, plan: &PartitionPlan, state: LogState) {
+    pub(super) fn emit_state(&self, dir: &LogDirPlan, plan: &PartitionPlan, state: LogState) {
         if matches!(state, LogState::Done | LogState::Left) {
             let dirs = &self.plan().log_dirs;
             let index = dirs.iter().position(|other| std::ptr::eq(other, dir));

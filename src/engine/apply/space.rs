@@ -105,7 +105,8 @@ pub(super) fn check_space(
         sum.for_quarantine += part.for_quarantine;
         sum.for_records += part.for_records;
     }
-    pools.values().try_for_each(check)
+    pools.values().try_for_each(check)?;
+    Ok(super::compaction::check_room(plan, places.state_dir)?)
 }
 
 /// Compares what a job writes to the volume of `quarantine` with its free space. Returns `None` if that cannot be read.
@@ -417,7 +418,7 @@ pub(super) fn device_of(path: &Path) -> std::io::Result<u64> {
 }
 
 /// Returns the deepest existing ancestor of `path`, which may be `path` itself.
-fn existing_ancestor(path: &Path) -> PathBuf {
+pub(super) fn existing_ancestor(path: &Path) -> PathBuf {
     path.ancestors().find(|path| path.exists()).unwrap_or(Path::new("/")).to_owned()
 }
 

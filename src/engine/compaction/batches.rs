@@ -47,7 +47,7 @@ pub(in crate::engine) struct LogFile {
     /// The base offset of the next segment. The active segment has none.
     pub(super) next_base: Option<Offset>,
     pub(in crate::engine) len: u64,
-    pub(super) allocated: u64,
+    pub(in crate::engine) allocated: u64,
 }
 
 impl LogFile {

@@ -18,5 +18,5 @@ pub(crate) use batches::{CompactionError, LogReader};
 pub(crate) use estimate::estimate_compaction;
 pub(in crate::engine) use survey::Survey;
 pub(crate) use survey::{ReadBounds, ReadGoal};
-pub(in crate::engine) use survivors::Survivors;
+pub(in crate::engine) use survivors::{PieceWriter, Survivors, check_batches};
 pub(crate) use usage::{KeyUsage, RecordShare, read_key_usage};

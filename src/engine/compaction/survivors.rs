@@ -1,10 +1,12 @@
 //! Produces what is left of a segment once its removed records are gone.
 
 use std::ops::ControlFlow;
+use std::path::Path;
+use std::sync::atomic::AtomicU64;
 
-use super::batches::{CompactionError, LogReader};
+use super::batches::{CompactionError, LogFile, LogReader};
 use super::survey::{Survey, SurveyedSegment};
-use crate::disk::DiskError;
+use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, Storage};
 use crate::format::record_batch::BatchHeader;
 use crate::log::compaction::{without_all_records, without_records};
 use crate::log::{IndexBuilder, SegmentLimits};
@@ -32,7 +34,20 @@ struct NewSegment<'a, 'w> {
     is_index_full: bool,
 }
 
-impl NewSegment<'_, '_> {
+impl<'a, 'w> NewSegment<'a, 'w> {
+    fn new(file: &LogFile, limits: SegmentLimits, write: Option<&'a mut PieceWriter<'w>>) -> Self {
+        let indexes = IndexBuilder::new(file.base_offset, limits);
+        Self { len: 0, piece: Vec::new(), write, indexes, is_index_full: false }
+    }
+
+    /// Ends the segment with what follows the intact batches of `file`. The recovery decides about a torn batch.
+    fn finish(mut self, reader: &LogReader<'_>, file: &LogFile, valid_len: u64) -> Result<Survivors, CompactionError> {
+        self.add_bytes(&reader.torn_tail(file, valid_len)?)?;
+        self.flush()?;
+        let (index, time_index) = self.indexes.finish().map_err(|_| file.damaged_at(0))?;
+        Ok(Survivors { len: self.len, index, time_index })
+    }
+
     fn add_batch(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
         if let Some(header) = BatchHeader::decode(bytes) {
             // A full index only makes a search longer, but its last time must be the segment's.
@@ -87,8 +102,7 @@ impl Survey {
             return Ok(Survivors::default());
         }
         let file = &segment.file;
-        let indexes = IndexBuilder::new(file.base_offset, limits);
-        let mut new = NewSegment { len: 0, piece: Vec::new(), write, indexes, is_index_full: false };
+        let mut new = NewSegment::new(file, limits, write);
         let mut next_record = segment.records.start;
         let valid_len = reader.walk(file, 0, |position, batch| {
             let header = batch.header();
@@ -110,10 +124,27 @@ impl Survey {
         if valid_len != segment.valid_len || next_record != segment.records.end {
             return Err(file.changed());
         }
-        // The recovery decides about a torn batch.
-        new.add_bytes(&reader.torn_tail(file, valid_len)?)?;
-        new.flush()?;
-        let (index, time_index) = new.indexes.finish().map_err(|_| file.damaged_at(0))?;
-        Ok(Survivors { len: new.len, index, time_index })
+        new.finish(reader, file, valid_len)
     }
+}
+
+/// Checks every batch of the survivors in the file at `path`, and indexes them.
+pub(in crate::engine) fn check_batches(
+    storage: &dyn Storage,
+    path: &Path,
+    base_offset: Offset,
+    limits: SegmentLimits,
+) -> Result<Survivors, CompactionError> {
+    let stat = storage.stat(path)?;
+    let file =
+        LogFile { path: path.to_owned(), base_offset, next_base: None, len: stat.len, allocated: stat.allocated };
+    let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
+    let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
+    let reader = LogReader { storage, dir: path.parent().unwrap_or(path), options, is_wanted: &|| true };
+    let mut new = NewSegment::new(&file, limits, None);
+    let valid_len = reader.walk(&file, 0, |_, batch| {
+        new.add_batch(batch.bytes())?;
+        Ok(ControlFlow::Continue(()))
+    })?;
+    new.finish(&reader, &file, valid_len)
 }

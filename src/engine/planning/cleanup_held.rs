@@ -170,6 +170,11 @@ impl HeldSpace {
         self.dirs.get(dir).map_or(0, |it| it.bytes)
     }
 
+    /// Checks whether any file of a segment of a partition directory is held.
+    pub(super) fn holds_segments_of(&self, dir: &Path) -> bool {
+        self.dirs.get(dir).is_some_and(|it| !it.segments.is_empty())
+    }
+
     /// Returns a sentence for each holder, with the way to release its space.
     pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
         self.holders.iter().map(|(holder, (bytes, first))| {

@@ -302,7 +302,7 @@ pub(in crate::engine) fn trim_leader_epochs(storage: &dyn Storage, log_dir: &Pat
 }
 
 /// Merges a deletion into the partition's verdict.
-fn add(plan: &mut PartitionPlan, more: Deletion) {
+pub(super) fn add(plan: &mut PartitionPlan, more: Deletion) {
     plan.verdict = Verdict::Delete(match &plan.verdict {
         Verdict::Delete(known) => Deletion {
             cost: known.cost.max(more.cost),

@@ -1,9 +1,10 @@
-//! Adds to a cleanup's plan the ways that take more than stale files and old segments: a whole replica, files that are not
-//! Kafka's, krescue's own backups, and moves.
+//! Adds to a cleanup's plan the ways that take more than stale files and old segments: a compaction, a whole replica, files
+//! that are not Kafka's, krescue's own backups, and moves.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use super::cleanup_compaction::add_compaction;
 use super::cleanup_job::{CleanupSpec, PartitionOnDisk};
 use super::cleanup_log::{CleanupLog, is_regular_file};
 use crate::disk::Storage;
@@ -33,6 +34,13 @@ pub(super) fn add_ways(
                 let planned = plan.partitions.iter_mut().find(|it| it.dir_name == name);
                 if let Some((planned, log)) = planned.zip(logs.iter().find(|it| it.name == name)) {
                     drop_replica(spec, planned, log, *leader);
+                }
+            }
+            RemedyAction::Compact { partition, log_dir, compaction, .. } if *log_dir == plan.path => {
+                let name = partition.to_string();
+                let planned = plan.partitions.iter_mut().find(|it| it.dir_name == name);
+                if let Some((planned, log)) = planned.zip(logs.iter().find(|it| it.name == name)) {
+                    add_compaction(planned, log, compaction);
                 }
             }
             RemedyAction::Files { dir, names, .. } if is_first => {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::log_target::LogTarget;
 use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
 use crate::plan::{EntryKind, PartitionPlan, SegmentSummary, Verdict};
 use crate::terms::Offset;
 
@@ -66,6 +67,7 @@ fn findings(target: &LogTarget, segments: &[(Offset, u64)]) -> Vec<Finding> {
                 )
                 .file(name),
             ),
+            PartitionFile::BadNumber if guarded_segment(name).is_some() => Some(unfinished_compaction(name)),
             PartitionFile::BadNumber => Some(
                 Finding::new(
                     FindingCode::Refused,

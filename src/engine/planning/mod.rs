@@ -3,7 +3,8 @@
 
 pub(in crate::engine) mod bad_sectors;
 mod cleanup_choice;
-pub(in crate::engine) mod cleanup_findings;
+pub(in crate::engine) mod cleanup_compaction;
+mod cleanup_findings;
 pub(in crate::engine) mod cleanup_held;
 pub(in crate::engine) mod cleanup_job;
 pub(in crate::engine) mod cleanup_log;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::compaction::{CompactionRequest, check_named_compactions, wanted_of_compactions};
 use super::deletable::Deletable;
 use super::lost_metadata::SegmentQuery;
 use super::space::{Followers, followers, space_needs, unknown_catch_up};
@@ -29,7 +30,7 @@ use crate::plan::retention::RetainedLog;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
 #[cfg(feature = "tui")]
 use crate::route::amount;
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the log dirs that are on the same volume as the log dir `on`, or all log dirs if `on` is `None`.
 pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
@@ -183,7 +184,6 @@ impl CleanupInspection {
         let mut own_needs = needs.clone();
         own_needs.retain(|it| !is_served && it.dirs.iter().any(|dir| spec.on.contains(dir)));
         (deletable.notes).extend(unknown_catch_up(host, &facts, &own_needs));
-        let inventory = Inventory::replacing(host, facts);
         spec.logs = deletable.logs;
         let is_listed = matches!(spec.wish, CleanupGoal::Free(_));
         let deleted_by_leader =
@@ -192,6 +192,9 @@ impl CleanupInspection {
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
         deletable.notes.extend(segment_size_findings(&logs, &spec.on).into_values().map(|it| it.text));
+        let live_pace =
+            (!host.presence.is_down()).then(|| ReadRateLimiter::limited(Some(context.settings.live_read_rate.value)));
+        let mut uncompactable = BTreeMap::new();
         let mut others = VolumeRemedies { active: files.active.clone(), ..VolumeRemedies::default() };
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
@@ -202,10 +205,23 @@ impl CleanupInspection {
                 let finder =
                     WayFinder { context, host, spec: &spec, on, files: &files, followers: &followers, needs: &needs };
                 part.others = finder.find(deleted_by_leader.clone(), &mut deletable.notes);
+                let unlimited = ReadRateLimiter::unlimited();
+                let found = finder.compactions(&CompactionRequest {
+                    logs: &logs.iter().chain(&unlisted).collect::<Vec<_>>(),
+                    startup: &facts,
+                    choices,
+                    wanted: wanted_of_compactions(&request.ask, part, &files),
+                    pace: may_read.then(|| live_pace.as_ref().unwrap_or(&unlimited)),
+                });
+                part.others.ways.extend(found.ways);
+                part.others.unread_compacted_bytes = found.unread_bytes;
+                uncompactable.extend(found.refusals);
+                deletable.notes.extend(found.warnings);
             }
             others = parts.first().map_or(others, |it| it.others.clone());
         }
-        let pace = || ReadRateLimiter::limited(Some(context.settings.live_read_rate.value));
+        check_named_compactions(choices, &uncompactable)?;
+        let inventory = Inventory::replacing(host, facts);
         let mut read = Self {
             spec,
             files,
@@ -225,7 +241,7 @@ impl CleanupInspection {
             unlisted,
             disk: host.disk().clone(),
             is_served,
-            live_pace: (!host.presence.is_down()).then(pace),
+            live_pace,
         };
         read.choose(context, host, request, choices)?;
         let logs = from_files;
@@ -314,10 +330,10 @@ impl CleanupInspection {
                     "{row} needs a stopped broker, because the running one uses the other log dir"
                 ))
                 .code(ErrorCode::BrokerRunning),
-                RowName::Move(_) | RowName::Replica(_) if !selected.contains(row) => {
+                RowName::Compact(_) | RowName::Move(_) | RowName::Replica(_) if !selected.contains(row) => {
                     OpError::refused(format!("{row} does not go with the other selected rows"))
                         .code(ErrorCode::NotEnoughSpace)
-                        .hint("A partition is either moved or dropped, and all moves must fit on the other volumes.")
+                        .hint("A partition is either compacted, moved or dropped, and all moves must fit on the other volumes.")
                 }
                 _ => continue,
             };
@@ -400,6 +416,10 @@ pub(super) fn cleanup_spec(
 
 #[expect(clippy::needless_pass_by_value, reason = "it converts an error")]
 fn unknown_row(row: RowName) -> OpError {
+    if let RowName::Compact(name) = &row {
+        return OpError::usage(format!("this volume has no compacted partition {name} that can be changed now"))
+            .hint(format!("A compaction needs a stopped broker. {} lists the partitions.", CommandLine::segments()));
+    }
     OpError::usage(format!("{row} is not in the list of what can be freed on this volume"))
         .hint("The list leaves out files that are open, have another hard link, or are in a snapshot.")
         .hint("To see the whole list, replace --select with --free SIZE --verbose.")

@@ -5,6 +5,7 @@
 
 mod ages;
 mod alternatives;
+mod compaction;
 mod deletable;
 mod ends;
 mod inspection;

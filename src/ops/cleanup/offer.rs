@@ -10,11 +10,12 @@ use crate::log::UsageKind;
 use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
-use crate::plan::cleanup::{Alternative, Choices, CleanupGoal, Obstacle, StaleProof, move_alternatives};
+use crate::plan::cleanup::{Also, Alternative, Choices, CleanupGoal, Obstacle, Remedy, StaleProof, move_alternatives};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::present::account::cleanup_copies_text;
+use crate::present::cleanup::compaction::unselected_text;
 use crate::present::cleanup::lasting::lasts_sentence;
 #[cfg(feature = "tui")]
 use crate::present::cleanup::offer::CleanupCandidates;
@@ -129,7 +130,12 @@ impl CleanupInspection {
         let (part, _) = parts.find(|(it, gain)| *gain < it.goal.bytes)?;
         let logs = self.logs.iter().chain(&self.unlisted).filter(|it| part.log_dirs.contains(&it.facts.log_dir));
         let choices = Choices { topic: part.goal.topic.clone(), ..self.choices.clone() };
+        let compactions = part.others.ways.iter().filter(|way| way.is_compaction());
+        let is_selected = |way: &&Remedy| self.selection.marked().any(|marked| marked.name() == way.name());
+        let unselected: Vec<&Remedy> = compactions.filter(|way| !is_selected(way)).collect();
+        let is_allowed = choices.also.contains(&Also::Compaction);
         let why = match self.list().obstacle(logs, &choices, &self.selection) {
+            _ if let Some(text) = unselected_text(&unselected, is_allowed) => text,
             Some((Obstacle::Unproved, ..)) if self.held_space().is_some() => {
                 "a link, a snapshot or a process keeps the segments in use.".to_owned()
             }

@@ -12,7 +12,7 @@ use crate::host::Host;
 use crate::log::{Finding, Severity};
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, DataOrigin, OpError};
-use crate::plan::cleanup::{Also, BackupObstacle, BackupPlace, CleanupBackup, CleanupGoal};
+use crate::plan::cleanup::{Also, BackupObstacle, BackupPlace, CleanupBackup, CleanupGoal, Remedy};
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::{
@@ -32,6 +32,8 @@ pub(crate) enum CleanupError {
     QuarantineOnSameVolume(PathBuf),
     /// The plan moves a partition, so it cannot be undone, and it also deletes something that is to be kept.
     MoveWithBackup,
+    /// The same for a plan that compacts a partition.
+    CompactionWithBackup,
     /// A selected partition cannot be moved, for this reason.
     NotMovable(String, String),
     /// A log dir could not be read.
@@ -52,6 +54,11 @@ impl From<CleanupError> for OpError {
                 "a plan that moves a partition keeps no backup, but this one also deletes records or other files",
             )
             .hint("To apply the moves first, add --lossless and select no file.")
+            .hint("To do both without a backup, add --quarantine none. That cannot be undone."),
+            CleanupError::CompactionWithBackup => Self::refused(
+                "a plan that compacts a partition keeps no backup, but this one also deletes records or other files",
+            )
+            .hint("To compact first, add --lossless and select no file.")
             .hint("To do both without a backup, add --quarantine none. That cannot be undone."),
             CleanupError::NotMovable(name, cause) => Self::refused(format!("cannot move {name}: {cause}")),
             CleanupError::QuarantineOnSameVolume(dir) => Self::refused(format!(
@@ -80,7 +87,7 @@ impl CleanupInspection {
     /// Makes the plan.
     ///
     /// A backup on the volume to be freed is refused, with one exception. What loses nothing is deleted without a backup if
-    /// the operator did not choose the quarantine. A plan with a move never has a backup.
+    /// the operator did not choose the quarantine. A plan with a move or a compaction never has a backup.
     pub(crate) fn plan(&mut self, context: &Context, host: &Host) -> Result<CleanupDraft, CleanupError> {
         let mut made = self.preview()?;
         let moves = plan_moves(context, host, self.selection.marked())?;
@@ -88,11 +95,12 @@ impl CleanupInspection {
             let backup = CleanupBackup {
                 is_needed: context.settings.quarantine.is_some() || self.needs_backup(&made),
                 deletes_kept_data: made.made.plan.deletes_kept_data(),
-                has_move: moves.is_some(),
+                has_no_undo: self.selection.marked().any(Remedy::has_no_undo),
                 has_room: self.quarantine_on_same_volume(&made).is_none(),
             };
             let is_kept = backup.is_kept().map_err(|obstacle| match obstacle {
-                BackupObstacle::Move => CleanupError::MoveWithBackup,
+                BackupObstacle::NoUndo if moves.is_some() => CleanupError::MoveWithBackup,
+                BackupObstacle::NoUndo => CleanupError::CompactionWithBackup,
                 BackupObstacle::NoRoom => CleanupError::QuarantineOnSameVolume(dir.clone()),
             })?;
             if !is_kept {

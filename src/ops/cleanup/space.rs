@@ -103,7 +103,7 @@ pub(crate) fn still_missing(
     let command = if is_for_amount {
         CommandLine::preflight().build()
     } else {
-        CommandLine::cleanup().free(missing).on(dir).also("backups,moves,replicas").build()
+        CommandLine::cleanup().free(missing).on(dir).also("backups,compaction,moves,replicas").build()
     };
     let next = format!("Enlarge the volume, or find a way to free more: {program} {}", command.arguments_text());
     Some(Finding::new(FindingCode::SpaceStillMissing, Severity::Warning, text).next(next))

@@ -123,6 +123,7 @@ impl WayFinder<'_> {
             sole: partitions.filter(is_sole).cloned().collect(),
             deleted_by_leader,
             active: self.files.active.clone(),
+            unread_compacted_bytes: 0,
             budget: self.on.first().map(budget).unwrap_or_default(),
         }
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::driver::{Failure, Prepared};
+use super::repairs::Candidate;
 use super::{Advisor, Proposal, Step, moves};
 use crate::check::step::{CleanupObstacle, NextStep, RestartCause, SpaceStep, StepKind};
 use crate::engine::StoredPlan;
@@ -18,7 +19,8 @@ use crate::ops::{ErrorCode, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Also, Choices, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal};
-use crate::plan::preflight::{StartupFacts, missing_inodes};
+use crate::plan::preflight::{Problem, StartupFacts, missing_inodes};
+use crate::present::cleanup::compaction::compacted_text;
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
@@ -68,8 +70,8 @@ impl Advisor<'_> {
         // Without amounts, the inspection reads only the list.
         let others = goals.into_iter().filter(|goal| !host.is_foreign_dir(&goal.dir));
         let others = others.map(|goal| VolumeGoal { bytes: 0, ..goal }).collect();
-        let inspection =
-            self.inspect(host, &dir, &Choices { volumes: others, ..Choices::default() }).map_err(refusal)?;
+        let choices = Choices { volumes: others, also: [Also::Compaction].into(), ..Choices::default() };
+        let inspection = self.inspect(host, &dir, &choices).map_err(refusal)?;
         let mut volumes = Vec::new();
         for part in &inspection.parts {
             let mut part = part.clone();
@@ -253,6 +255,22 @@ impl Advisor<'_> {
         Some(step.propose(&action, Some(FindingCode::NoInodes.name())))
     }
 
+    /// Returns the cleanup that finishes the interrupted compaction of which `guard` reports.
+    pub(super) fn finish_compaction(&self, guard: &Problem) -> Option<Candidate> {
+        let name = guard.partition.clone()?;
+        let action = format!("finish the interrupted compaction of {name}");
+        let step = self.step(Request::Cleanup {
+            request: CleanupRequest {
+                ask: CleanupAsk::Marked(Vec::new()),
+                on: guard.dir.clone(),
+                copies: Copies::Kept,
+            },
+            choices: Choices { rows: vec![RowName::Compact(name)], ..Choices::default() },
+            beside_broker: false,
+        });
+        Some(Candidate::untried(step, action, guard.finding.code))
+    }
+
     fn cleanup_request(&self, dir: &Path, bytes: u64, choices: Choices) -> Request {
         Request::Cleanup { request: request(dir, bytes), choices, beside_broker: self.host.presence.is_running() }
     }
@@ -291,6 +309,7 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
         0 if selections().any(|it| it.also().contains(&Also::Replicas)) => {
             "by dropping replicas that Kafka fetches again".to_owned()
         }
+        0 if plan.has_compaction() => format!("by compacting {}, as Kafka's cleaner would", compacted_text(plan)),
         0 if has_expired => "and lose only expired records".to_owned(),
         0 => "without losing a record".to_owned(),
         moves => format!("by moving {}", plural(moves, "partition", "partitions")),

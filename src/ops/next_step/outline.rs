@@ -23,7 +23,7 @@ use crate::present::pressure::rough_duration;
 use crate::present::review::{PlanReview, ReviewContext};
 use crate::present::route::{first_check_text, limit_settings, limits_title, manual_title};
 use crate::present::text::{bytes, capitalized, plural, sentence};
-use crate::route::{self, ClusterChange, Repair, Step, VolumeCleanup, copy_seconds};
+use crate::route::{self, ClusterChange, Repair, Step, VolumeCleanup, compaction_seconds, copy_seconds};
 
 /// The assumed seconds of a startup that recovers nothing.
 const START_SECONDS: u64 = 30;
@@ -265,7 +265,13 @@ impl Outliner<'_, '_> {
             volumes.iter().flat_map(|it| it.selection.marked()).filter(|it| it.is_move()).collect();
         shown.seconds += copy_seconds(sum.moved_bytes + sum.quarantine_bytes);
         shown.effect = format!("frees {}", bytes(sum.freed_bytes));
-        shown.title = if topics.is_empty() && moves.is_empty() {
+        let compacted: Vec<&Remedy> =
+            volumes.iter().flat_map(|it| it.selection.marked()).filter(|it| it.is_compaction()).collect();
+        shown.seconds += compacted.iter().copied().map(compaction_seconds).sum::<u64>();
+        shown.title = if topics.is_empty() && moves.is_empty() && !compacted.is_empty() {
+            let topics: BTreeSet<&str> = compacted.iter().filter_map(|it| it.topic()).collect();
+            format!("Compact {}, as Kafka would", short_list(topics, MAX_TOPICS))
+        } else if topics.is_empty() && moves.is_empty() {
             "Delete what Kafka no longer needs".to_owned()
         } else if topics.is_empty() {
             shown.effect = moves::brief(&moves, &self.known.budgets);

@@ -114,6 +114,7 @@ impl Advisor<'_> {
         let report = found.report;
         match repair {
             Repair::Evacuate => self.evacuation(found).map(Candidate::from),
+            Repair::FinishCompaction => self.finish_compaction(report.of_kind(ProblemKind::UnfinishedCompaction)?),
             Repair::UnreadableFiles => self.repair_unreadable(report),
             Repair::Fix => {
                 let action = "fix the problems that disturb startup";

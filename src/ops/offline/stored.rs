@@ -255,6 +255,7 @@ fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), O
 fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpError> {
     if flag(context.settings.quarantine.as_ref()).is_none()
         || stored.plan.has_move()
+        || stored.plan.has_compaction()
         || context.quarantine(&log_dirs_of(&stored.plan))? == stored.plan.quarantine
     {
         return Ok(());

@@ -209,6 +209,7 @@ impl<'a> Sources<'a> {
             time_known: no_limits_apply || self.is_known(log.time_setting()),
             size_known: no_limits_apply || is_unlimited || self.is_known(log.size_setting()),
             policy: self.policy(log, looks_compacted),
+            compaction_lag_known: self.is_known(&log.config.min_compaction_lag_ms),
             may_have_remote_data: false,
             uploaded_until: None,
             late_write: None,

@@ -45,7 +45,8 @@ pub(crate) struct CleanupBackup {
     pub(crate) is_needed: bool,
     /// Whether the cleanup deletes something that only a backup can bring back and that Kafka would have kept.
     pub(crate) deletes_kept_data: bool,
-    pub(crate) has_move: bool,
+    /// Whether the cleanup moves or compacts a partition.
+    pub(crate) has_no_undo: bool,
     /// Whether the quarantine can take the backup without using up what the cleanup frees.
     pub(crate) has_room: bool,
 }
@@ -53,8 +54,8 @@ pub(crate) struct CleanupBackup {
 /// Why a cleanup can neither keep its backup nor silently go without it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BackupObstacle {
-    /// A plan with a move cannot be undone.
-    Move,
+    /// A plan with a move or a compaction cannot be undone.
+    NoUndo,
     NoRoom,
 }
 
@@ -62,8 +63,8 @@ impl CleanupBackup {
     /// Returns whether a cleanup with a quarantine keeps a backup there.
     pub(crate) fn is_kept(self) -> Result<bool, BackupObstacle> {
         match self {
-            Self { has_move: true, deletes_kept_data: true, .. } => Err(BackupObstacle::Move),
-            Self { has_move: true, .. } => Ok(false),
+            Self { has_no_undo: true, deletes_kept_data: true, .. } => Err(BackupObstacle::NoUndo),
+            Self { has_no_undo: true, .. } => Ok(false),
             Self { has_room: false, is_needed: true, .. } => Err(BackupObstacle::NoRoom),
             Self { has_room, .. } => Ok(has_room),
         }
@@ -75,7 +76,7 @@ mod tests {
     use super::*;
 
     const STALE_FILES: CleanupBackup =
-        CleanupBackup { is_needed: false, deletes_kept_data: false, has_move: false, has_room: true };
+        CleanupBackup { is_needed: false, deletes_kept_data: false, has_no_undo: false, has_room: true };
     const RECORDS: CleanupBackup = CleanupBackup { is_needed: true, deletes_kept_data: true, ..STALE_FILES };
 
     #[test]
@@ -87,7 +88,7 @@ mod tests {
 
     #[test]
     fn a_move_drops_the_backup_unless_kept_data_is_deleted_too() {
-        assert_eq!(CleanupBackup { has_move: true, is_needed: true, ..STALE_FILES }.is_kept(), Ok(false));
-        assert_eq!(CleanupBackup { has_move: true, ..RECORDS }.is_kept(), Err(BackupObstacle::Move));
+        assert_eq!(CleanupBackup { has_no_undo: true, is_needed: true, ..STALE_FILES }.is_kept(), Ok(false));
+        assert_eq!(CleanupBackup { has_no_undo: true, ..RECORDS }.is_kept(), Err(BackupObstacle::NoUndo));
     }
 }

@@ -6,9 +6,9 @@
 
 use super::DeletionCost;
 use crate::format::file_name::{FileKind, leading_offset, segment_file_name};
-use crate::log::SegmentLimits;
+use crate::log::{Finding, FindingCode, SegmentLimits, Severity};
 use crate::plan::{PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction, Verdict};
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset};
 
 const BLOCK: u64 = 4096;
 const GUARD_PREFIX: &str = "krescue-";
@@ -95,6 +95,11 @@ impl CompactionNeed {
 }
 
 impl Compaction {
+    /// Returns one that removes nothing. Its job only finishes an interrupted one.
+    pub(crate) fn unchanged(limits: SegmentLimits) -> Self {
+        Self { end: Offset::ZERO, rewrites: Vec::new(), removed_records: 0, read_bytes: 0, is_partial: false, limits }
+    }
+
     /// Returns the bytes that the volume gains. The smaller indexes add a little to that.
     pub(crate) fn freed(&self) -> u64 {
         let removed: u64 = self.rewrites.iter().map(|rewrite| rewrite.allocated).sum();
@@ -113,6 +118,14 @@ pub(crate) fn guard_name(base_offset: Offset) -> String {
 /// Returns the base offset of the segment that the file `name` guards, if it is such a file.
 pub(crate) fn guarded_segment(name: &str) -> Option<Offset> {
     name.strip_prefix(GUARD_PREFIX)?.strip_suffix(GUARD_SUFFIX)?.parse().ok().map(Offset)
+}
+
+/// Returns the finding for the guard with this `name`.
+pub(crate) fn unfinished_compaction(name: &str) -> Finding {
+    let text = "A compaction was interrupted while the records of one segment were in krescue's state dir. This file \
+                keeps Kafka from starting without them.";
+    let next = format!("Do not remove the file. Finish the job with the next step of {}.", CommandLine::preflight());
+    Finding::new(FindingCode::ForeignName, Severity::Fatal, text).file(name).next(next)
 }
 
 /// Returns the step that brings back the records of a guarded segment.
@@ -144,6 +157,10 @@ impl PartitionPlan {
 }
 
 impl RecoveryPlan {
+    pub(crate) fn has_compaction(&self) -> bool {
+        self.partitions().any(PartitionPlan::is_compaction)
+    }
+
     /// Returns the partitions that the plan compacts, with their log dirs' indexes. They are in the order of the job,
     /// which begins with the one that needs the least space.
     pub(crate) fn compactions(&self) -> Vec<(usize, &PartitionPlan)> {

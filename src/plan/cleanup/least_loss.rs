@@ -181,6 +181,9 @@ impl Candidates<'_> {
         selector.fill_with_stale_files();
         ways(&mut selector, Also::Backups);
         selector.fill_with_given_up_segments();
+        if choices.also.contains(&Also::Compaction) {
+            selector.fill_with_compactions();
+        }
         ways(&mut selector, Also::Moves);
         ways(&mut selector, Also::Replicas);
         if !choices.is_lossless {
@@ -300,6 +303,11 @@ impl<'a> Selector<'a> {
             return;
         };
         let gain = way.gain();
+        if let RemedyAction::Compact { partition, log_dir, .. } = &way.action {
+            let is_taken = self.add_part(log_dir, &partition.to_string(), gain);
+            self.ways.get_mut(at).into_iter().for_each(|way| way.is_marked = is_taken);
+            return;
+        }
         if let Some((dir, partition)) = way.partition() {
             let whole = Taken { gain, is_whole: true };
             let replaced = self.dirs.insert((dir, partition.to_string()), whole);
@@ -350,6 +358,18 @@ impl<'a> Selector<'a> {
                 }
                 self.take_segments(at, count);
             }
+        }
+    }
+
+    /// Takes the largest compaction that has room to run, until they are enough. Each one makes room for others.
+    fn fill_with_compactions(&mut self) {
+        let ways = self.all.others.ways.iter().enumerate();
+        let mut left: Vec<_> = ways.filter(|(_, way)| way.is_compaction()).collect();
+        left.sort_by_key(|(_, way)| Reverse(way.freed));
+        while !self.is_done()
+            && let Some(next) = left.iter().position(|(_, way)| way.lacks() <= self.gain)
+        {
+            self.take_way(left.remove(next).0);
         }
     }
 
@@ -415,8 +435,14 @@ impl<'a> Selector<'a> {
         }
     }
 
-    fn finish(self) -> Selection {
+    fn finish(mut self) -> Selection {
         let all = self.all;
+        for way in &mut self.ways {
+            if let RemedyAction::Compact { partition, log_dir, .. } = &way.action {
+                let taken = self.dirs.get(&(log_dir.as_path(), partition.to_string()));
+                way.is_marked &= taken.is_some_and(|taken| !taken.is_whole);
+            }
+        }
         let mut plan = CleanupPlan { missing: self.target.saturating_sub(self.gain), ..CleanupPlan::default() };
         let logs = all.logs.iter().enumerate();
         let uploaded = logs.filter(|(_, it)| all.uploaded.contains(&it.topic_partition));

@@ -5,10 +5,11 @@
 //! 1. Stale files, and krescue's own backups.
 //! 2. Files that are not Kafka's. Only the operator selects them.
 //! 3. Segments that are in tiered storage, past retention, or deleted by the leader.
-//! 4. Moves to another volume.
-//! 5. Follower replicas that Kafka fetches again.
-//! 6. The oldest segments of logs with the delete policy, always whole and as a prefix of the log.
-//! 7. The active segments of a topic that the operator names.
+//! 4. The overwritten records of compacted logs.
+//! 5. Moves to another volume.
+//! 6. Follower replicas that Kafka fetches again.
+//! 7. The oldest segments of logs with the delete policy, always whole and as a prefix of the log.
+//! 8. The active segments of a topic that the operator names.
 //!
 //! It never deletes single segments of compacted or internal logs, or closed segments past the high watermark.
 
@@ -39,7 +40,9 @@ pub use alternatives::{
 pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
-pub(crate) use compaction::{Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment};
+pub(crate) use compaction::{
+    Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment, unfinished_compaction,
+};
 pub use deletion::{Deletion, DeletionCost};
 pub use freeable::{freeable, past_retention};
 pub use groups::{GroupCommits, groups_text};

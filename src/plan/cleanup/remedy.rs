@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use super::MoveDestination;
+use super::{Compaction, MoveDestination};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
@@ -19,17 +20,19 @@ pub(super) const ROLL_MS: i64 = 300_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Also {
     Backups,
+    Compaction,
     Moves,
     Replicas,
 }
 
 impl Also {
-    pub(crate) const ALL: [Self; 3] = [Self::Backups, Self::Moves, Self::Replicas];
+    pub(crate) const ALL: [Self; 4] = [Self::Backups, Self::Compaction, Self::Moves, Self::Replicas];
 
     /// Returns its word on the command line.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Backups => "backups",
+            Self::Compaction => "compaction",
             Self::Moves => "moves",
             Self::Replicas => "replicas",
         }
@@ -49,7 +52,7 @@ pub(crate) struct Remedy {
     pub(crate) brokers: Vec<i32>,
 }
 
-/// What a remedy does. Dropping a replica needs a stopped broker, and the variants after that need a running one.
+/// What a remedy does. Compacting and dropping a replica need a stopped broker, and the variants after them a running one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RemedyAction {
     /// Deletes the backup of an applied plan.
@@ -78,6 +81,14 @@ pub(crate) enum RemedyAction {
         to: PathBuf,
         /// The bytes that the replica will fetch from its leader. They are written to the new volume.
         catch_up: u64,
+    },
+    /// Removes the overwritten records of a compacted partition.
+    Compact {
+        partition: TopicPartition,
+        log_dir: PathBuf,
+        compaction: Arc<Compaction>,
+        /// The bytes that its volume must gain before the records that stay have room.
+        lacks: u64,
     },
     /// Empties a follower replica, which Kafka then fetches again.
     Replica {
@@ -128,6 +139,7 @@ impl Remedy {
     pub(crate) fn also(&self) -> Option<Also> {
         match self.action {
             RemedyAction::Backup { .. } => Some(Also::Backups),
+            RemedyAction::Compact { .. } => Some(Also::Compaction),
             RemedyAction::Move { .. } => Some(Also::Moves),
             RemedyAction::Replica { .. } => Some(Also::Replicas),
             _ => None,
@@ -157,6 +169,20 @@ impl Remedy {
         matches!(self.action, RemedyAction::Files { kind: OtherFileKind::HeapDump, is_recognized: true, .. })
     }
 
+    pub(crate) fn is_compaction(&self) -> bool {
+        matches!(self.action, RemedyAction::Compact { .. })
+    }
+
+    /// Checks whether a plan with it cannot be undone, and so keeps no backup of anything.
+    pub(crate) fn has_no_undo(&self) -> bool {
+        self.is_move() || self.is_compaction()
+    }
+
+    /// Returns the bytes that its volume must gain before it can run.
+    pub(crate) fn lacks(&self) -> u64 {
+        if let RemedyAction::Compact { lacks, .. } = self.action { lacks } else { 0 }
+    }
+
     /// Checks whether it is a move.
     pub(crate) fn is_move(&self) -> bool {
         matches!(self.action, RemedyAction::Move { .. } | RemedyAction::Balance(_))
@@ -171,7 +197,10 @@ impl Remedy {
     pub(super) fn order_of_loss(&self) -> u8 {
         match self.action {
             RemedyAction::Files { .. } | RemedyAction::Backup { .. } => 0,
-            RemedyAction::Balance(_) | RemedyAction::Move { .. } | RemedyAction::Replica { .. } => 1,
+            RemedyAction::Balance(_)
+            | RemedyAction::Move { .. }
+            | RemedyAction::Compact { .. }
+            | RemedyAction::Replica { .. } => 1,
             RemedyAction::LocalRetention { .. } => 2,
             RemedyAction::Roll { .. } => 3,
             RemedyAction::Fit(_) => 4,
@@ -192,7 +221,10 @@ impl Remedy {
             AdminRequest::Configs { topic: topic.to_owned(), set, reset: Vec::new() }
         };
         let request = match &self.action {
-            RemedyAction::Backup { .. } | RemedyAction::Files { .. } | RemedyAction::Replica { .. } => return None,
+            RemedyAction::Backup { .. }
+            | RemedyAction::Files { .. }
+            | RemedyAction::Compact { .. }
+            | RemedyAction::Replica { .. } => return None,
             RemedyAction::Fit(fit) => return fit.request(),
             RemedyAction::Balance(_) => {
                 AdminRequest::Balance { broker: *self.brokers.first()?, tolerance: DEFAULT_TOLERANCE }
@@ -266,6 +298,7 @@ impl Remedy {
     pub(crate) fn topic(&self) -> Option<&str> {
         match &self.action {
             RemedyAction::Move { partition, .. }
+            | RemedyAction::Compact { partition, .. }
             | RemedyAction::Replica { partition, .. }
             | RemedyAction::DeleteRecords { partition, .. } => Some(&partition.topic),
             RemedyAction::LocalRetention { topic, .. }
@@ -327,4 +360,6 @@ pub(crate) struct VolumeRemedies {
     pub(crate) active: BTreeMap<TopicPartition, Offset>,
     /// The partitions whose leader has already deleted some of their segments.
     pub(crate) deleted_by_leader: BTreeSet<TopicPartition>,
+    /// The size of the compacted partitions that could have rows, if a check had read their keys.
+    pub(crate) unread_compacted_bytes: u64,
 }

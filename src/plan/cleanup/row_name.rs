@@ -22,6 +22,7 @@ pub(crate) enum RowName {
     Logs(String),
     /// This many of the oldest segments of a partition.
     Segments(String, usize),
+    Compact(String),
     Move(String),
     Replica(String),
 }
@@ -35,6 +36,7 @@ impl Remedy {
                 (OtherFileKind::OldLogs, _) | (_, None) => RowName::Logs(dir.display().to_string()),
                 (_, Some(name)) => RowName::File(dir.join(name).display().to_string()),
             },
+            RemedyAction::Compact { partition, .. } => RowName::Compact(partition.to_string()),
             RemedyAction::Move { partition, .. } => RowName::Move(partition.to_string()),
             RemedyAction::Replica { partition, .. } => RowName::Replica(partition.to_string()),
             _ => return None,
@@ -50,6 +52,7 @@ impl fmt::Display for RowName {
             Self::File(path) => write!(f, "file:{path}"),
             Self::Logs(dir) => write!(f, "logs:{dir}"),
             Self::Segments(name, count) => write!(f, "segments:{name}:{count}"),
+            Self::Compact(name) => write!(f, "compact:{name}"),
             Self::Move(name) => write!(f, "move:{name}"),
             Self::Replica(name) => write!(f, "replica:{name}"),
         }
@@ -68,6 +71,7 @@ impl FromStr for RowName {
                 "backup" => Self::Backup(name.chars().take(HASH_DIGITS).collect()),
                 "file" => Self::File(owned),
                 "logs" => Self::Logs(owned),
+                "compact" => Self::Compact(owned),
                 "move" => Self::Move(owned),
                 "replica" => Self::Replica(owned),
                 "segments" => {
@@ -97,6 +101,7 @@ mod tests {
             "file:/a b/c:d,e.hprof",
             "logs:/var/log/kafka",
             "segments:a.b-0:12",
+            "compact:a-0",
             "move:a-0",
             "replica:a-0",
         ] {

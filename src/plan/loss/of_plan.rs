@@ -343,6 +343,8 @@ impl<'a> LogLosses<'a> {
     fn deletion(&self, deletion: &Deletion) -> Option<LossEntry> {
         let state = match deletion.cost {
             DeletionCost::Leftover(_) | DeletionCost::Uploaded => return None,
+            // Each key keeps its newest record.
+            DeletionCost::PastRetention if self.log.is_compaction() => return None,
             DeletionCost::Stray => RecordState::Replica,
             DeletionCost::PastRetention => RecordState::Expired,
             DeletionCost::Records => RecordState::Valid,

@@ -22,6 +22,8 @@ pub(crate) enum ProblemKind {
     HalfSplit,
     /// Only its own command can finish an interrupted job.
     UnfinishedJob,
+    /// An interrupted compaction has left the records of a segment in the state dir.
+    UnfinishedCompaction,
     /// A volume lacks free blocks.
     Blocks,
     /// The producers would soon fill a volume.
@@ -59,7 +61,7 @@ pub(crate) enum ProblemKind {
 }
 
 impl ProblemKind {
-    const NAMED: [Self; 23] = [
+    const NAMED: [Self; 24] = [
         Self::Log,
         Self::Permissions,
         Self::BatchesUnread,
@@ -67,6 +69,7 @@ impl ProblemKind {
         Self::ConfigUnchecked,
         Self::HalfSplit,
         Self::UnfinishedJob,
+        Self::UnfinishedCompaction,
         Self::Blocks,
         Self::Refills,
         Self::NewDisk,
@@ -95,6 +98,7 @@ impl ProblemKind {
             Self::ConfigUnchecked => "config_unchecked",
             Self::HalfSplit => "half_split",
             Self::UnfinishedJob => "unfinished_job",
+            Self::UnfinishedCompaction => "unfinished_compaction",
             Self::Blocks => "blocks",
             Self::Refills => "refills",
             Self::NewDisk => "new_disk",

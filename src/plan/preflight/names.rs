@@ -8,6 +8,7 @@ use crate::format::file_name::{
 };
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
+use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
 use crate::plan::{EntryKind, FileOwner, Repair};
 use crate::terms::CommandLine;
 
@@ -137,7 +138,7 @@ pub(super) fn file_names(facts: &StartupFacts) -> Vec<Problem> {
         for log in dir.logs() {
             for entry in &log.entries {
                 let is_bad = PartitionFile::parse(&entry.name) == PartitionFile::BadNumber;
-                if !is_bad || entry.kind == EntryKind::Dir {
+                if !is_bad || entry.kind == EntryKind::Dir || guarded_segment(&entry.name).is_some() {
                     continue;
                 }
                 problems.push(
@@ -155,6 +156,21 @@ pub(super) fn file_names(facts: &StartupFacts) -> Vec<Problem> {
                     .file(&entry.name)
                     .next("Move it out of the log dir."),
                 );
+            }
+        }
+    }
+    problems
+}
+
+/// Reports the files with which an interrupted compaction keeps Kafka from starting.
+pub(super) fn compaction_guards(facts: &StartupFacts) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for dir in &facts.dirs {
+        for log in dir.logs() {
+            for entry in log.entries.iter().filter(|entry| guarded_segment(&entry.name).is_some()) {
+                let finding = unfinished_compaction(&entry.name);
+                let problem = Problem::new(finding.code, StartupEffect::Exits, finding.text).next(finding.next);
+                problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(&entry.name));
             }
         }
     }

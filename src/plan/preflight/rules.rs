@@ -18,6 +18,7 @@ const STRAY: &str = "stray";
 /// All rules, in reporting order.
 pub const RULES: &[Rule] = &[
     Rule { name: ProblemKind::Evacuation.name(), check: evacuation::evacuation },
+    Rule { name: ProblemKind::UnfinishedCompaction.name(), check: names::compaction_guards },
     Rule { name: "inodes", check: space::inodes },
     Rule { name: ProblemKind::Blocks.name(), check: space::blocks },
     Rule { name: "owner", check: access::owner },

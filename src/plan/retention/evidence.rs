@@ -22,6 +22,8 @@ pub struct RetentionEvidence {
     pub size_known: bool,
     /// How `cleanup.policy` is known.
     pub policy: PolicyEvidence,
+    /// Whether `min.compaction.lag.ms` is the one that the broker uses.
+    pub(crate) compaction_lag_known: bool,
     /// Whether the topic has or may have segments in tiered storage. Raising its log start offset deletes those too.
     pub may_have_remote_data: bool,
     /// Whether the topic's overrides were fetched from other brokers while this one was down.
@@ -54,6 +56,7 @@ impl RetentionEvidence {
         time_known: true,
         size_known: true,
         policy: PolicyEvidence::Known,
+        compaction_lag_known: true,
         may_have_remote_data: false,
         from_other_brokers: false,
         uploaded_until: None,

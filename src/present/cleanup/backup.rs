@@ -48,9 +48,9 @@ impl BackupField {
                 Self::new(NOT_NEEDED, Tone::Plain, "Stale files are deleted without a copy.")
             }
             (Copies::Kept, None) => Self::new(KEEP, Tone::Plain, ""),
-            (Copies::Kept, Some(backup)) if backup.has_move => {
+            (Copies::Kept, Some(backup)) if backup.has_no_undo => {
                 let value = if backup.is_needed { KEEP } else { NOT_NEEDED };
-                Self::new(value, Tone::Plain, "A plan with a move cannot be undone.")
+                Self::new(value, Tone::Plain, "A move or a compaction cannot be undone.")
             }
             _ => Self::of(copies, room),
         }
@@ -65,8 +65,8 @@ impl BackupField {
 /// Says how to get past `obstacle` in the form.
 pub(crate) fn obstacle_text(obstacle: BackupObstacle) -> &'static str {
     match obstacle {
-        BackupObstacle::Move => {
-            "A plan with a move keeps no copy. Apply the moves first, or set Backup to \"keep no copy\"."
+        BackupObstacle::NoUndo => {
+            "A plan with a move or a compaction keeps no copy. Apply that first, or set Backup to \"keep no copy\"."
         }
         BackupObstacle::NoRoom => {
             "A copy needs space on another volume. Set Backup to \"keep no copy\", or start krescue with \

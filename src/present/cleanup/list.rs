@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::offer::FreeLine;
-use super::{contents, groups, live, loses, short_dir, startup_effect};
+use super::{compaction, contents, groups, live, loses, short_dir, startup_effect};
 use crate::format::file_name::DirName;
 use crate::format::other_file::OtherFileKind;
 use crate::plan::Class;
@@ -40,11 +40,17 @@ impl Row<'_> {
             Self::Way(_, way) => match way.action {
                 RemedyAction::Backup { .. } => 1,
                 RemedyAction::Files { .. } => 2,
+                RemedyAction::Compact { .. } => 3,
                 RemedyAction::Move { .. } => 4,
                 RemedyAction::Replica { .. } => 5,
                 _ => 6,
             },
         }
+    }
+
+    /// Returns its group in a list for people, where the compactions follow the expired segments.
+    pub(crate) fn group(self) -> (u8, bool) {
+        (self.order(), matches!(self, Self::Way(_, way) if way.is_compaction()))
     }
 
     pub(crate) fn is_marked(self) -> bool {
@@ -76,6 +82,7 @@ impl Row<'_> {
                 RemedyAction::Backup { .. } => ("ends an undo", Class::B),
                 RemedyAction::Files { is_recognized: false, .. } => ("MAY BE NEEDED", Class::C),
                 RemedyAction::Files { .. } => ("not Kafka's", Class::B),
+                RemedyAction::Compact { .. } => ("same as Kafka", Class::B),
                 RemedyAction::Move { .. } => LOSSLESS,
                 RemedyAction::Replica { .. } => ("fetched again", Class::B),
                 _ => live::risk(way),
@@ -92,6 +99,7 @@ impl Row<'_> {
         match &way.action {
             RemedyAction::Backup { .. } => "krescue's backup".to_owned(),
             RemedyAction::Files { kind, names, .. } => kind_text(*kind, names.len()),
+            RemedyAction::Compact { .. } => "overwritten records".to_owned(),
             RemedyAction::Move { .. } => "move the partition".to_owned(),
             RemedyAction::Replica { .. } => "follower replica".to_owned(),
             _ => live::what(way),
@@ -112,7 +120,9 @@ impl Row<'_> {
                     None => dir.display().to_string(),
                 }
             }
-            RemedyAction::Move { partition, .. } | RemedyAction::Replica { partition, .. } => partition.to_string(),
+            RemedyAction::Compact { partition, .. }
+            | RemedyAction::Move { partition, .. }
+            | RemedyAction::Replica { partition, .. } => partition.to_string(),
             _ => way.topic().unwrap_or_default().to_owned(),
         }
     }
@@ -125,7 +135,7 @@ impl Row<'_> {
 pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
     let indexed: Vec<(usize, Row<'_>)> = rows.iter().copied().enumerate().collect();
     let mut ranked = Vec::new();
-    for group in indexed.chunk_by(|a, b| a.1.order() == b.1.order()) {
+    for group in indexed.chunk_by(|a, b| a.1.group() == b.1.group()) {
         let (marked, others): (Vec<_>, Vec<_>) = group.iter().copied().partition(|it| it.1.is_marked());
         let places = marked.into_iter().chain(others).enumerate();
         let places = places.filter(|(place, (_, row))| {
@@ -142,14 +152,15 @@ pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
 /// Counts rows by their group: `2 moves, 5 with data loss`.
 #[cfg(feature = "tui")]
 pub(crate) fn counts_text(rows: &[Row<'_>]) -> String {
-    let groups = rows.chunk_by(|a, b| a.order() == b.order());
+    let groups = rows.chunk_by(|a, b| a.group() == b.group());
     let counts = groups.map(|group| {
-        let (one, several) = match group.first().map(|it| it.order()) {
-            Some(1) => ("stale", "stale"),
-            Some(2) => ("not Kafka's", "not Kafka's"),
-            Some(3) => ("expired", "expired"),
-            Some(4) => ("move", "moves"),
-            Some(5) => ("replica", "replicas"),
+        let (one, several) = match group.first().map(|it| it.group()) {
+            Some((1, false)) => ("stale", "stale"),
+            Some((2, false)) => ("not Kafka's", "not Kafka's"),
+            Some((3, false)) => ("expired", "expired"),
+            Some((_, true)) => ("compaction", "compactions"),
+            Some((4, false)) => ("move", "moves"),
+            Some((5, false)) => ("replica", "replicas"),
             _ => ("with data loss", "with data loss"),
         };
         plural(group.len() as u64, one, several)
@@ -163,7 +174,7 @@ impl<'a> List<'a> {
         let lines = self.lines.iter().enumerate().map(|(at, it)| Row::Line(at, it));
         let ways = self.ways.iter().enumerate().map(|(at, it)| Row::Way(at, it));
         let mut rows: Vec<Row<'a>> = lines.chain(ways).collect();
-        rows.order_by_key(|row| row.order());
+        rows.order_by_key(|row| row.group());
         rows
     }
 
@@ -205,6 +216,8 @@ impl<'a> List<'a> {
                 let name = to.file_name().filter(|it| Some(*it) != from);
                 format!("to {}", name.unwrap_or(to.as_os_str()).display())
             }
+            RemedyAction::Compact { lacks: lacks @ 1.., .. } => format!("needs {} first", bytes(*lacks)),
+            RemedyAction::Compact { compaction, .. } if compaction.is_partial => "partly read".to_owned(),
             RemedyAction::Replica { leader, .. } => format!("broker {leader} has it"),
             _ => return None,
         })
@@ -316,6 +329,7 @@ fn way_details(way: &Remedy, now: Timestamp) -> Vec<(&'static str, String)> {
                 if *is_recognized { "" } else { "krescue does not know whether another program needs it; " }
             ),
         ),
+        RemedyAction::Compact { partition, compaction, .. } => compaction::details(partition, compaction),
         RemedyAction::Move { partition, to, .. } => (
             "nothing, because the copy is compared before the original is deleted".to_owned(),
             format!("Kafka serves {partition} from {}", to.display()),

@@ -17,7 +17,10 @@ pub(crate) fn what(way: &Remedy) -> String {
         RemedyAction::Files { is_recognized: false, owner, .. } => {
             format!("delete {} ({}, owner {owner})", row.place(), row.what())
         }
-        RemedyAction::Files { .. } | RemedyAction::Backup { .. } | RemedyAction::Replica { .. } => {
+        RemedyAction::Files { .. }
+        | RemedyAction::Backup { .. }
+        | RemedyAction::Compact { .. }
+        | RemedyAction::Replica { .. } => {
             format!("delete {} ({})", row.place(), row.what())
         }
         RemedyAction::Balance(moves) => {

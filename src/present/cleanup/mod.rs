@@ -1,6 +1,7 @@
 //! The text of the free-space form and of the `cleanup` command.
 
 pub(crate) mod backup;
+pub(crate) mod compaction;
 pub(crate) mod lasting;
 pub(crate) mod list;
 pub(crate) mod live;

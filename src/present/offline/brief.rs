@@ -169,6 +169,8 @@ fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
     for log in changed_partitions(plan).into_iter().map(|it| it.1).filter(is_kafkas) {
         if let Verdict::Delete(it) = &log.verdict {
             match it.cost {
+                // It has a line of its own.
+                _ if log.is_compaction() => {}
                 DeletionCost::Leftover(_) => stale += 1,
                 DeletionCost::Uploaded => uploaded += it.deleted_segments,
                 DeletionCost::PastRetention => {

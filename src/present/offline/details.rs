@@ -72,7 +72,8 @@ fn outcome(log: &PartitionPlan) -> Vec<PlanLine> {
     let mut lines = Vec::new();
     if let Verdict::Delete(deletion) = &log.verdict {
         let freed = text::bytes(deletion.freed);
-        let text = format!("Frees {freed} ({}).", deletion.cost.label());
+        let what = if log.is_compaction() { "overwritten records".to_owned() } else { deletion.cost.label() };
+        let text = format!("Frees {freed} ({what}).");
         lines.push(line("", Tone::Plain, text));
         if let Some(start) = log.log_start_offset.filter(|_| deletion.deleted_segments > 0) {
             let text = format!("The log start offset becomes {}.", text::offset(start));

@@ -8,6 +8,7 @@ use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::present::balance::move_text;
+use crate::present::cleanup::compaction::compacted_text;
 use crate::present::cleanup::short_dir;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
@@ -48,6 +49,9 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
         names => format!("{freed} in {}.", names_text(names)),
     };
     let mut lines = vec![line("Frees", Tone::Good, freed)];
+    if plan.has_compaction() {
+        lines.push(line("Compacts", Tone::Plain, with_period(&compacted_text(plan))));
+    }
     if plan.has_move() {
         lines.push(line("Moves", Tone::Plain, first_few(&move_sentences(plan), 4)));
     }

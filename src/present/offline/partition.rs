@@ -19,6 +19,12 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
         Verdict::Mend => return "will be repaired.".to_owned(),
         Verdict::TakeBack => return "will be restored.".to_owned(),
         Verdict::Truncate(cut) => format!("will be truncated to {}.", cut.asked.label()),
+        Verdict::Delete(_) if log.is_compaction() && log.compaction_end().is_none() => {
+            return "will get a segment back from the state dir.".to_owned();
+        }
+        Verdict::Delete(deletion) if log.is_compaction() => {
+            return format!("removing overwritten records will free {}.", bytes(deletion.freed));
+        }
         Verdict::Delete(deletion) => return deletion_text(deletion),
         Verdict::Move(relocation) => {
             let to = relocation.to.display();

@@ -12,6 +12,7 @@ use crate::plan::{
     WayBack,
 };
 use crate::present::account::claim;
+use crate::present::cleanup::compaction;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
 use crate::present::loss::{decision, partitions};
@@ -172,6 +173,7 @@ fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
                 (7, (claim::label(&LossClaim::DeletesUnrecognized), Tone::Danger, claim::UNRECOGNIZED_FILE))
             }
             _ if *claim == LossClaim::DeletesBackup => (3, (claim::label(claim), Tone::Warn, claim::DELETED_BACKUP)),
+            _ if log.is_compaction() => (4, (like_kafka, Tone::Warn, compaction::EXPLANATION)),
             _ if log.drops_replica() => (6, DROPS_REPLICA),
             DeletionCost::Records | DeletionCost::Stray => {
                 (8, (loss, Tone::Danger, "Valid records are deleted from this broker."))

@@ -22,7 +22,7 @@ with 2. On a running broker, --free lists the ways that need no stop.
 
 Examples:
   krescue cleanup --stale-files --apply
-  krescue cleanup --free 20GiB --on /data1 --also moves --lossless
+  krescue cleanup --free 20GiB --on /data1 --also compaction,moves --lossless
   krescue cleanup --select file:/data1/java_pid7.hprof --on /data1
 
 {plan}
@@ -94,7 +94,7 @@ pub(in crate::cli) struct CleanupChoiceArgs {
         conflicts_with_all = ["select", "beside_broker", "leftovers", "past_retention", "strays"]
     )]
     and_free: Vec<VolumeGoal>,
-    /// With --free, use these ways too before any valid record: backups, moves, replicas
+    /// With --free, use these ways too before any valid record: backups, compaction, moves, replicas
     #[arg(long, value_name = "KIND,..", value_delimiter = ',', value_parser = parse_kind, requires = "free")]
     also: Vec<Also>,
     /// With --free, delete no valid record, even if that frees less
@@ -129,7 +129,7 @@ fn parse_goal(text: &str) -> Result<VolumeGoal, String> {
 
 fn parse_kind(text: &str) -> Result<Also, String> {
     let found = Also::ALL.into_iter().find(|it| it.name() == text);
-    found.ok_or_else(|| "expected backups, moves or replicas".to_owned())
+    found.ok_or_else(|| "expected backups, compaction, moves or replicas".to_owned())
 }
 
 impl CleanupChoiceArgs {

@@ -136,6 +136,7 @@ fn other_line(list: &List<'_>, row: Row<'_>, way: &Remedy) -> OtherLine {
         RemedyAction::Backup { at, .. } => ("backup", Some(*at), None),
         RemedyAction::Files { modified, .. } => ("other_files", Some(*modified), None),
         RemedyAction::Move { to, .. } => ("move", None, Some(path(to))),
+        RemedyAction::Compact { .. } => ("compaction", None, None),
         _ => ("replica", None, None),
     };
     let loses = list.details(row).into_iter().next();

@@ -63,6 +63,7 @@ fn kind(way: &Remedy) -> &'static str {
     match way.action {
         RemedyAction::Files { .. } | RemedyAction::Backup { .. } => "other_files",
         RemedyAction::Balance(_) | RemedyAction::Move { .. } => "move",
+        RemedyAction::Compact { .. } => "compaction",
         RemedyAction::Replica { .. } => "replica",
         RemedyAction::LocalRetention { .. } => "local_retention",
         RemedyAction::Roll { .. } => "roll",

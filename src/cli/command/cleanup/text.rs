@@ -128,7 +128,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
     let (left, right) = (Align::Left, Align::Right);
     let columns = [("", left), ("FREES", right), ("RISK", left), ("WHAT", left), ("ROW", left)];
     let mut table = Table::new(&columns);
-    for group in rows.chunk_by(|a, b| a.order() == b.order()) {
+    for group in rows.chunk_by(|a, b| a.group() == b.group()) {
         let mut group = group.to_vec();
         group.order_by_key(|row| !row.is_marked());
         for (index, row) in group.iter().enumerate() {

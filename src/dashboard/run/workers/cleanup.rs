@@ -14,7 +14,7 @@ use crate::host::{Host, HostAccess};
 use crate::ops::cleanup::{CleanupInspection, backup_place, dirs_of_volume, is_served, live_ways};
 use crate::ops::clock::now;
 use crate::ops::{Context, OpError};
-use crate::plan::cleanup::Choices;
+use crate::plan::cleanup::{Also, Choices};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 
 /// The amount to free, and whether the operator gave it.
@@ -62,7 +62,8 @@ fn send_offer(
 
     let host = &host;
     let beside_broker = is_beside_broker(host, &request);
-    let mut cleanup = CleanupInspection::read(context, host, (&request, &Choices::default()), beside_broker)?;
+    let choices = Choices { also: [Also::Compaction].into(), ..Choices::default() };
+    let mut cleanup = CleanupInspection::read(context, host, (&request, &choices), beside_broker)?;
     cleanup.read_groups_for_proposal(context, host);
     let made = cleanup.preview()?;
     let mut offer = cleanup.offer(context, host, &made, dir);

@@ -196,7 +196,11 @@ impl FreeDialog {
     /// Returns the highest risk among the marked lines.
     pub fn class(&self) -> Option<Class> {
         let marked = self.lines.iter().filter(|line| line.marked > 0);
-        let ways = self.marked_ways().map(|way| if way.is_unrecognized() { Class::C } else { Class::A });
+        let ways = self.marked_ways().map(|way| match way.action {
+            RemedyAction::Files { is_recognized: false, .. } => Class::C,
+            RemedyAction::Compact { .. } => Class::B,
+            _ => Class::A,
+        });
         marked.map(|line| line.cost.class()).chain(ways).max()
     }
 

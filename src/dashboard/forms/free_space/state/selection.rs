@@ -141,7 +141,7 @@ impl FreeDialog {
         CleanupBackup {
             is_needed: self.class() > Some(Class::A) || has_files || has_replica,
             deletes_kept_data: self.lost() > 0 || has_files,
-            has_move: self.marked_ways().any(Remedy::is_move),
+            has_no_undo: self.marked_ways().any(Remedy::has_no_undo),
             has_room: self.backup_room().fits(),
         }
     }

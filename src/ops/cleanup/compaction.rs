@@ -1,0 +1,280 @@
+//! Finds the compacted partitions of a volume that a cleanup can compact, and reads as many keys as its goal needs.
+//!
+//! Only the keys show what a compaction frees, and a host can have terabytes of them. So the reading ends once enough is
+//! found, and gives up on partitions that yield little. A partition that the operator names is read whole.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::ways::WayFinder;
+use crate::disk::{ReadRateLimiter, VolumeSpace};
+use crate::engine::{CleanupFiles, PartitionOnDisk, ReadBounds, ReadGoal, staging_room};
+use crate::log::SegmentLimits;
+use crate::ops::OpError;
+use crate::ops::offline::backup_room::usable_bytes;
+use crate::ops::state_dir::with_spare_dir;
+use crate::plan::cleanup::{
+    Also, Candidates, Choices, Compaction, CompactionNeed, GroupCommits, Marks, Remedy, RemedyAction, RowName,
+    VolumePart,
+};
+use crate::plan::loss::Holders;
+use crate::plan::preflight::{LogDirFacts, StartupFacts};
+use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog};
+use crate::present::cleanup::request::CleanupAsk;
+use crate::present::text::{bytes, plural};
+use crate::terms::{Offset, Order, Timestamp};
+
+/// The bytes that may be read without a gain: in one partition, and on a volume.
+const MAX_IN_VAIN_PER_LOG: u64 = 1 << 30;
+const MAX_IN_VAIN: u64 = 8 << 30;
+/// The bytes that are read for a list from which no compaction is selected.
+const MAX_READ_FOR_LIST: u64 = 1 << 30;
+/// Kafka's cleaner does the rest once it has this much room, while the broker already serves.
+const MAX_HEADROOM: u64 = 4 << 30;
+/// A partition with no more bytes than a block cannot get smaller.
+const MIN_BYTES: u64 = 4096;
+/// A smaller partition is left out without a warning.
+const MIN_MENTIONED_BYTES: u64 = 1 << 20;
+/// Kafka creates these topics as compacted ones, and reads them as tables whatever their settings are.
+const COORDINATOR_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+
+/// Returns how much compactions should free on the volume of `part`, after its stale files and its expired segments.
+pub(super) fn wanted_of_compactions(ask: &CleanupAsk, part: &VolumePart, files: &CleanupFiles) -> u64 {
+    let budget = &part.others.budget;
+    let goal = match part.goal.bytes {
+        // The route and the dashboard read the list before they choose an amount.
+        0 if matches!(ask, CleanupAsk::Free(_)) => {
+            budget.missing().saturating_add(budget.wanted().max(budget.headroom()).min(MAX_HEADROOM))
+        }
+        bytes => bytes,
+    };
+    let (uploaded, groups) = (BTreeSet::new(), GroupCommits::skipped());
+    let all = Candidates {
+        stale: &files.leftovers,
+        logs: &files.logs,
+        uploaded: &uploaded,
+        groups: &groups,
+        others: &part.others,
+    };
+    let lossless = Choices { is_lossless: true, ..Choices::default() };
+    all.on(part, &[]).list().select(goal, &lossless, &Marks::default()).plan.missing
+}
+
+/// Refuses a request that names a partition which cannot be compacted. `refusals` has the reasons.
+pub(super) fn check_named_compactions(choices: &Choices, refusals: &BTreeMap<String, String>) -> Result<(), OpError> {
+    for row in &choices.rows {
+        if let RowName::Compact(name) = row
+            && let Some(reason) = refusals.get(name)
+        {
+            return Err(OpError::refused(format!("cannot compact {name}, because {reason}"))
+                .hint("To see the other ways to free space, replace --select with --free SIZE."));
+        }
+    }
+    Ok(())
+}
+
+/// What the operator has asked of the compactions on a volume.
+pub(super) struct CompactionRequest<'a> {
+    pub(super) logs: &'a [&'a RetainedLog],
+    pub(super) startup: &'a StartupFacts,
+    pub(super) choices: &'a Choices,
+    /// The bytes that stale files and expired segments do not free.
+    pub(super) wanted: u64,
+    /// The rate limit for batches, or `None` if none may be read.
+    pub(super) pace: Option<&'a ReadRateLimiter>,
+}
+
+/// The compactions of a volume.
+#[derive(Debug, Default)]
+pub(super) struct FoundCompactions {
+    pub(super) ways: Vec<Remedy>,
+    /// The reason why each other partition that was looked at has no row, by its name.
+    pub(super) refusals: BTreeMap<String, String>,
+    /// The size of the compacted partitions, if this check reads no batches.
+    pub(super) unread_bytes: u64,
+    pub(super) warnings: Vec<String>,
+}
+
+impl WayFinder<'_> {
+    pub(super) fn compactions(&self, request: &CompactionRequest<'_>) -> FoundCompactions {
+        let mut found = FoundCompactions::default();
+        let is_allowed = request.choices.also.contains(&Also::Compaction);
+        let holders = self.host.holders();
+        let mut wanted = request.wanted;
+        let (mut read, mut in_vain, mut unread) = (0, 0, 0);
+        let mut left_out = Vec::new();
+        for (on_disk, log) in self.compacted_partitions(request.logs) {
+            let name = on_disk.partition.to_string();
+            let is_named = request.choices.rows.contains(&RowName::Compact(name.clone()));
+            let size = log.facts.bytes();
+            if on_disk.is_guarded() {
+                found.ways.extend(is_named.then(|| self.compaction_way(&on_disk, Compaction::unchanged(limits(log)))));
+                continue;
+            }
+            if !is_named && (wanted == 0 || size <= MIN_BYTES) {
+                continue;
+            }
+            let has_given_up = in_vain >= MAX_IN_VAIN || !is_allowed && read >= MAX_READ_FOR_LIST;
+            let bounds = self.bounds(&on_disk, log, &holders(on_disk.partition), request.startup);
+            let compaction = match (bounds, request.pace) {
+                (Err(reason), _) => Err(reason.to_owned()),
+                (Ok(_), None) => {
+                    found.unread_bytes += size;
+                    continue;
+                }
+                (Ok(_), Some(_)) if has_given_up && !is_named => {
+                    unread += size;
+                    continue;
+                }
+                (Ok(bounds), Some(pace)) => {
+                    let goal = if is_named {
+                        ReadGoal::EVERYTHING
+                    } else {
+                        let bytes = if is_allowed { wanted } else { wanted.min(MAX_READ_FOR_LIST) };
+                        ReadGoal { bytes, max_in_vain: MAX_IN_VAIN_PER_LOG }
+                    };
+                    self.files.compaction((self.host.disk(), pace), &on_disk, (bounds, goal), limits(log))
+                }
+            };
+            let compaction = match compaction {
+                Ok(compaction) => compaction,
+                Err(reason) => {
+                    left_out.extend((size >= MIN_MENTIONED_BYTES).then(|| format!("{name}, because {reason}")));
+                    found.refusals.insert(name, reason);
+                    continue;
+                }
+            };
+            let freed = compaction.freed();
+            read += compaction.read_bytes;
+            in_vain += ReadGoal::in_vain(compaction.read_bytes, freed);
+            unread += if compaction.is_partial { size.saturating_sub(compaction.read_bytes) } else { 0 };
+            if freed == 0 {
+                found.refusals.insert(name, "it has too few overwritten records to free a block".to_owned());
+                continue;
+            }
+            let way = self.compaction_way(&on_disk, compaction);
+            if way.lacks() == 0 {
+                wanted = wanted.saturating_sub(freed);
+            }
+            found.ways.push(way);
+        }
+        found.ways.order_by_key(|way| Reverse(way.freed));
+        if wanted > 0 {
+            found.warnings = warnings(&left_out, unread);
+        }
+        found
+    }
+
+    /// Returns the partitions that are or may be compacted. Those that Kafka's cleaner has left the most of come first.
+    fn compacted_partitions<'l>(&self, logs: &[&'l RetainedLog]) -> Vec<(PartitionOnDisk<'_>, &'l RetainedLog)> {
+        let current = logs.iter().filter(|log| log.facts.role == LogRole::Current);
+        let by_place: BTreeMap<_, _> =
+            current.map(|log| ((log.facts.log_dir.as_path(), &log.facts.topic_partition), *log)).collect();
+        let mut partitions = Vec::new();
+        for on_disk in self.files.partitions(self.on) {
+            let Some(log) = by_place.get(&(on_disk.log_dir, on_disk.partition)) else {
+                continue;
+            };
+            let may_be_compacted = log.limits.evidence.policy == PolicyEvidence::Unknown
+                && (log.facts.cleaner_offset.is_some() || is_coordinator_topic(log));
+            if log.limits.policy.compacts() || may_be_compacted || on_disk.is_guarded() {
+                partitions.push((on_disk, *log));
+            }
+        }
+        partitions.order_by_key(|(_, log)| Reverse(uncleaned_bytes(log)));
+        partitions
+    }
+
+    /// Returns the part of a log that no truncation removes and that is old enough, or why nothing may be removed.
+    fn bounds(
+        &self,
+        on_disk: &PartitionOnDisk<'_>,
+        log: &RetainedLog,
+        holders: &Holders,
+        startup: &StartupFacts,
+    ) -> Result<ReadBounds, &'static str> {
+        let evidence = log.limits.evidence;
+        let is_known = evidence.policy == PolicyEvidence::Known && evidence.compaction_lag_known;
+        if !is_known && !is_coordinator_topic(log) {
+            return Err("its settings are unknown");
+        }
+        if self.context.settings.policy.quarantine.is_some() {
+            return Err("the host policy requires a backup, and a compaction keeps none");
+        }
+        if !log.limits.cleaner_enabled {
+            return Err("log.cleaner.enable is false, so Kafka keeps its overwritten records");
+        }
+        if evidence.may_have_remote_data && is_known {
+            return Err("it may have segments in tiered storage");
+        }
+        let dirs = startup.dirs.iter().filter(|dir| dir.path == on_disk.log_dir);
+        let mut listed = dirs.flat_map(LogDirFacts::logs).filter(|listed| listed.dir_name == log.facts.dir_name);
+        if listed.any(|listed| !listed.gaps.gaps.is_empty() || !listed.emptied_segments().is_empty()) {
+            return Err("one of its segments has lost records");
+        }
+        // A sole replica commits all its records once it leads.
+        let committed = if holders.is_sole_replica() { Some(Offset(i64::MAX)) } else { on_disk.high_watermark };
+        let committed = committed.ok_or("its high watermark is unknown")?;
+        let leader = self.host.cluster().and_then(|cluster| cluster.leaders.get(on_disk.partition));
+        let on_leader = holders.proof.map(|proof| proof.same_until()).or(leader.map(|leader| leader.log_end));
+        let lag = log.limits.min_compaction_lag_ms;
+        Ok(ReadBounds {
+            end: committed.min(on_leader.unwrap_or(committed)),
+            newest: Timestamp(if lag > 0 { self.context.now.0.saturating_sub(lag) } else { i64::MAX }),
+            written_until: on_disk.high_watermark.unwrap_or_default(),
+        })
+    }
+
+    fn compaction_way(&self, on_disk: &PartitionOnDisk<'_>, compaction: Compaction) -> Remedy {
+        let need = CompactionNeed::of(&compaction.rewrites);
+        let free = VolumeSpace::of(on_disk.log_dir).map_or(0, |space| space.free);
+        let is_possible = need.beside <= free || need.staged <= self.staging_room(on_disk);
+        let lacks = if is_possible { 0 } else { need.beside - free };
+        let freed = compaction.freed();
+        let (partition, log_dir) = (on_disk.partition.clone(), on_disk.log_dir.to_owned());
+        Remedy::new(RemedyAction::Compact { partition, log_dir, compaction: compaction.into(), lacks }, freed)
+    }
+
+    /// Returns the room in the state dir that the job will have.
+    fn staging_room(&self, on_disk: &PartitionOnDisk<'_>) -> u64 {
+        let spare = with_spare_dir(self.context);
+        let context = spare.as_ref().map_or(self.context, |(context, _)| context);
+        context
+            .state_dir()
+            .map_or(0, |dir| usable_bytes(context, &dir.value, staging_room(&dir.value, on_disk.log_dir)))
+    }
+}
+
+fn is_coordinator_topic(log: &RetainedLog) -> bool {
+    COORDINATOR_TOPICS.contains(&log.facts.topic_partition.topic.as_str())
+}
+
+fn limits(log: &RetainedLog) -> SegmentLimits {
+    SegmentLimits {
+        index_interval_bytes: log.config.index_interval_bytes.value,
+        segment_index_bytes: log.config.segment_index_bytes.value,
+    }
+}
+
+fn uncleaned_bytes(log: &RetainedLog) -> u64 {
+    let segments = log.facts.segments.iter();
+    segments.filter(|segment| Some(segment.base_offset) >= log.facts.cleaner_offset).map(|segment| segment.bytes).sum()
+}
+
+fn warnings(left_out: &[String], unread: u64) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if let Some((first, others)) = left_out.split_first() {
+        let more = match others.len() as u64 {
+            0 => String::new(),
+            count => format!(" It leaves out {} as well.", plural(count, "other partition", "other partitions")),
+        };
+        warnings.push(format!("krescue cannot compact {first}.{more}"));
+    }
+    if unread > 0 {
+        warnings.push(format!(
+            "The keys of {} of compacted partitions were not read. To read a whole partition, add --select compact:PARTITION.",
+            bytes(unread)
+        ));
+    }
+    warnings
+}

@@ -1,0 +1,56 @@
+//! The words for a cleanup that compacts partitions.
+
+use std::collections::BTreeSet;
+
+use crate::plan::RecoveryPlan;
+use crate::plan::cleanup::{Compaction, CompactionNeed, Remedy, RemedyAction};
+use crate::present::text::{bytes, plural, topic_list};
+use crate::terms::TopicPartition;
+
+pub(crate) const EXPLANATION: &str =
+    "Only overwritten and aborted records are removed. Each key keeps its newest value.";
+
+/// Names the partition that a plan compacts, or counts them and names their topics.
+pub(crate) fn compacted_text(plan: &RecoveryPlan) -> String {
+    let partitions: Vec<_> =
+        plan.compactions().into_iter().filter_map(|(_, log)| log.topic_partition.as_ref()).collect();
+    if let [only] = partitions[..] {
+        return only.to_string();
+    }
+    let topics: BTreeSet<&str> = partitions.iter().map(|partition| partition.topic.as_str()).collect();
+    format!("{} of {}", plural(partitions.len() as u64, "partition", "partitions"), topic_list(topics))
+}
+
+/// Returns what a row loses, and what follows from it.
+pub(super) fn details(partition: &TopicPartition, compaction: &Compaction) -> (String, String) {
+    if compaction.rewrites.is_empty() {
+        return ("nothing".to_owned(), format!("the records of {partition} are back from the state dir"));
+    }
+    let records = plural(compaction.removed_records, "overwritten or aborted record", "overwritten or aborted records");
+    let loses = format!("{records} of {partition}, which Kafka's cleaner would remove too");
+    (loses, "each key has its newest value, and the log end offset stays".to_owned())
+}
+
+/// Says why the `unselected` compactions do not make up for a shortfall. The text follows a colon.
+pub(crate) fn unselected_text(unselected: &[&Remedy], is_allowed: bool) -> Option<String> {
+    let easiest = unselected.iter().min_by_key(|way| way.lacks())?;
+    let RemedyAction::Compact { partition, compaction, lacks, .. } = &easiest.action else {
+        return None;
+    };
+    if !is_allowed {
+        let freed = bytes(unselected.iter().map(|way| way.freed).sum());
+        return Some(format!(
+            "{freed} is overwritten records of compacted topics. To remove them, add --also compaction."
+        ));
+    }
+    if *lacks == 0 {
+        return None;
+    }
+    Some(format!(
+        "compacting {partition} would free {}, but the records that stay need {} more on this volume, or {} in a state \
+         dir on another disk (--state-dir DIR).",
+        bytes(easiest.freed),
+        bytes(*lacks),
+        bytes(CompactionNeed::of(&compaction.rewrites).staged)
+    ))
+}
