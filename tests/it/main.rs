@@ -12,6 +12,7 @@ mod balance;
 mod bounds;
 mod cli;
 mod client;
+mod compaction;
 #[cfg(feature = "tui")]
 mod dashboard;
 mod demo;

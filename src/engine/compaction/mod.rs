@@ -10,8 +10,6 @@ mod batches;
 mod estimate;
 mod survey;
 mod survivors;
-#[cfg(test)]
-pub(in crate::engine) mod tests;
 mod usage;
 
 pub(crate) use batches::{CompactionError, LogReader};

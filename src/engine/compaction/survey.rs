@@ -92,7 +92,7 @@ impl Survey {
         Self::read_with(reader, bounds, goal, NewestKeys::default())
     }
 
-    pub(super) fn read_with(
+    fn read_with(
         reader: &LogReader<'_>,
         bounds: ReadBounds,
         goal: ReadGoal,
@@ -280,5 +280,48 @@ impl Surveyor<'_> {
             self.decide_until_horizon()?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicU64;
+
+    use super::*;
+    use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage};
+    use crate::format::file_name::{FileKind, segment_file_name};
+    use crate::format::record::NewRecord;
+    use crate::format::record_batch::encode_batch;
+    use crate::format::record_batch::tests::case_batch;
+
+    /// Returns a batch of ten records, whose keys are their offsets modulo 70.
+    fn batch(base: i64) -> Vec<u8> {
+        let mut records = Vec::new();
+        for offset_delta in 0..10 {
+            let key = ((base + i64::from(offset_delta)) % 70).to_be_bytes();
+            NewRecord { offset_delta, key: Some(&key), value: Some(b"v"), ..NewRecord::default() }
+                .encode_into(&mut records);
+        }
+        encode_batch(&BatchHeader::decode(&case_batch(base, 5000)).unwrap(), &records)
+    }
+
+    #[test]
+    fn more_keys_than_the_table_holds_take_more_passes_to_the_same_result() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut size = 0;
+        for base in [0, 50, 100, 150] {
+            let segment: Vec<u8> = (0..5).flat_map(|at| batch(base + 10 * at)).collect();
+            size += segment.len() as u64;
+            std::fs::write(dir.path().join(segment_file_name(Offset(base), FileKind::Log)), segment).unwrap();
+        }
+        for (max_keys, passes) in [(70, 1..=1), (35, 2..=4), (8, 5..=18)] {
+            let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
+            let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
+            let reader = LogReader { storage: &RealStorage, dir: dir.path(), options, is_wanted: &|| true };
+            let keys = NewestKeys::with_max_keys(max_keys);
+            let survey = Survey::read_with(&reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, keys).unwrap();
+            assert_eq!((survey.removed.count(0..130), survey.removed.len()), (130, 130), "{max_keys}");
+            assert!(passes.contains(&counter.into_inner().div_ceil(size)), "{max_keys}");
+        }
     }
 }

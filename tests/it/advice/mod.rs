@@ -9,6 +9,7 @@ mod banner;
 mod broker;
 mod codes;
 mod commands;
+mod compaction;
 mod damage;
 mod free_list;
 mod free_while_running;

@@ -19,7 +19,8 @@ pub(crate) const SEGMENT: usize = 115_100;
 /// The topic id in `partition.metadata`.
 pub(crate) const TOPIC_ID: &str = "WJP-YmuvQ7ieid7KZyv-lA";
 
-fn varint(out: &mut Vec<u8>, value: i64) {
+/// Appends a zigzag variable-length integer.
+pub(crate) fn varint(out: &mut Vec<u8>, value: i64) {
     let zigzag = (value << 1) ^ (value >> 63);
     let mut rest = u64::from_be_bytes(zigzag.to_be_bytes());
     while rest > 0x7f {

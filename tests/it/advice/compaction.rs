@@ -1,0 +1,122 @@
+//! The next step compacts a full volume before it deletes a valid record.
+
+use std::fs;
+
+use super::broker::{Broker, HIGH_WATERMARKS, RECOVERY_POINTS, losses};
+use super::free_list::{APPLY, cleanup, free_bytes};
+use super::freed_space::{on_file_system, shell};
+use crate::compaction::log::{TestLog, data_offsets, read};
+use crate::support::apply::contents;
+use crate::support::namespace::inside;
+
+const PARTITION: &str = "compacted-0";
+
+/// Gives [`PARTITION`] the records of `log` in place of its own.
+fn install(broker: &Broker, log: &TestLog) {
+    shell(broker, &format!("rm data2/{PARTITION}/0*"));
+    log.write(&broker.partition(PARTITION));
+    broker.write(&format!("data2/{PARTITION}/leader-epoch-checkpoint"), "0\n1\n0 0\n");
+    for (file, offset) in [(HIGH_WATERMARKS, log.end()), (RECOVERY_POINTS, 0), ("cleaner-offset-checkpoint", 0)] {
+        shell(broker, &format!("sed -i 's/^compacted 0 .*/compacted 0 {offset}/' data2/{file}"));
+    }
+}
+
+/// Returns a broker whose volume 20 MB of overwritten records have filled.
+fn filled() -> Broker {
+    let broker = Broker::sole_on_one_volume();
+    install(&broker, &TestLog::overwritten("abcd", 4, 250));
+    broker.fill_volume(0);
+    broker
+}
+
+#[test]
+fn the_next_step_compacts_and_deletes_no_valid_record() {
+    if !inside() {
+        return;
+    }
+    let broker = filled();
+    let bystander = contents(&broker.partition("plain-0"));
+    // It reads no keys, so it must not propose a deletion or a larger volume.
+    let status = broker.result("status");
+    assert!(broker.step(&status).is_none() && status["next"].to_string().contains("preflight"), "{status}");
+    let verdict = broker.verdict();
+    let step = broker.step(&verdict).unwrap();
+    assert!(step.contains("--also compaction --lossless"), "{step}");
+    let applied = broker.follow(&verdict);
+    assert!(losses(&applied).iter().all(|it| it["cause"] != "plan" || it["state"] == "expired"), "{applied}");
+    assert!(free_bytes(&broker.path("data1")) > 4 << 20);
+    assert!(data_offsets(&read(&broker.partition(PARTITION))).ends_with(&[3996, 3997, 3998, 3999]));
+    assert!(contents(&broker.partition("plain-0")) == bystander);
+    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+}
+
+#[test]
+fn a_cleanup_that_would_delete_records_names_the_compaction_as_the_better_step() {
+    if !inside() {
+        return;
+    }
+    let broker = filled();
+    let summary = cleanup(&broker, &[], "--free 500KiB --quarantine none --json").summary();
+    assert!(losses(&summary).iter().any(|it| it["cause"] == "plan" && it["state"] == "valid"), "{summary}");
+    assert!(summary["next_command"].to_string().contains("compaction"), "{summary}");
+}
+
+#[test]
+fn a_plan_that_compacts_cannot_promise_a_backup_of_valid_records() {
+    let broker = Broker::sole();
+    install(&broker, &TestLog::overwritten("abcd", 2, 5));
+    let rows = [format!("compact:{PARTITION}"), "segments:plain-0:1".to_owned()];
+    let refused = cleanup(&broker, &rows, "--apply --yes-to-all").exits(4);
+    assert!(refused.err.contains("keeps no backup"), "{}", refused.err);
+    cleanup(&broker, &rows, &format!("--quarantine none {APPLY}")).exits(0);
+    assert_eq!(data_offsets(&read(&broker.partition(PARTITION))), [36, 37, 38, 39]);
+    assert!(!broker.file("plain-0", 0, "log").exists());
+}
+
+#[test]
+fn it_works_on_a_full_xfs() {
+    on_a_file_system_without_a_free_block("mkfs.xfs");
+}
+
+#[test]
+fn it_works_on_a_full_ext4() {
+    on_a_file_system_without_a_free_block("mkfs.ext4");
+}
+
+fn on_a_file_system_without_a_free_block(mkfs: &str) {
+    let Some(broker) = on_file_system(mkfs, "mkdir") else {
+        return;
+    };
+    install(&broker, &TestLog::overwritten("abcd", 1, 100));
+    // The survivors wait in a state dir on another disk.
+    let state = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    fs::create_dir(broker.path("kept")).unwrap();
+    crate::support::namespace::mount(&["--bind", state.path().to_str().unwrap()], &broker.path("kept"));
+    shell(
+        &broker,
+        "sync -f disk; : > disk/filler
+         for n in 16777216 262144 4096; do while fallocate -o $(stat -c %s disk/filler) -l $n disk/filler; do :; done; done",
+    );
+    let options =
+        [Broker::options(), vec!["--state-dir".to_owned(), broker.path("kept").display().to_string()]].concat();
+    let on = ["cleanup".to_owned(), "--on".to_owned(), broker.path("data2").display().to_string()];
+    broker.run_exactly(&[&options[..], &on].concat(), &format!("--select compact:{PARTITION} {APPLY}")).exits(0);
+    assert_eq!(data_offsets(&read(&broker.partition(PARTITION))), [396, 397, 398, 399]);
+    assert!(state.path().join("compaction").exists());
+    shell(&broker, "umount disk kept");
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_form_that_frees_space_has_the_row_selected() {
+    if !inside() {
+        return;
+    }
+    let broker = filled();
+    let mut terminal = broker.dashboard((120, 40));
+    terminal.see_wrapped("by compacting compacted-0");
+    terminal.type_keys("F");
+    let screen = terminal.see("overwritten records");
+    let row = screen.lines().find(|line| line.contains("overwritten records")).unwrap();
+    assert!(row.contains("[x]") && row.contains(PARTITION), "{screen}");
+}

@@ -1,0 +1,196 @@
+//! A compaction works on a full volume, and survives a kill or a power cut at any step.
+
+use std::fs;
+use std::path::Path;
+
+use krescue::engine::{JobOutcome, PlanStore, StoredPlan};
+
+use super::log::{self, Batch, TestLog, data_offsets, table};
+use super::{APPLY, Host, SELECT};
+use crate::support::apply::{apply, contents};
+use crate::support::namespace::inside;
+use crate::support::power_cut::{Files, RecordingStorage};
+use crate::support::storage::StoppingStorage;
+
+/// The offsets of [`sample`] that stay.
+const SURVIVORS: [i64; 4] = [1, 12, 17, 18];
+
+/// Returns a log whose first segment has survivors, and whose second has none.
+fn sample() -> TestLog {
+    let mut log = TestLog::new();
+    log.idempotent(4, "az").plain("ab").transactional(5, "bz").end_transaction(5, false).roll();
+    log.plain("ab").plain("ab").roll();
+    log.plain("ac").plain("ab").roll().plain("ab").plain("ab");
+    log
+}
+
+impl Host {
+    fn plan(&self) -> StoredPlan {
+        let summary = self.run(&format!("{SELECT} --json")).summary();
+        PlanStore::new(&self.tree.path("kept")).find(summary["plan"].as_str().unwrap()).unwrap()
+    }
+
+    fn apply(&self, storage: &dyn krescue::disk::Storage, plan: &StoredPlan) -> JobOutcome {
+        apply(storage, &self.tree.path("kept"), plan)
+    }
+
+    #[track_caller]
+    fn assert_finished(&self) {
+        assert_eq!(self.offsets(), SURVIVORS);
+        assert!(!has_guard(&contents(&self.dir())));
+        self.assert_intact();
+    }
+}
+
+/// Kafka exits on a `.cleaned` file whose name has no offset.
+fn has_guard(files: &Files) -> bool {
+    let mut names = files.keys().map(|path| path.file_name().unwrap().to_str().unwrap());
+    names.any(|name| name.ends_with(".cleaned") && !name.starts_with('0'))
+}
+
+/// Checks that `batches` are the sample with its oldest records compacted, as Kafka's cleaner could leave it.
+#[track_caller]
+fn assert_partly_compacted(batches: &[Batch], when: &str) {
+    let original = sample().batches();
+    assert!(table(batches) == table(&original), "{when}");
+    let (offsets, all) = (data_offsets(batches), data_offsets(&original));
+    let cleaned_until = offsets.iter().find(|offset| !SURVIVORS.contains(offset)).unwrap_or(&i64::MAX);
+    let expected: Vec<_> =
+        all.into_iter().filter(|offset| offset >= cleaned_until || SURVIVORS.contains(offset)).collect();
+    assert_eq!(offsets, expected, "{when}");
+}
+
+/// Kills the job after each change, and calls `finish`. Returns how many kills have left a guard.
+fn kill_at_each_step(host: fn(&TestLog) -> Host, finish: impl Fn(&Host, &StoredPlan, bool)) -> usize {
+    let mut guarded = 0;
+    for changes in 0.. {
+        let host = host(&sample());
+        let plan = host.plan();
+        let outcome = host.apply(&StoppingStorage::in_the_middle_after(changes), &plan);
+        let files = contents(&host.dir());
+        if has_guard(&files) {
+            guarded += 1;
+        } else {
+            assert_partly_compacted(&log::decode(&files), &format!("after {changes} changes"));
+        }
+        if outcome == JobOutcome::Done {
+            assert!(changes > 20);
+            host.assert_finished();
+            break;
+        }
+        finish(&host, &plan, has_guard(&files));
+    }
+    guarded
+}
+
+fn resume(host: &Host, plan: &StoredPlan, _has_guard: bool) {
+    assert_eq!(host.apply(&StoppingStorage::never(), plan), JobOutcome::Done);
+    host.assert_finished();
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_killed_job_leaves_a_whole_log_and_can_be_resumed() {
+    assert_eq!(kill_at_each_step(Host::new, resume), 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn on_a_full_volume_a_killed_job_leaves_a_whole_log_or_a_guard() {
+    if inside() {
+        assert!(kill_at_each_step(Host::full, resume) > 2);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_next_step_removes_a_guard_even_after_kafka_has_tried_to_start() {
+    if !inside() {
+        return;
+    }
+    let guarded = kill_at_each_step(Host::full, |host, _, has_guard| {
+        if !has_guard {
+            return;
+        }
+        // This keeps the old plan from being resumed.
+        host.set_high_watermark(sample().end());
+        let verdict = host.run("preflight --json").summary();
+        assert_eq!(verdict["verdict"], "do_not_start");
+        let command = verdict["next_command"].as_array().unwrap_or_else(|| panic!("{verdict}"));
+        assert!(command.contains(&"compact:t-0".into()), "{verdict}");
+        host.compact();
+        assert_partly_compacted(&host.batches(), "after the next step");
+        assert_eq!(fs::read_dir(host.tree.path("kept/compaction")).unwrap().count(), 0);
+        host.compact();
+        host.assert_finished();
+    });
+    assert!(guarded > 2);
+}
+
+/// Cuts the power after each change of a job. Returns how many cuts have left a guard.
+fn cut_power_at_each_step(host: &Host) -> usize {
+    let plan = host.plan();
+    let storage = RecordingStorage::with_volume(&host.tree.path(""), "d1");
+    assert_eq!(host.apply(&storage, &plan), JobOutcome::Done);
+    let below = |files: &Files, dir: &str| -> Files {
+        files
+            .iter()
+            .filter(|(path, _)| path.starts_with(dir))
+            .map(|(path, bytes)| (path.clone(), bytes.clone()))
+            .collect()
+    };
+    let (mut cuts, mut guarded) = (0, 0);
+    storage.into_recording().cuts(1, |when, files| {
+        cuts += 1;
+        let mut partition = below(&files, "d1/t-0");
+        if has_guard(&partition) {
+            guarded += 1;
+            let staged =
+                below(&files, "kept/compaction").into_iter().find(|(path, _)| path.extension().unwrap() == "log");
+            let first = Path::new("d1/t-0/00000000000000000000.log");
+            partition.insert(first.to_owned(), staged.unwrap_or_else(|| panic!("{when}")).1);
+            partition.insert(first.with_extension("index"), Vec::new());
+        }
+        assert_partly_compacted(&log::decode(&partition), when);
+    });
+    assert!(cuts > 20);
+    guarded
+}
+
+#[test]
+fn no_power_cut_loses_a_record() {
+    assert_eq!(cut_power_at_each_step(&Host::new(&sample())), 0);
+    if inside() {
+        assert!(cut_power_at_each_step(&Host::full(&sample())) > 0);
+    }
+}
+
+#[test]
+fn without_room_on_any_disk_the_missing_bytes_are_named_and_nothing_changes() {
+    if !inside() {
+        return;
+    }
+    let host = Host::full(&sample());
+    fs::create_dir(host.tree.path("kept")).unwrap();
+    crate::support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
+    let before = host.tree.fingerprint("d1/t-0");
+    for flags in ["--select compact:t-0", "--free 10KiB --also compaction"] {
+        let refused = host.run(&format!("cleanup --on d1 {flags} --apply --yes-to-all")).exits(4);
+        let text = refused.err.split_whitespace().collect::<Vec<_>>().join(" ");
+        // One value of 5,000 bytes stays in the first segment.
+        assert!(text.contains("8.00 KiB more") && text.contains("--state-dir"), "{text}");
+    }
+    assert_eq!(host.tree.fingerprint("d1/t-0"), before);
+}
+
+#[test]
+fn a_first_segment_without_survivors_makes_the_room_for_the_others() {
+    if !inside() {
+        return;
+    }
+    let host = Host::full(&TestLog::overwritten("ab", 3, 4));
+    fs::create_dir(host.tree.path("kept")).unwrap();
+    crate::support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
+    let summary = host.run(&format!("{SELECT} {APPLY}")).exits(0).summary();
+    assert_eq!(host.offsets(), [22, 23], "{summary}");
+}

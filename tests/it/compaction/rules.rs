@@ -1,0 +1,157 @@
+//! Which records a compaction removes, and which partitions it leaves alone.
+
+use std::fs;
+use std::time::{Duration, UNIX_EPOCH};
+
+use super::log::{OLD, TestLog, table};
+use super::{APPLY, Host, SELECT};
+use crate::support::fixture::{file_name, modified, set_modified};
+
+#[test]
+fn each_key_keeps_its_newest_record_in_closed_and_active_segments() {
+    let mut log = TestLog::new();
+    log.plain("abc").plain("a_d").roll().plain("ab").plain("ab").roll().plain("aC").plain("ba");
+    let host = Host::new(&log);
+    let written = UNIX_EPOCH + Duration::from_secs(1_700_000_900);
+    set_modified(&host.tree.t0(0, "log"), written);
+    let checkpoints = host.tree.fingerprint("d1/replication-offset-checkpoint");
+    let summary = host.compact().summary();
+    assert_eq!(host.offsets(), [4, 5, 11, 12, 13]);
+    assert_eq!(table(&host.batches()), table(&log.batches()));
+    assert_eq!(summary["class"], "B", "{summary}");
+    assert_eq!(fs::metadata(host.tree.t0(6, "log")).unwrap().len(), 0);
+    assert_eq!(modified(&host.tree.t0(0, "log")), written);
+    assert_eq!(host.tree.fingerprint("d1/replication-offset-checkpoint"), checkpoints);
+    assert!(!host.tree.path("d1/cleaner-offset-checkpoint").exists());
+    host.assert_intact();
+    assert!(host.run(SELECT).exits(4).err.contains("too few overwritten records"));
+}
+
+#[test]
+fn a_released_command_line_lists_the_row_but_does_not_select_it() {
+    let host = Host::new(&TestLog::overwritten("ab", 3, 10));
+    let before = host.offsets();
+    let rows = host.run("cleanup --on d1 --free 50KiB --lossless --json").kind("freeable_other");
+    let [row] = &rows[..] else { panic!("{rows:?}") };
+    assert_eq!((row["row"].as_str(), row["what"].as_str()), (Some("compact:t-0"), Some("compaction")));
+    assert_eq!(row["chosen"], false);
+    for flags in ["--free 50KiB", "--free 50KiB --also backups,moves,replicas", "--stale-files", "--past-retention"] {
+        host.run(&format!("cleanup --on d1 {flags} {APPLY}"));
+        assert_eq!(host.offsets(), before, "{flags}");
+    }
+}
+
+#[test]
+fn it_reads_and_rewrites_only_as_many_segments_as_the_amount_needs() {
+    // Each segment has 100 KB.
+    let host = Host::new(&TestLog::overwritten("ab", 10, 10));
+    // A segment that is never read cannot be found damaged.
+    host.tree.edit(&host.tree.t0(60, "log"), |log| log[100] ^= 1);
+    let later = host.tree.fingerprint(&format!("d1/t-0/{}", file_name(40, "log")));
+    let summary = host.run(&format!("cleanup --on d1 --free 150KiB --also compaction {APPLY}")).exits(0).summary();
+    let lens = [0, 20].map(|base| fs::metadata(host.tree.t0(base, "log")).unwrap().len());
+    assert!(lens[0] == 0 && (10_000..10_200).contains(&lens[1]), "{lens:?} {summary}");
+    assert_eq!(host.tree.fingerprint(&format!("d1/t-0/{}", file_name(40, "log"))), later);
+}
+
+#[test]
+fn a_record_at_or_after_the_high_watermark_replaces_nothing() {
+    let host = Host::new(&TestLog::overwritten("ab", 2, 3));
+    for (high_watermark, first) in [(7, 4), (8, 6), (12, 10)] {
+        host.set_high_watermark(high_watermark);
+        host.compact();
+        assert_eq!(host.offsets(), Vec::from_iter(first..12));
+    }
+}
+
+#[test]
+fn a_record_within_the_compaction_lag_replaces_nothing() {
+    let mut log = TestLog::overwritten("ab", 1, 3);
+    log.timestamp = jiff::Timestamp::now().as_millisecond();
+    log.plain("a").timestamp = OLD;
+    log.plain("ab");
+    let host = Host::new(&log);
+    host.set_topic("cleanup.policy=compact,min.compaction.lag.ms=86400000");
+    host.compact();
+    assert_eq!(host.offsets(), [4, 5, 6, 7, 8]);
+}
+
+#[test]
+fn only_a_committed_record_before_the_first_open_transaction_replaces_one() {
+    let mut log = TestLog::new();
+    log.plain("abcd").transactional(1, "a").transactional(2, "b").roll();
+    log.end_transaction(1, true).end_transaction(2, false).transactional(2, "c").transactional(3, "d");
+    log.end_transaction(2, true).plain("a");
+    let host = Host::new(&log);
+    host.compact();
+    // The abort leaves offset 1, and the open transaction at 9 leaves 3 and 4.
+    assert_eq!(host.offsets(), [1, 3, 4, 8, 9, 11]);
+    let markers: Vec<_> = host.batches().iter().filter(|it| it.is_marker()).map(|it| it.base).collect();
+    assert_eq!(markers, [6, 7, 10]);
+    host.assert_intact();
+}
+
+#[test]
+fn the_last_batches_of_a_producer_stay_without_their_records() {
+    let mut log = TestLog::new();
+    (0..7).for_each(|_| _ = log.idempotent(9, "ab"));
+    log.roll().plain("ab");
+    let host = Host::new(&log);
+    host.compact();
+    let left: Vec<_> =
+        host.batches().iter().map(|it| (it.base, it.last, it.producer, it.sequence, it.records.len())).collect();
+    let empty = (2..7).map(|at| (2 * i64::from(at), 2 * i64::from(at) + 1, 9, 2 * at, 0));
+    assert_eq!(left, Vec::from_iter(empty.chain([(14, 15, -1, -1, 2)])));
+    host.assert_intact();
+}
+
+#[test]
+fn a_torn_tail_is_left_to_the_recovery_and_replaces_nothing() {
+    let host = Host::new(&TestLog::overwritten("ab", 1, 4));
+    let path = host.tree.t0(0, "log");
+    host.tree.edit(&path, |log| log.truncate(log.len() - 100));
+    host.set_high_watermark(6);
+    let before = fs::read(&path).unwrap();
+    host.compact();
+    assert_eq!(host.offsets(), [4, 5]);
+    assert!(fs::read(&path).unwrap() == before[(before.len() + 100) / 2..]);
+}
+
+#[test]
+fn a_partition_that_is_not_provably_safe_is_skipped_with_the_reason() {
+    type Fault = fn(&Host);
+    let faults: [(&str, Fault); 9] = [
+        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(6, "log"), |log| log[200] ^= 1)),
+        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(0, "log"), |log| log.extend([0; 30]))),
+        // The base offset is outside the checksum.
+        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(0, "log"), |log| log[7] = 3)),
+        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(6, "log"), |log| log.truncate(log.len() - 9))),
+        ("before version 2", |host| host.tree.edit(&host.tree.t0(0, "log"), |log| log[16] = 1)),
+        ("high watermark is unknown", |host| host.tree.write("d1/replication-offset-checkpoint", "0\n0\n")),
+        ("settings are unknown", |host| {
+            host.tree.write("topics", "other cleanup.policy=compact\n");
+            host.tree.write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 0\n");
+        }),
+        (".swap", |host| host.tree.write(&format!("d1/t-0/{}", file_name(0, "log.swap")), "")),
+        ("in use", |host| fs::hard_link(host.tree.t0(0, "log"), host.tree.path("copy")).unwrap()),
+    ];
+    for (reason, fault) in faults {
+        let host = Host::new(&TestLog::overwritten("ab", 2, 3));
+        fault(&host);
+        let before = host.tree.fingerprint("d1/t-0");
+        let refused = host.run(&format!("{SELECT} --apply --yes-to-all")).exits(4);
+        let text = refused.err.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains(reason), "{reason}: {text}");
+        assert_eq!(host.tree.fingerprint("d1/t-0"), before, "{reason}");
+    }
+}
+
+#[test]
+fn a_topic_without_the_policy_compact_has_no_row() {
+    let host = Host::new(&TestLog::overwritten("ab", 2, 3));
+    host.set_topic("cleanup.policy=delete,retention.ms=-1");
+    let before = host.offsets();
+    host.run(&format!("{SELECT} {APPLY}")).exits(2);
+    host.run(&format!("cleanup --on d1 --free 1MiB --also compaction --lossless {APPLY}"));
+    assert_eq!(host.offsets(), before);
+}
