@@ -154,10 +154,12 @@ final class SeededLogs {
     private Writer choose(Log log, boolean isOld, int round) {
         String codec = log.codec == null ? CODECS.get(random.nextInt(CODECS.size())) : log.codec;
         int choice = random.nextInt(10);
+        // A marker has the current time, so the lag would protect its segment and all later ones.
+        boolean mayHaveMarker = log.hasTransactions && !(log.hasLag && isOld);
         Kind kind = choice < 3 ? Kind.PLAIN : Kind.IDEMPOTENT;
         if (log.hasOpenTransaction && !isOld && round % 5 == 2) {
             kind = Kind.OPEN;
-        } else if (log.hasTransactions && choice >= 6) {
+        } else if (mayHaveMarker && choice >= 6) {
             kind = Kind.TRANSACTIONAL;
         } else if (isOld && round < 2) {
             kind = Kind.RETIRED;

@@ -62,9 +62,8 @@ fn run(kafka: &Arc<Kafka>, folder: &Path, seed: u64) {
         originals.get_mut(&format!("{topic}-0")).unwrap().durable_offset -= KEYS;
     }
     let tool = Tool { node: &node, version: &kafka.version, state: node.with_extension("state") };
-    for dir in DIRS {
-        tool.apply(&tool.free("1t", dir));
-    }
+    // Both log dirs are on this volume.
+    tool.apply(&tool.free("1t", DIRS[0]));
     let logs = client.dump(&compacted_dirs(&node));
     let mut faults = Vec::new();
     for (partition, original) in &originals {

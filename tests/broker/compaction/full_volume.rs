@@ -103,7 +103,7 @@ impl Sweep<'_> {
                     Tool::follow(&tool.preflight());
                     assert_none(&self.loaded_faults(&dir, original, false), "after the next step");
                 }
-                tool.apply(&command);
+                tool.repeat(&command);
             }
             assert_none(&self.loaded_faults(&dir, original, true), &format!("after a kill at change {change}"));
             fs::remove_file(volume.join("filler")).unwrap();

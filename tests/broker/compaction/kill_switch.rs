@@ -32,7 +32,9 @@ fn count(call: &str, path: PathBuf, partly: impl FnOnce()) {
     static CHANGES: Mutex<u64> = Mutex::new(0);
     let log = PathBuf::from(env::var_os("KILL_SWITCH_LOG").unwrap());
     let is_job = env::args_os().nth(1).is_some_and(|it| it == "__job");
-    if !is_job || path == log || !path.starts_with(env::var_os("KILL_SWITCH_BELOW").unwrap()) {
+    // The job reports its progress by the clock, so these writes would give a change another number in each run.
+    let is_report = path.iter().any(|it| it == "jobs") || path.extension().is_some_and(|it| it == "jsonl");
+    if !is_job || is_report || path == log || !path.starts_with(env::var_os("KILL_SWITCH_BELOW").unwrap()) {
         return;
     }
     let mut changes = CHANGES.lock().unwrap();

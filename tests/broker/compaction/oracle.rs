@@ -20,6 +20,7 @@ use crate::recovery_equivalence::number;
 use crate::support::broker::Broker;
 use crate::support::checkpoint::CLEANER;
 use crate::support::kafka::Kafka;
+use crate::support::namespace::mount_tmpfs;
 use crate::support::random::Random;
 
 /// How often the compaction of a whole log dir is killed.
@@ -79,9 +80,7 @@ fn write_node(kafka: &Arc<Kafka>, node: &Path, mut client: Client, stop: Stop) -
 
     let cleaned = every(3, 1);
     client.run(&format!("set min.cleanable.dirty.ratio=0 {}", cleaned.join(" ")));
-    // Transaction markers have the current time, so a lag holds the cleaner back even among old records.
-    let unblocked: Vec<_> = cleaned.iter().filter(|topic| !every(7, 3).contains(topic)).cloned().collect();
-    seeded::wait_for_cleaner(node, &unblocked);
+    seeded::wait_for_cleaner(node, &cleaned);
     client.run(&format!("set min.cleanable.dirty.ratio=1 {}", cleaned.join(" ")));
     // The restart gives each log a recovery point.
     broker.stop();
@@ -176,7 +175,11 @@ impl<'a> Oracle<'a> {
         assert_no_new_objections(&self.tool(&compacted), &objections, "after Kafka ran");
     }
 
+    /// Gives each log dir its own volume, because a cleanup frees a whole volume.
     fn copy(&self, node: &Path) -> Broker {
+        for dir in DIRS {
+            mount_tmpfs(&node.join(dir), "size=1g");
+        }
         copy_node(self.kafka, &self.folder.join("source"), node)
     }
 
@@ -255,7 +258,7 @@ impl<'a> Oracle<'a> {
                 kills += 1;
                 eprintln!("killed at change {change}, repeated: {is_repeated}, {}", job.changes[change - 1]);
                 if is_repeated {
-                    tool.apply(&tool.select(partition));
+                    tool.repeat(&tool.select(partition));
                 }
             }
         }

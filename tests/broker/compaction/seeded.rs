@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -13,8 +14,7 @@ use super::wait_until;
 use crate::support::batches::batches;
 use crate::support::broker::Broker;
 use crate::support::checkpoint::{self, CLEANER, HIGH_WATERMARK};
-use crate::support::kafka::Kafka;
-use crate::support::tree;
+use crate::support::kafka::{Kafka, run};
 
 pub(super) const DIRS: [&str; 2] = ["data1", "data2"];
 /// The `min.compaction.lag.ms` that `SeededLogs.java` gives to every seventh topic.
@@ -60,12 +60,10 @@ pub(super) fn settings(kafka: &Kafka) -> Vec<&'static str> {
     [&SETTINGS[..], if kafka.is_4() { &SETTINGS_OF_4 } else { &SETTINGS_OF_3 }].concat()
 }
 
-/// Copies the stopped node `from` to the new folder `to`.
+/// Copies the stopped node `from` to the folder `to`, whose log dirs are missing or empty.
 pub(super) fn copy_node(kafka: &Arc<Kafka>, from: &Path, to: &Path) -> Broker {
-    fs::create_dir(to).unwrap();
-    for dir in DIRS {
-        tree::copy(&from.join(dir), &to.join(dir));
-    }
+    fs::create_dir_all(to).unwrap();
+    run(Command::new("cp").arg("-a").args(DIRS.map(|dir| from.join(dir))).arg(to), "copying the log dirs");
     Broker::at(Arc::clone(kafka), to, &settings(kafka))
 }
 

@@ -48,6 +48,18 @@ impl Tool<'_> {
         self.apply_until(words, self.node, usize::MAX);
     }
 
+    /// Applies the command of a killed job again. krescue refuses it if that job has left nothing to free.
+    pub(super) fn repeat(&self, words: &[String]) {
+        let answer = Answer::new(&self.command().args(words).args(APPLY).output().unwrap());
+        let has_nothing_to_do = answer.exit == 4 && answer.text.contains("too few overwritten records");
+        assert!(
+            matches!(answer.exit, 0 | 3) || has_nothing_to_do,
+            "{words:?}: exit {}\n{}",
+            answer.exit,
+            answer.tail()
+        );
+    }
+
     /// Applies a command, and kills its job at change number `change` below the folder `below`, if there are as many.
     pub(super) fn apply_until(&self, words: &[String], below: &Path, change: usize) -> Job {
         let log = self.state.with_extension("changes");
