@@ -127,7 +127,7 @@ fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
     let selected = match invocation.command.as_mut().filter(|_| !names.is_empty()) {
         Some(Command::Scan(args)) => &mut args.partition,
         Some(Command::Verify(args)) => &mut args.partition,
-        Some(Command::Segments(args)) => &mut args.partition,
+        Some(Command::Segments { args, .. }) => &mut args.partition,
         Some(Command::Recover { args, .. }) => &mut args.partition,
         Some(Command::Cleanup { args, .. }) => {
             let only = args.what.past_retention.as_mut().ok_or_else(|| {
@@ -178,7 +178,7 @@ fn lists_setting_findings(args: &Invocation) -> bool {
                 | Command::Truncate(_)
                 | Command::Salvage(_)
                 | Command::Cleanup { .. }
-                | Command::Segments(_)
+                | Command::Segments { .. }
                 | Command::Metadata(MetadataArgs {
                     command: MetadataCommand::Repair { .. } | MetadataCommand::Rebuild(_) | MetadataCommand::Quorum(_),
                     ..
@@ -274,7 +274,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Prescan(args) => command::prescan(&with_rate(args.rate, None)?, args, out),
         Command::Undo(args) => command::undo(&plain()?, args, out),
         Command::Metadata(args) => command::metadata(&with_quarantine(args.quarantine())?, args, out),
-        Command::Segments(args) => command::segments(&plain()?, args, out),
+        Command::Segments { args, more } => command::segments(&plain()?, args, more.keys, out),
         Command::Dump(args) => {
             let depth = if args.records { DumpDepth::Records } else { DumpDepth::Batches };
             command::dump::dump(&args.file, depth, args.json, out)

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::plan::retention::compacted_size::KeyBytes;
 use crate::plan::salvage::choices::SalvageChoices;
 use crate::present::records::{Anchor, Grain, Window};
 use crate::present::service::{ServiceAction, ServiceOrder};
@@ -22,6 +23,13 @@ pub(crate) enum Question {
         grain: Grain,
     },
     StopReading,
+    /// Reads the keys of a partition, which is named by its log dir and its own dir. It cancels the previous such read.
+    Keys {
+        id: u64,
+        log: (PathBuf, String),
+        is_stopped: bool,
+    },
+    StopKeys,
     /// Reads what the consumer groups have committed.
     Commits(PartitionDir),
     /// Exports the records from an offset on to a file. The result arrives as a notice.
@@ -40,6 +48,12 @@ pub(crate) enum Answer {
     Records(u64, Result<Option<Arc<Window>>, String>),
     Commits(PartitionDir, BTreeMap<String, Offset>),
     Report(Report, Vec<String>),
+    /// How far the read of keys with this id has come.
+    KeysProgress {
+        id: u64,
+        percent: u64,
+    },
+    Keys(u64, Result<KeyBytes, String>),
 }
 
 /// A command of the command line that changes no log dir, and whose output the dashboard shows.

@@ -34,7 +34,7 @@ use crate::cli::command::rescue_pod::RescuePodArgs;
 use crate::cli::command::retention::{MoreRetentionArgs, RetentionArgs};
 use crate::cli::command::salvage::SalvageArgs;
 use crate::cli::command::scan::ScanArgs;
-use crate::cli::command::segments::args::SegmentsArgs;
+use crate::cli::command::segments::args::{MoreSegmentsArgs, SegmentsArgs};
 use crate::cli::command::status::args::StatusArgs;
 use crate::cli::command::stop::StopArgs;
 use crate::cli::command::transactions::TransactionsArgs;
@@ -72,7 +72,12 @@ pub(in crate::cli) enum Command {
     /// Repair a corrupt partition, losing only the damaged bytes
     Salvage(SalvageArgs),
     /// Show which segments retention will delete, when and why
-    Segments(SegmentsArgs),
+    Segments {
+        #[command(flatten)]
+        args: SegmentsArgs,
+        #[command(flatten)]
+        more: MoreSegmentsArgs,
+    },
     /// Decode a segment, index, snapshot or checkpoint file
     Dump(DumpArgs),
     /// Print a topic's records as JSON lines, also past damage

@@ -181,6 +181,8 @@ pub(super) struct Dashboard {
     form: Option<Task>,
     /// The worker that reads records for the viewer.
     pub(super) reading: Option<Task>,
+    /// The worker that reads the keys of a compacted partition.
+    key_reading: Option<Task>,
     /// The step that leads on from the newest refusal.
     offered: Option<Box<Offered>>,
     /// The gate, while it checks a confirmed plan.
@@ -275,6 +277,7 @@ impl Dashboard {
             planning: None,
             form: None,
             reading: None,
+            key_reading: None,
             offered: None,
             gate: None,
             job: None,

@@ -1,15 +1,17 @@
-//! Answers the record viewer and the `:` commands that show a report, each in a thread.
+//! Answers the record viewer, the read of keys and the `:` commands that show a report, each in a thread.
 
 use std::process::{Command, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::workers::advice::error_text;
 use super::workers::inspect::with_current_time;
-use super::workers::message::spawn_event;
+use super::workers::message::{Message, spawn_event};
 use super::workers::planning::Task;
 use super::workers::request::{naming_the_broker, partition_of};
 use super::{Dashboard, terminal};
 use crate::dashboard::event::AppEvent;
+use crate::dashboard::panes::segments::state::facts::LogKey;
 use crate::dashboard::query::{Answer, Question, Report};
 use crate::dashboard::state::logs::partition_dir::PartitionDir;
 use crate::dashboard::state::notice::Level;
@@ -18,6 +20,7 @@ use crate::ops::OpError;
 use crate::ops::offline::account::commits_within;
 use crate::ops::offline::global_arguments;
 use crate::ops::records::PartitionRecords;
+use crate::ops::retention::compaction::KeyReader;
 use crate::terms::printable::printable;
 
 /// A longer report keeps its last lines.
@@ -36,6 +39,8 @@ impl Dashboard {
                 });
             }
             Question::StopReading => self.reading = None,
+            Question::Keys { id, log, is_stopped } => self.read_keys(id, &log, is_stopped),
+            Question::StopKeys => self.key_reading = None,
             Question::Commits(dir) => self.read_commits(dir),
             Question::Export(partition, from, file) => {
                 let dirs = self.state.world.logs.dirs.iter();
@@ -60,6 +65,29 @@ impl Dashboard {
         let context = Arc::clone(&self.context);
         let is_stopped = self.host.as_ref().is_some_and(|it| it.presence.is_down());
         move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
+    }
+
+    fn read_keys(&mut self, id: u64, (log_dir, name): &LogKey, is_stopped: bool) {
+        let mut logs = self.state.world.retention.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts);
+        let Some(log) = logs.find(|log| log.log_dir == *log_dir && log.dir_name == *name).cloned() else {
+            let result = Err("the partition is gone".to_owned());
+            return self.update(AppEvent::Answered(Answer::Keys(id, result)));
+        };
+        let task = Task::default();
+        let stop = Arc::clone(&task.0);
+        self.key_reading = Some(task);
+        let (context, listener) = (Arc::clone(&self.context), self.messages.clone());
+        spawn_event(&self.messages, move || {
+            let shown = AtomicU64::new(0);
+            let show = |percent| {
+                if shown.swap(percent, Ordering::Relaxed) != percent {
+                    // Sending fails only after the dashboard has closed.
+                    let _ = listener.send(Message::Event(AppEvent::Answered(Answer::KeysProgress { id, percent })));
+                }
+            };
+            let keys = KeyReader::new(&context, is_stopped, stop).read(&log, &show);
+            AppEvent::Answered(Answer::Keys(id, keys.map_err(|error| error.to_string())))
+        });
     }
 
     fn read_commits(&self, dir: PartitionDir) {

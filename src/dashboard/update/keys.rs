@@ -28,7 +28,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
             _ if state.view.dialogs.viewer.is_some() => false,
             PaneId::Overview => overview::update::on_action(state, &action),
             PaneId::Recovery => recovery::update::on_action(state, &action, effects),
-            PaneId::Segments => segments::update::on_action(state, &action),
+            PaneId::Segments => segments::update::on_action(state, &action, effects),
             PaneId::Volumes => volumes::update::on_action(state, &action, effects),
             PaneId::Replicas => replicas::update::on_action(state, &action, effects),
             PaneId::Mirror => mirror::update::on_action(state, &action, effects),
@@ -168,7 +168,7 @@ pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
             Some((dir.path.clone(), row.dir_name.clone()))
         });
         if let Some(key) = key {
-            segments::update::open(state, key);
+            state.view.segments.open(key);
         }
     }
     state.view.focus.set(pane);

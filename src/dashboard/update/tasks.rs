@@ -8,7 +8,7 @@ use crate::dashboard::forms::move_replica;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::submission::Submission;
-use crate::dashboard::panes::records;
+use crate::dashboard::panes::{records, segments};
 use crate::dashboard::query::{Answer, Question, Report};
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::{State, Subject};
@@ -69,6 +69,8 @@ pub(super) fn save(state: &mut State, mut arguments: Vec<String>, effects: &mut 
 pub(super) fn on_answer(state: &mut State, answer: Answer) {
     match answer {
         Answer::Records(id, window) => records::update::on_window(state, id, window),
+        Answer::KeysProgress { id, percent } => segments::keys::on_progress(state, id, percent),
+        Answer::Keys(id, result) => segments::keys::on_result(state, id, result),
         Answer::Commits(partition, commits) => {
             let viewer = state.view.dialogs.viewer.as_mut();
             if let Some(viewer) = viewer.filter(|it| it.partition == partition) {

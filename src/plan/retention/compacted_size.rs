@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use serde::Serialize;
+
 use super::compaction::DirtyPart;
 use super::evidence::PolicyEvidence;
 use super::facts::LogFacts;
@@ -119,6 +121,11 @@ impl SizeCause {
         }
     }
 
+    /// Checks whether a partition usually has this cause between two runs of a healthy cleaner.
+    pub(crate) fn is_routine(self) -> bool {
+        matches!(self, Self::Cleaned | Self::ActiveSegment | Self::BelowDirtyRatio | Self::Due | Self::CompactionLag)
+    }
+
     fn is_of_cleaned_part(self) -> bool {
         matches!(self, Self::NewKeys | Self::Cleaned)
     }
@@ -139,13 +146,6 @@ impl CauseShare {
     /// Checks whether its records are less than half as large as the cleaned ones, as tombstones are.
     pub(crate) fn has_small_records(&self) -> bool {
         self.weight / 2 > self.bytes
-    }
-
-    /// Checks whether a partition usually has this cause between two runs of a healthy cleaner.
-    pub(crate) fn is_routine(&self) -> bool {
-        use SizeCause::{ActiveSegment, BelowDirtyRatio, Cleaned, CompactionLag, Due};
-        matches!(self.cause, Cleaned | ActiveSegment | BelowDirtyRatio | Due | CompactionLag)
-            && !self.has_small_records()
     }
 }
 
@@ -195,7 +195,7 @@ impl CompactedSize {
     /// Returns `None` unless the partition is known to be compacted and has a segment.
     pub(crate) fn of(log: &RetainedLog, judged: &LogRetention) -> Option<Self> {
         let dirty = judged.dirty?;
-        if log.limits.evidence.policy == PolicyEvidence::Unknown {
+        if !is_compacted(log) {
             return None;
         }
         let facts = &log.facts;
@@ -227,6 +227,56 @@ impl CompactedSize {
         causes.order_by_key(|share| Reverse(share.weight));
         Some(Self { parts: PartBytes::of(facts, &dirty), causes })
     }
+
+    /// Replaces estimates with what a read of the keys has counted, unless the size of the partition has changed since.
+    pub(crate) fn with_keys(mut self, keys: Option<KeyBytes>) -> Self {
+        let size = self.parts.cleaned + self.parts.dirty + self.parts.active;
+        let Some(keys) = keys.filter(|keys| keys.all() > 0 && keys.all().abs_diff(size) <= size / LISTED_DIVISOR)
+        else {
+            return self;
+        };
+        if keys.all() - keys.live < keys.all() / LISTED_DIVISOR {
+            // No run of the cleaner would help. A cleaner that cannot run is still worth knowing about.
+            self.causes.retain(|share| share.cause != SizeCause::NewKeys && !share.cause.is_routine());
+            let live = CauseShare { cause: SizeCause::NewKeys, bytes: keys.live, offsets: 0, weight: keys.live };
+            self.causes.insert(0, live);
+        } else if keys.removable() > keys.live {
+            self.causes.retain(|share| !share.cause.is_of_cleaned_part());
+        }
+        self
+    }
+}
+
+/// The bytes of a partition's `.log` files, by what its keys show. The names in JSON are stable.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub(crate) struct KeyBytes {
+    /// The newest value of each key.
+    #[serde(rename = "live_bytes")]
+    pub(crate) live: u64,
+    /// The records whose key has a later value or tombstone.
+    #[serde(rename = "overwritten_bytes")]
+    pub(crate) overwritten: u64,
+    /// The tombstones that are the newest record of their key, and the records of aborted transactions.
+    #[serde(rename = "deleted_bytes")]
+    pub(crate) deleted: u64,
+    /// Transaction markers, empty batches, and the records that the read could not decide on.
+    #[serde(rename = "other_bytes")]
+    pub(crate) other: u64,
+}
+
+impl KeyBytes {
+    pub(crate) fn removable(self) -> u64 {
+        self.overwritten + self.deleted
+    }
+
+    pub(crate) fn all(self) -> u64 {
+        self.live + self.removable() + self.other
+    }
+}
+
+/// Checks whether the policy of a partition is known and has `compact`.
+pub(crate) fn is_compacted(log: &RetainedLog) -> bool {
+    log.limits.policy.compacts() && log.limits.evidence.policy != PolicyEvidence::Unknown
 }
 
 /// Returns the `max.compaction.lag.ms` that makes the cleaner act soon. Kafka rejects a maximum lag below the minimum.

@@ -105,7 +105,20 @@ impl Advice {
         })
     }
 
-    /// Returns the advice on the verdicts, and then that on the `size` of a compacted partition. No cause is listed twice.
+    /// Works like [`Self::of`], but leaves the active segment to the causes of a compacted partition's size.
+    pub(crate) fn of_deletion(
+        log: &RetainedLog,
+        judged: &LogRetention,
+        settings: &SettingsTable,
+        now: Timestamp,
+    ) -> Option<Self> {
+        if Surprise::of(log, judged, now) == Some(Surprise::ActiveSegment) {
+            return None;
+        }
+        Self::of(log, judged, settings, now)
+    }
+
+    /// Returns the advice on what retention deletes, and then that on the `size` of a compacted partition.
     pub(crate) fn all(
         host: &HostRetention,
         settings: &SettingsTable,
@@ -114,8 +127,7 @@ impl Advice {
         size: Option<&CompactedSize>,
     ) -> Vec<Self> {
         let of_size = size.map(|size| CompactedLog { host, settings, log, judged, size }.causes()).unwrap_or_default();
-        let of_verdicts = Self::of(log, judged, settings, host.now);
-        let of_verdicts = of_verdicts.filter(|advice| of_size.iter().all(|other| other.code != advice.code));
+        let of_verdicts = Self::of_deletion(log, judged, settings, host.now);
         of_verdicts.into_iter().chain(of_size).collect()
     }
 }

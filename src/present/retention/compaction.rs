@@ -7,7 +7,7 @@ use super::limit_text::{size_limit_text, time_limit_text};
 use super::{policy, span};
 use crate::cluster::SettingsTable;
 use crate::plan::retention::compacted_size::{
-    CauseShare, CompactedSize, IgnoredLimits, LogPart, PartBytes, SizeCause, advised_compaction_lag,
+    CauseShare, CompactedSize, IgnoredLimits, KeyBytes, LogPart, PartBytes, SizeCause, advised_compaction_lag,
 };
 use crate::plan::retention::segment_size::smaller_segment_bytes;
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, is_internal};
@@ -40,6 +40,27 @@ pub(crate) fn part_sections(parts: PartBytes) -> [Section; 3] {
         };
         Section { name, bytes: parts.get(part) }
     })
+}
+
+/// Returns the live, the overwritten and the deleted records.
+pub(crate) fn key_sections(keys: KeyBytes) -> [Section; 3] {
+    [("live", keys.live), ("overwritten", keys.overwritten), ("deleted", keys.deleted)]
+        .map(|(name, bytes)| Section { name, bytes })
+}
+
+/// Returns how much compaction could free, and how much the three sections leave out if that is 1% or more.
+pub(crate) fn keys_summary(keys: KeyBytes) -> String {
+    let percent = |bytes| text::percent(bytes, keys.all()).unwrap_or(0);
+    let mut summary = match keys.removable() {
+        0 => "No overwritten or deleted record was found.".to_owned(),
+        bytes => format!("Compaction could free about {} ({}%).", text::bytes(bytes), percent(bytes)),
+    };
+    if percent(keys.other) > 0 {
+        let size = text::bytes(keys.other);
+        let _ =
+            write!(summary, " {size} is not counted, such as transaction markers and all after an open transaction.");
+    }
+    summary
 }
 
 /// A compacted partition with everything that its explanation needs.
@@ -108,7 +129,13 @@ impl CompactedLog<'_> {
         if share.has_small_records() {
             cause.push_str(" These records are small, so they may be tombstones that free much more.");
         }
-        Advice { code: share.cause.name(), bytes: Some(share.bytes), is_routine: share.is_routine(), cause, steps }
+        Advice {
+            code: share.cause.name(),
+            bytes: Some(share.bytes),
+            is_routine: share.cause.is_routine() && !share.has_small_records(),
+            cause,
+            steps,
+        }
     }
 
     fn topic(&self) -> &str {
@@ -117,7 +144,7 @@ impl CompactedLog<'_> {
 
     fn new_keys(&self, size: &str) -> (String, Vec<Step>) {
         let mut cause = format!("Most records have a key of their own, so compaction leaves {size}.");
-        if let Some(kept) = self.log.limits.evidence.kept {
+        if let Some(kept) = self.log.limits.evidence.kept.filter(|kept| kept.has_mostly_new_keys()) {
             let _ =
                 write!(cause, " The cleaned part still holds about {:.0}% of its offsets.", kept.of_offsets * 100.0);
         }

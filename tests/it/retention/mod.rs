@@ -1,4 +1,5 @@
 //! Retention verdicts, compared with what real brokers deleted.
 
 mod advice;
+mod compaction;
 mod golden;

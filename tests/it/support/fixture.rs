@@ -61,6 +61,24 @@ impl BatchSpec {
             varint(&mut records, i64::try_from(body.len()).unwrap());
             records.extend(body);
         }
+        self.around(records)
+    }
+
+    /// Returns the batch of one record that has a key. Without a value, the record is a tombstone.
+    pub(crate) fn keyed(base: i64, key: &str, value_len: Option<usize>) -> Vec<u8> {
+        let mut body = vec![0, 0, 0];
+        varint(&mut body, i64::try_from(key.len()).unwrap());
+        body.extend(key.as_bytes());
+        varint(&mut body, value_len.map_or(-1, |len| i64::try_from(len).unwrap()));
+        body.extend(vec![b'v'; value_len.unwrap_or(0)]);
+        varint(&mut body, 0);
+        let mut record = Vec::new();
+        varint(&mut record, i64::try_from(body.len()).unwrap());
+        record.extend(body);
+        Self { records: 1, ..Self::new(base) }.around(record)
+    }
+
+    fn around(self, records: Vec<u8>) -> Vec<u8> {
         let last = self.records - 1;
         let mut tail = Vec::new();
         tail.extend(0_i16.to_be_bytes());

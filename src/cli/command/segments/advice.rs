@@ -5,12 +5,11 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::compaction::{CompactionReport, large_partitions};
+use super::compaction::{CompactionReport, KeyCounts, large_partitions};
 use crate::cli::output;
 use crate::ops::Context;
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
-use crate::plan::retention::compacted_size::CompactedSize;
 use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{LogRetention, RetainedLog};
 use crate::present::retention::advice::Advice;
@@ -23,7 +22,7 @@ const MAX_EXPLAINED: usize = 3;
 /// The cause of an unexpected verdict or of a compacted partition's size, and the steps that change it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Explanation {
-    pub(super) cause: &'static str,
+    cause: &'static str,
     /// The bytes that the cause keeps, if it is about the size.
     #[serde(skip_serializing_if = "Option::is_none")]
     bytes: Option<u64>,
@@ -78,16 +77,14 @@ pub(crate) fn write_explanations(
     read: &HostLogs,
     log: &RetainedLog,
     judged: &LogRetention,
+    keys: &KeyCounts,
 ) -> io::Result<()> {
-    let compaction = CompactionReport::of(context, read, log, judged);
-    if let Some(explanation) = Explanation::of(context, read, log, judged)
-        && !compaction.as_ref().is_some_and(|report| report.covers(&explanation))
-    {
+    if let Some(advice) = Advice::of_deletion(log, judged, &read.settings, read.host.now) {
         let title = format!("Why {} is not what you may expect", log.facts.dir_name);
         writeln!(out, "\n{}", output::heading(title))?;
-        explanation.write_body(out)?;
+        Explanation::new(context, advice).write_body(out)?;
     }
-    compaction.map_or(Ok(()), |report| report.write(out, log))
+    CompactionReport::of(context, read, log, judged, keys).map_or(Ok(()), |report| report.write(out, log))
 }
 
 /// Explains the most important partition of each topic that needs it, and names the topics that do not fit.
@@ -96,12 +93,12 @@ pub(crate) fn write_host_explanations(
     context: &Context,
     read: &HostLogs,
     judged: &[LogRetention],
+    keys: &KeyCounts,
 ) -> io::Result<()> {
     let large = large_partitions(&read.host);
     let rank = |number: usize, log, judged| {
         let surprise = Surprise::of(log, judged, read.host.now).map(Surprise::rank);
-        let is_large = large.contains(&number) && CompactedSize::of(log, judged).is_some();
-        surprise.or(is_large.then_some(Surprise::ActiveSegment.rank()))
+        surprise.or(large.contains(&number).then_some(Surprise::ActiveSegment.rank()))
     };
     let logs = read.host.logs.iter().zip(judged).enumerate();
     let mut found: Vec<_> =
@@ -112,7 +109,7 @@ pub(crate) fn write_host_explanations(
     let explained = if output::verbose() { found.len() } else { found.len().min(MAX_EXPLAINED) };
     let (shown, hidden) = found.split_at(explained);
     for (_, log, judged) in shown {
-        write_explanations(out, context, read, log, judged)?;
+        write_explanations(out, context, read, log, judged, keys)?;
     }
     if hidden.is_empty() {
         return Ok(());

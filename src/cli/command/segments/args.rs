@@ -14,6 +14,7 @@ Examples:
   krescue segments
   krescue segments orders-7
   krescue segments orders --what-if retention.ms=3d
+  krescue segments users-0 --keys
 
 {inspect}
 ";
@@ -30,4 +31,13 @@ pub struct SegmentsArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
+}
+
+/// More arguments of `segments`. [`SegmentsArgs`] is released, so it cannot grow.
+#[derive(Debug, ClapArgs)]
+#[group(skip)]
+pub(in crate::cli) struct MoreSegmentsArgs {
+    /// Read compacted partitions, and count their live, overwritten and deleted bytes
+    #[arg(long)]
+    pub(in crate::cli) keys: bool,
 }

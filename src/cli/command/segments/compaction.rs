@@ -2,17 +2,24 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
 
 use serde::Serialize;
 
 use super::advice::Explanation;
-use crate::cli::output;
-use crate::ops::Context;
+use crate::cli::output::{self, Align, Table, status_line};
+use crate::host::Host;
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::retention::HostLogs;
-use crate::plan::retention::compacted_size::CompactedSize;
+use crate::ops::retention::compaction::KeyReader;
+use crate::ops::{Context, OpError};
+use crate::plan::retention::compacted_size::{CompactedSize, KeyBytes, is_compacted};
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog};
-use crate::present::retention::compaction::{CompactedLog, GLYPHS, Section, part_sections};
+use crate::present::retention::compaction::{CompactedLog, GLYPHS, Section, key_sections, keys_summary, part_sections};
 use crate::present::text;
+use crate::terms::Order;
 
 /// The width of a bar in columns. With its label and its legend, it fits into 80.
 const BAR_CELLS: u16 = 12;
@@ -20,6 +27,87 @@ const BAR_CELLS: u16 = 12;
 const LARGE_DIVISOR: u64 = 10;
 /// A smaller topic is not large, even on an empty host.
 const MIN_LARGE_BYTES: u64 = 1 << 20;
+
+/// What `--keys` has counted, by partition dir.
+#[derive(Debug, Default)]
+pub(crate) struct KeyCounts(BTreeMap<PathBuf, KeyBytes>);
+
+impl KeyCounts {
+    /// Reads the keys of all compacted partitions in `read`. One that cannot be counted gets a finding there.
+    pub(crate) fn read(context: &Context, host: &Host, read: &mut HostLogs) -> Result<Self, OpError> {
+        let logs: Vec<_> = read.host.logs.iter().filter(|log| is_compacted(log)).collect();
+        if logs.is_empty() {
+            return Err(OpError::usage(
+                "--keys reads compacted partitions, and none of these is known to be compacted",
+            )
+            .hint(
+                "If krescue cannot find the topic's cleanup.policy, pass --bootstrap HOST:PORT or --topic-config FILE.",
+            ));
+        }
+        let reader = KeyReader::new(context, host.presence.is_down(), Arc::default());
+        let mut counts = Self::default();
+        let due = Mutex::new(Instant::now() + status_line::delay());
+        for (number, log) in (1..).zip(&logs) {
+            let show = |percent| {
+                let mut due = due.lock().unwrap_or_else(PoisonError::into_inner);
+                if Instant::now() >= *due {
+                    *due = Instant::now() + status_line::interval();
+                    let name = &log.facts.dir_name;
+                    status_line::show(&format!("Reading the keys of {name} ({number} of {}): {percent}%", logs.len()));
+                }
+            };
+            match reader.read(&log.facts, &show) {
+                Ok(keys) => {
+                    counts.0.insert(partition_dir(log), keys);
+                }
+                Err(error) => {
+                    let text = format!("The keys were not counted: {}", text::with_period(&error.to_string()));
+                    let finding = Finding::new(FindingCode::NotLookedAt, Severity::Warning, text);
+                    read.findings.push((Some(partition_dir(log)), finding));
+                }
+            }
+        }
+        Ok(counts)
+    }
+
+    fn of(&self, log: &RetainedLog) -> Option<KeyBytes> {
+        self.0.get(&partition_dir(log)).copied()
+    }
+
+    /// Writes the sums of each topic that was read, the most to free first.
+    pub(crate) fn write_topics(&self, out: &mut dyn Write, host: &HostRetention) -> io::Result<()> {
+        let mut topics: BTreeMap<&str, (u64, KeyBytes)> = BTreeMap::new();
+        for (log, keys) in host.logs.iter().filter_map(|log| Some((log, self.of(log)?))) {
+            let (partitions, sum) = topics.entry(&log.facts.topic_partition.topic).or_default();
+            *partitions += 1;
+            sum.live += keys.live;
+            sum.overwritten += keys.overwritten;
+            sum.deleted += keys.deleted;
+            sum.other += keys.other;
+        }
+        if topics.is_empty() {
+            return Ok(());
+        }
+        let mut topics: Vec<_> = topics.into_iter().collect();
+        topics.order_by_key(|(_, (_, keys))| std::cmp::Reverse(keys.removable()));
+        let mut columns = vec![("TOPIC", Align::Left)];
+        columns
+            .extend(["PARTITIONS READ", "LIVE", "OVERWRITTEN", "DELETED", "OTHER"].map(|title| (title, Align::Right)));
+        let mut table = Table::new(&columns);
+        for (topic, (partitions, keys)) in topics {
+            let mut cells = vec![topic.to_owned(), text::count(partitions)];
+            cells.extend(key_sections(keys).map(|section| text::bytes(section.bytes)));
+            cells.push(text::bytes(keys.other));
+            table.row(cells);
+        }
+        writeln!(out)?;
+        table.write(out)
+    }
+}
+
+fn partition_dir(log: &RetainedLog) -> PathBuf {
+    log.facts.log_dir.join(&log.facts.dir_name)
+}
 
 /// The parts of a compacted partition, and the causes of its size.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -31,14 +119,23 @@ pub(crate) struct CompactionReport {
     /// The estimated share of the cleaned offsets that still have a record.
     kept_share: Option<f64>,
     causes: Vec<Explanation>,
+    /// It is `None` unless `--keys` has read the partition.
+    keys: Option<KeyBytes>,
     #[serde(skip)]
     parts: [Section; 3],
 }
 
 impl CompactionReport {
     /// Returns `None` unless the partition is known to be compacted.
-    pub(crate) fn of(context: &Context, read: &HostLogs, log: &RetainedLog, judged: &LogRetention) -> Option<Self> {
-        let size = CompactedSize::of(log, judged)?;
+    pub(crate) fn of(
+        context: &Context,
+        read: &HostLogs,
+        log: &RetainedLog,
+        judged: &LogRetention,
+        keys: &KeyCounts,
+    ) -> Option<Self> {
+        let keys = keys.of(log);
+        let size = CompactedSize::of(log, judged)?.with_keys(keys);
         let compacted = CompactedLog { host: &read.host, settings: &read.settings, log, judged, size: &size };
         Some(Self {
             cleaned_bytes: size.parts.cleaned,
@@ -46,23 +143,23 @@ impl CompactionReport {
             active_bytes: size.parts.active,
             kept_share: log.limits.evidence.kept.map(|kept| kept.of_offsets),
             causes: compacted.causes().into_iter().map(|advice| Explanation::new(context, advice)).collect(),
+            keys,
             parts: part_sections(size.parts),
         })
     }
 
-    /// Checks whether one of its causes repeats `explanation`.
-    pub(crate) fn covers(&self, explanation: &Explanation) -> bool {
-        self.causes.iter().any(|cause| cause.cause == explanation.cause)
-    }
-
     /// Writes the bars and the causes below the tables.
     pub(crate) fn write(&self, out: &mut dyn Write, log: &RetainedLog) -> io::Result<()> {
-        if self.causes.is_empty() {
+        if log.facts.bytes() == 0 {
             return Ok(());
         }
         let title = format!("Why {} takes {}", log.facts.dir_name, text::bytes(log.facts.bytes()));
         writeln!(out, "\n{}", output::heading(title))?;
         write_bar(out, "Parts", self.parts)?;
+        if let Some(keys) = self.keys {
+            write_bar(out, "Keys", key_sections(keys))?;
+            output::paragraph(out, 2, keys_summary(keys))?;
+        }
         self.causes.iter().try_for_each(|cause| cause.write_body(out))
     }
 }
@@ -78,7 +175,7 @@ fn write_bar(out: &mut dyn Write, label: &str, sections: [Section; 3]) -> io::Re
 pub(crate) fn large_partitions(host: &HostRetention) -> Vec<usize> {
     let bytes = |number: &usize| host.logs.get(*number).map_or(0, |log| log.facts.bytes());
     let mut topics: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (number, log) in host.logs.iter().enumerate().filter(|(_, log)| log.limits.policy.compacts()) {
+    for (number, log) in host.logs.iter().enumerate().filter(|(_, log)| is_compacted(log)) {
         topics.entry(&log.facts.topic_partition.topic).or_default().push(number);
     }
     let all: u64 = host.logs.iter().map(|log| log.facts.bytes()).sum();

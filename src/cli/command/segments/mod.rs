@@ -12,7 +12,7 @@ use std::path::PathBuf;
 
 use self::advice::{Explanation, write_explanations, write_host_explanations};
 use self::args::SegmentsArgs;
-use self::compaction::CompactionReport;
+use self::compaction::{CompactionReport, KeyCounts};
 use self::json::{log_line, segment_lines, setting_lines};
 use self::text::{write_partition, write_topics};
 use crate::cli::output::{self, Style};
@@ -34,12 +34,18 @@ use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Cleanup, Segments};
 use crate::terms::{CommandLine, TopicPartition};
 
-pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+pub(in crate::cli) fn segments(
+    context: &Context,
+    args: &SegmentsArgs,
+    reads_keys: bool,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
     let host = Host::find(context, HostAccess::FILES)?;
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
     let mut read = read_logs_with_cluster(context, &host, selection)?;
     check_selection(args, &host, &read)?;
     add_kept_shares(&host, &mut read.host.logs);
+    let keys = if reads_keys { KeyCounts::read(context, &host, &mut read)? } else { KeyCounts::default() };
     let what_if = args.what_if.unwrap_or_default();
     for log in &mut read.host.logs {
         log.set_limits(what_if);
@@ -67,7 +73,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
         for (log, judged) in read.host.logs.iter().zip(&judged) {
             // A preview of other limits has no unexpected verdicts.
             let explanation = Explanation::of(context, &read, log, judged).filter(|_| args.what_if.is_none());
-            let compaction = CompactionReport::of(context, &read, log, judged);
+            let compaction = CompactionReport::of(context, &read, log, judged, &keys);
             report.line_of("retention", &log_line(log, judged, &read.sources, explanation, compaction))?;
             for line in segment_lines(&read.host, log, judged) {
                 report.line_of("segment", &line)?;
@@ -78,7 +84,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
         TextReport::new(out).run(&run)?;
         let summary = RetentionSummary::of(&read.host, &judged);
         output::verdict::write(out, Style::Heading, output::lines(summary.headline(what_if).lines()))?;
-        write_tables(out, context, args, &read, &judged)?;
+        write_tables(out, context, args, &read, &judged, &keys)?;
         for (index, (dir, mut finding)) in findings(args, &host, &read).into_iter().enumerate() {
             if index == 0 {
                 writeln!(out)?;
@@ -108,12 +114,14 @@ fn write_tables(
     args: &SegmentsArgs,
     read: &HostLogs,
     judged: &[LogRetention],
+    keys: &KeyCounts,
 ) -> io::Result<()> {
     if shows_totals(args) {
         writeln!(out)?;
         write_topics(out, &read.host, judged)?;
+        keys.write_topics(out, &read.host)?;
         if args.what_if.is_none() {
-            write_host_explanations(out, context, read, judged)?;
+            write_host_explanations(out, context, read, judged, keys)?;
         }
         return Ok(());
     }
@@ -121,8 +129,11 @@ fn write_tables(
         writeln!(out)?;
         write_partition(out, read, log, judged, clock::now())?;
         if args.what_if.is_none() {
-            write_explanations(out, context, read, log, judged)?;
+            write_explanations(out, context, read, log, judged, keys)?;
         }
+    }
+    if args.what_if.is_some() {
+        keys.write_topics(out, &read.host)?;
     }
     Ok(())
 }

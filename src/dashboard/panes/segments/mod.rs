@@ -1,5 +1,6 @@
 //! Pane 3: what will happen to each segment.
 
+pub(crate) mod keys;
 mod marking;
 pub(crate) mod reading;
 pub(crate) mod state;

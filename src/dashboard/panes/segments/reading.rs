@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::keys;
 use super::state::LastRead;
 use super::state::facts::RetentionFacts;
 use super::text::waits_for_pane;
@@ -41,6 +42,9 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
     if !is_possible || state.view.segments.is_reading {
         return;
     }
+    if state.view.segments.last_read.after_job != last_job(state) {
+        keys::forget(state, effects);
+    }
     state.view.segments.last_read = LastRead {
         started: Some(state.now),
         ended: None,
@@ -64,6 +68,7 @@ pub(crate) fn on_listed(state: &mut State, effects: &mut Effects) {
 
 /// Reads the facts again if they are old and on screen.
 pub(crate) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
+    keys::yield_to_broker(state, effects);
     let last = &state.view.segments.last_read;
     let (Some(started), Some(ended)) = (last.started, last.ended) else {
         return;

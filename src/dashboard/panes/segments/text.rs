@@ -10,7 +10,6 @@ use crate::dashboard::panes::volumes;
 use crate::dashboard::state::world::World;
 use crate::dashboard::state::{State, Subject};
 use crate::plan::retention::LogFacts;
-use crate::plan::retention::compacted_size::CompactedSize;
 use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{RetainedLog, RetentionReason, RetentionVerdict};
 use crate::present::facts::Presence;
@@ -224,7 +223,7 @@ pub(crate) fn selected(state: &State) -> Option<(String, Vec<Advice>)> {
     let logs = view.outlook().logs_of(row).iter().filter_map(pair);
     let surprising = logs.clone().find(|(log, verdicts)| Surprise::of(log, verdicts, facts.host.now).is_some());
     let (log, verdicts) = surprising.or_else(|| logs.max_by_key(|(log, _)| log.facts.bytes()))?;
-    let size = CompactedSize::of(log, verdicts);
+    let size = view.compacted_size(log, verdicts);
     let mut all = Advice::all(&facts.host, &facts.settings, log, verdicts, size.as_ref());
     let first = all.first_mut()?;
     if matches!(row, HostRow::Topic(_)) {

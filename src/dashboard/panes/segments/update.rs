@@ -1,8 +1,9 @@
 //! Handles the keys of the Segments pane.
 
-use super::state::facts::{HostKey, LogKey, RetentionFacts, key as log_key, segment_keys};
-use super::text;
+use super::state::facts::{HostKey, RetentionFacts, key as log_key, segment_keys};
+use super::{keys, text};
 use crate::dashboard::action::Action;
+use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::cursor;
 use crate::dashboard::state::State;
@@ -10,15 +11,20 @@ use crate::plan::retention::RetainedLog;
 use crate::present::retention;
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
+pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
     match action {
         // `:orders-2` opens that partition in this pane.
         Action::JumpTo(name) => {
             let facts = state.shown().retention.iter();
             let mut logs = facts.flat_map(|facts| &facts.host.logs);
             let key = logs.find(|log| log.facts.dir_name == *name).map(log_key);
-            key.map(|key| open(state, key)).is_some()
+            key.map(|key| state.view.segments.open(key)).is_some()
         }
+        Action::Choose('K') => {
+            keys::start(state, effects);
+            true
+        }
+        Action::Back => keys::cancel_open(state, effects),
         Action::Choose('d') => {
             open_settings(state);
             true
@@ -39,16 +45,6 @@ pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
             true
         }
         _ => false,
-    }
-}
-
-/// Opens the partition that another pane has selected.
-pub(crate) fn open(state: &mut State, log: LogKey) {
-    let view = &mut state.view.segments;
-    if view.open.as_ref() != Some(&log) {
-        view.open = Some(log);
-        view.selected = None;
-        view.touch();
     }
 }
 
@@ -77,7 +73,7 @@ pub(crate) fn enter(state: &mut State) {
         return;
     }
     match view.host_selected.clone() {
-        Some(HostKey::Log(key)) => open(state, key),
+        Some(HostKey::Log(key)) => view.open(key),
         Some(HostKey::Topic(topic)) => {
             view.unfolded = Some(topic);
             view.touch();

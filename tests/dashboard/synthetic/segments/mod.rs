@@ -1,6 +1,7 @@
 //! The Segments pane: the host map, one partition, and when the facts are read.
 
 mod advice;
+mod compaction;
 mod form;
 pub(super) mod host;
 mod rows;

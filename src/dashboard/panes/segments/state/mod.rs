@@ -2,6 +2,7 @@
 
 pub(crate) mod facts;
 pub(crate) mod impact;
+pub(crate) mod keys;
 pub(crate) mod map;
 pub(crate) mod marks;
 pub(crate) mod outlook;
@@ -13,6 +14,7 @@ use self::facts::{
     HostKey, HostRow, Judged, LogKey, MapCell, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys,
 };
 use self::impact::Impact;
+use self::keys::KeyReads;
 use self::map::SegmentMap;
 use self::marks::SegmentMarks;
 use self::outlook::Outlook;
@@ -20,7 +22,8 @@ use crate::dashboard::forms::retention::state::RetentionForm;
 use crate::dashboard::forms::retention::what_if::{WhatIfEdit, WhatIfExtent};
 use crate::dashboard::kit::Filter;
 use crate::plan::cleanup::BackupPlace;
-use crate::plan::retention::{RetainedLog, WhatIf, WhatIfScope};
+use crate::plan::retention::compacted_size::CompactedSize;
+use crate::plan::retention::{LogRetention, RetainedLog, WhatIf, WhatIfScope};
 use crate::present::retention::fate::Fate;
 use crate::terms::{Timestamp, TopicPartition};
 
@@ -63,6 +66,7 @@ pub struct SegmentsView {
     /// The form that was closed with Enter. Its limits stay available to `:shorten`, but leave the map.
     pub(crate) submitted: Option<RetentionForm>,
     pub(crate) last_read: LastRead,
+    pub(crate) keys: KeyReads,
     /// Where the backup of a cleanup goes, once that is known.
     pub(crate) backup_place: Option<BackupPlace>,
     /// The facts that the outlooks were computed from.
@@ -82,6 +86,20 @@ impl SegmentsView {
     /// Marks the verdicts and the rows as outdated.
     pub fn touch(&mut self) {
         self.is_stale = true;
+    }
+
+    /// Opens a partition, unless it is open already.
+    pub(crate) fn open(&mut self, log: LogKey) {
+        if self.open.as_ref() != Some(&log) {
+            self.open = Some(log);
+            self.selected = None;
+            self.touch();
+        }
+    }
+
+    /// Returns why a compacted partition is large, by its keys if they were read.
+    pub(crate) fn compacted_size(&self, log: &RetainedLog, judged: &LogRetention) -> Option<CompactedSize> {
+        Some(CompactedSize::of(log, judged)?.with_keys(self.keys.bytes_of(&key(log))))
     }
 
     /// Forgets the limits of a submitted form, so that no later action offers them.

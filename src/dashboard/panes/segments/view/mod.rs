@@ -32,7 +32,8 @@ pub static SEGMENTS: [Binding; 6] = [
     binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
 ];
 
-static KEYS: [Binding; 2] = [
+static KEYS: [Binding; 3] = [
+    binding(&[KeyCode::Char('K')], "K", "Read the keys of a compacted partition", act(Action::Choose('K'))),
     binding(&[KeyCode::Char('f')], "f", "Plan the step that the pane advises", act(Action::Choose('f'))),
     binding(&[KeyCode::Char('C')], "C", "Show the advised steps with their commands", act(Action::Choose('C'))),
 ];
@@ -84,6 +85,8 @@ impl Pane for SegmentsPane {
         let (open, back) = (KeyHint::new("Enter", "Open"), KeyHint::new("Esc", "Back"));
         if state.shown().retention.is_none() {
             vec![back]
+        } else if view.open.as_ref().is_some_and(|log| view.keys.running_for(log).is_some()) {
+            vec![KeyHint::new("Esc", "Cancel the read"), KeyHint::new("Enter", "Batches"), scale, settings]
         } else if view.open.is_some() {
             let batches = KeyHint::new("Enter", "Batches");
             vec![batches, back, KeyHint::new("T", "Truncate"), retention, scale, settings]

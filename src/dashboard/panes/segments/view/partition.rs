@@ -11,7 +11,7 @@ use super::{compaction, legend, map, strip};
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells, with_keys};
 use crate::dashboard::panes::segments;
-use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
+use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts, key};
 use crate::dashboard::panes::segments::state::map::SegmentMap;
 use crate::dashboard::panes::segments::state::marks::SegmentMark;
 use crate::dashboard::panes::segments::text::torn_bytes;
@@ -19,6 +19,7 @@ use crate::dashboard::state::State;
 use crate::plan::retention::compacted_size::CompactedSize;
 use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, SegmentFacts, StaleSegment};
 use crate::present::retention::advice::Advice;
+use crate::present::retention::compaction::keys_summary;
 use crate::present::retention::fate::{Fate, Tally, fate_label};
 use crate::present::{retention as words, text};
 
@@ -113,7 +114,8 @@ impl<'a> PartitionView<'a> {
         if self.log.facts.bytes() == 0 {
             return None;
         }
-        Some(compaction::bars(&CompactedSize::of(self.log, self.judged)?, width, self.theme))
+        let size = CompactedSize::of(self.log, self.judged)?;
+        Some(compaction::bars(&size, &key(self.log), &self.state.view.segments.keys, width, self.theme))
     }
 
     fn headline(&self) -> Span<'static> {
@@ -192,6 +194,12 @@ impl<'a> PartitionView<'a> {
         let is_cut = self.marks(index).any(|mark| mark.fate() != Fate::Damaged);
         if !is_cut || Fate::of(self.judged, index) == Fate::Delete {
             detail.text(text, self.theme.text);
+        }
+        if let Some(read) = self.state.view.segments.keys.finished.get(&key(log))
+            && let Ok(keys) = read.result
+        {
+            let age = text::recent_age(read.at, self.state.now);
+            detail.text(format!("{} The keys were read {age}.", keys_summary(keys)), self.theme.title);
         }
         let reason = self.judged.segments.get(index).map(|it| it.reason);
         for advice in all.iter().take(shown) {
