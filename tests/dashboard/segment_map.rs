@@ -1,13 +1,19 @@
 //! The segment map of the crashed broker. Kafka truncates payments-1 at offset 333, and deletes the segments 405 and 525.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use crossterm::event::KeyCode;
 
+use super::event_loop::EventLoop;
 use super::fixtures::Host;
 use super::session::look;
+use crate::cluster::CleanupPolicy;
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::event::AppEvent;
 use crate::dashboard::screen::root::{Charset, Root};
 use crate::plan::loss::Cause;
+use crate::plan::retention::RetentionEvidence;
 
 /// Opens a partition on a screen without colors and symbols.
 fn open(host: Host, partition: &str) -> Host {
@@ -132,4 +138,29 @@ fn the_rebuild_of_an_index_cuts_only_to_the_end_of_its_segment() {
     let cuts = loss.of_cause(Cause::StartupRecovery).filter(|it| it.partition == "notifications-0");
     let ranges: Vec<_> = cuts.map(|it| (it.first_offset.unwrap().0, it.last_offset.unwrap().0)).collect();
     assert_eq!(ranges, [(first.get(), 251)]);
+}
+
+#[test]
+fn k_counts_an_intact_partition_and_refuses_a_damaged_one() {
+    let mut event_loop = EventLoop::open(|_| ());
+    event_loop.run_until(|world| world.retention.is_some());
+    let mut count = |name: &str| {
+        let state = &mut event_loop.dashboard.state;
+        let logs = &mut Arc::make_mut(state.world.retention.as_mut().unwrap()).host.logs;
+        let log = logs.iter_mut().find(|log| log.facts.dir_name == name).unwrap();
+        log.limits.policy = CleanupPolicy::Compact;
+        log.limits.evidence = RetentionEvidence::COMPLETE;
+        let key = (log.facts.log_dir.clone(), name.to_owned());
+        state.view.pane = PaneId::Segments;
+        state.view.segments.open(key.clone());
+        let (action, at) = (Action::Choose('K'), state.now);
+        event_loop.dashboard.update(AppEvent::Action { action, at });
+        event_loop.run_filtered(|state| state.view.segments.keys.running.is_none(), |_, _| true);
+        (key.0.join(name), event_loop.dashboard.state.view.segments.keys.finished[&key].result.clone())
+    };
+    let (dir, keys) = count("payments-0");
+    let files = dir.read_dir().unwrap().map(|file| file.unwrap().path());
+    let logs = files.filter(|path| path.extension().is_some_and(|it| it == "log"));
+    assert_eq!(keys.unwrap().all(), logs.map(|path| path.metadata().unwrap().len()).sum::<u64>());
+    assert!(count("payments-1").1.is_err());
 }

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::compaction::CompactedLog;
+use super::limit_text::time_limit_text;
 use super::{day, roll_time, span};
 use crate::cluster::SettingsTable;
 use crate::plan::retention::compacted_size::{CompactedSize, advised_compaction_lag};
@@ -222,7 +223,7 @@ pub(super) fn smaller_lag(log: &RetainedLog, effect: &str) -> Step {
     let lag = advised_compaction_lag(&log.limits);
     let assignment = format!("max.compaction.lag.ms={lag}");
     Step {
-        text: format!("To compact sooner, set {assignment}. {effect} is older than {}.", span(Some(lag))),
+        text: format!("To compact sooner, set {assignment}. {effect} is older than {}.", time_limit_text(lag)),
         change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment },
     }
 }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::advice::{Advice, Change, Step, active_segment, smaller_lag};
 use super::limit_text::{size_limit_text, time_limit_text};
-use super::{policy, span};
+use super::policy;
 use crate::cluster::SettingsTable;
 use crate::plan::retention::compacted_size::{
     CauseShare, CompactedSize, IgnoredLimits, KeyBytes, LogPart, PartBytes, SizeCause, advised_compaction_lag,
@@ -184,7 +184,7 @@ impl CompactedLog<'_> {
             limits.min_cleanable_dirty_ratio,
         );
         if limits.max_compaction_lag_ms <= advised_compaction_lag(limits) {
-            let lag = span(Some(limits.max_compaction_lag_ms));
+            let lag = time_limit_text(limits.max_compaction_lag_ms);
             let wait = format!("Wait. The cleaner also runs once a dirty record is {lag} old (max.compaction.lag.ms).");
             return (cause, vec![Step::manual(wait)]);
         }

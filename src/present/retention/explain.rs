@@ -28,8 +28,9 @@ pub(crate) fn explain_segment(host: &HostRetention, log: &RetainedLog, judged: &
         let note = "No record has a timestamp, so Kafka uses the time of the file (*).";
         sentences.push(note.to_owned());
     }
-    let has_backlog = judged.dirty.is_some_and(|dirty| dirty.dirty_bytes > 0);
-    if segment.verdict != RetentionVerdict::Delete && (has_backlog || log.gave_up.is_some()) {
+    // The pane draws the dirty part, so the backlog needs a sentence only if the cleaner has trouble with it.
+    let is_stalled = log.gave_up.is_some() || judged.dirty.is_some_and(|dirty| dirty.is_dense || dirty.is_passed_over);
+    if segment.verdict != RetentionVerdict::Delete && is_stalled {
         sentences.extend(backlog(log, judged));
     }
     sentences.join(" ")

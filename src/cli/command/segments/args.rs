@@ -12,9 +12,8 @@ Changes nothing. Without a partition, shows totals for each topic.
 
 Examples:
   krescue segments
-  krescue segments orders-7
-  krescue segments orders --what-if retention.ms=3d
   krescue segments users-0 --keys
+  krescue segments orders --what-if retention.ms=3d
 
 {inspect}
 ";

@@ -25,6 +25,8 @@ use crate::present::{retention as words, text};
 
 /// The table keeps its header and two rows before anything above it gets a line.
 const MIN_TABLE: u16 = 3;
+/// The table shows this many rows before a second cause gets a line.
+const USUAL_ROWS: u16 = 8;
 /// From this height on, the pane names the sources of its facts and has blank lines between its parts.
 const SPACIOUS: u16 = 22;
 /// From this height on, the blocks of the strip are two lines tall.
@@ -81,12 +83,18 @@ impl<'a> PartitionView<'a> {
         let bars_height = bars.height(area.width);
         let spare = |area: Rect| area.height.saturating_sub(MIN_TABLE + legend_height + bars_height);
         if !has_form {
-            // The heading and the line above the detail take one line each.
-            let detail = self.detail(cursor, area.width, spare(area).saturating_sub(strip_height + 2));
+            // A second cause gets only the space that the heading, the strip, the gaps, the rule and some rows leave.
+            let rows = cells(log.segments.len() + log.leftovers.len()).min(USUAL_ROWS);
+            let gaps = if is_spacious { 3 } else { 0 };
+            let above = self.heading(is_spacious).height(area.width) + strip_height + gaps + 1;
+            let left = spare(area).saturating_sub(above + (rows + 1).saturating_sub(MIN_TABLE));
+            let detail = self.detail(cursor, area.width, left);
             render_detail(&detail, 2, theme, &mut area, buf);
             let mut fitting = [is_spacious, false].map(|it| self.heading(it)).into_iter();
             let fits = |text: &Prose| text.height(area.width) + strip_height <= spare(area);
-            if let Some(heading) = fitting.find(fits) {
+            // The limits of a compacted partition matter more than its time axis.
+            let keeps_limits = !bars.is_empty() && spare(area) > 1;
+            if let Some(heading) = fitting.find(fits).or_else(|| keeps_limits.then(|| self.heading(false))) {
                 area = heading.render(area, buf);
             }
         }
