@@ -274,7 +274,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Prescan(args) => command::prescan(&with_rate(args.rate, None)?, args, out),
         Command::Undo(args) => command::undo(&plain()?, args, out),
         Command::Metadata(args) => command::metadata(&with_quarantine(args.quarantine())?, args, out),
-        Command::Segments { args, more } => command::segments(&plain()?, args, more.keys, out),
+        Command::Segments { args, more } => command::segments(&with_rate(more.rate, None)?, args, more.keys, out),
         Command::Dump(args) => {
             let depth = if args.records { DumpDepth::Records } else { DumpDepth::Batches };
             command::dump::dump(&args.file, depth, args.json, out)

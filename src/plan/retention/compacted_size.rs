@@ -243,6 +243,10 @@ impl CompactedSize {
         } else if keys.removable() > keys.live {
             self.causes.retain(|share| !share.cause.is_of_cleaned_part());
         }
+        // The count shows what the tombstones delete, so their size is no longer a hint.
+        for share in &mut self.causes {
+            share.weight = share.bytes;
+        }
         self
     }
 }

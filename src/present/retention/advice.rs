@@ -20,7 +20,7 @@ const DAY_MS: i64 = 24 * HOUR_MS;
 #[derive(Debug, Clone)]
 pub(crate) struct Advice {
     /// The name of the cause in JSON.
-    pub(crate) code: &'static str,
+    pub(crate) name: &'static str,
     /// The bytes that the cause keeps, if it is about the size.
     pub(crate) bytes: Option<u64>,
     /// Whether a healthy partition usually has this cause.
@@ -98,7 +98,7 @@ impl Advice {
             }
         };
         Some(Self {
-            code: surprise.name(),
+            name: surprise.name(),
             bytes: None,
             is_routine: false,
             cause,

@@ -130,7 +130,7 @@ impl CompactedLog<'_> {
             cause.push_str(" These records are small, so they may be tombstones that free much more.");
         }
         Advice {
-            code: share.cause.name(),
+            name: share.cause.name(),
             bytes: Some(share.bytes),
             is_routine: share.cause.is_routine() && !share.has_small_records(),
             cause,
@@ -222,5 +222,5 @@ fn ignored_limits(log: &RetainedLog) -> Option<Advice> {
     let step =
         "Limits apply with cleanup.policy=compact,delete. Kafka then also deletes old keys that have no newer value.";
     let steps = if is_internal(&log.facts.topic_partition.topic) { Vec::new() } else { vec![Step::manual(step)] };
-    Some(Advice { code: "ignored_limit", bytes: None, is_routine: false, cause, steps })
+    Some(Advice { name: "ignored_limit", bytes: None, is_routine: false, cause, steps })
 }

@@ -96,7 +96,7 @@ fn new_keys_are_named_and_the_parts_add_up() {
     // The topic is most of the host, so the list of topics explains it too.
     for words in [&["t-0"][..], &[]] {
         let text = segments(&tree, COMPACT, words).exits(0).out;
-        assert!(text.contains("█ 1.03 MiB cleaned  ▒ 211 KiB dirty  ░ 10.5 KiB active"), "{text}");
+        assert!(text.contains("█ 1.02 MiB cleaned  ▒ 210 KiB dirty  ░ 10.5 KiB active"), "{text}");
     }
 }
 
@@ -175,9 +175,9 @@ fn keys_counts_live_overwritten_and_deleted_bytes_and_changes_nothing() {
 fn the_text_has_the_counts_for_a_partition_and_for_a_host() {
     let tree = overwritten();
     let text = segments(&tree, COMPACT, &["t-0", "--keys"]).exits(0).out;
-    assert!(text.contains("█ 10.5 KiB live  ▒ 1.02 MiB overwritten  ░ 0 B deleted"), "{text}");
+    assert!(text.contains("█ 10.5 KiB live  ▒ 1.01 MiB overwritten  ░ 0 B deleted"), "{text}");
     let text = segments(&tree, COMPACT, &["--keys"]).exits(0).out;
-    let is_row = |line: &str| line.split_whitespace().eq(["t", "1", "10.5", "KiB", "1.02", "MiB", "0", "B", "0", "B"]);
+    let is_row = |line: &str| line.split_whitespace().eq(["t", "1", "10.5", "KiB", "1.01", "MiB", "0", "B", "0", "B"]);
     assert!(text.lines().any(is_row), "{text}");
 }
 

@@ -4,6 +4,7 @@ use clap::Args as ClapArgs;
 
 use crate::cli::value::parse_partition;
 use crate::plan::retention::WhatIf;
+use crate::settings::parse_rate;
 use crate::terms::TopicPartition;
 
 pub(in crate::cli) const HELP: &str = "\
@@ -39,4 +40,7 @@ pub(in crate::cli) struct MoreSegmentsArgs {
     /// Read compacted partitions, and count their live, overwritten and deleted bytes
     #[arg(long)]
     pub(in crate::cli) keys: bool,
+    /// The read limit of --keys while the broker is running [default: 50MiB/s]
+    #[arg(long, value_name = "RATE", value_parser = parse_rate, requires = "keys")]
+    pub(in crate::cli) rate: Option<u64>,
 }

@@ -148,6 +148,11 @@ impl CompactionReport {
         })
     }
 
+    /// Checks whether the partition is large or its keys were asked for.
+    pub(crate) fn is_notable(&self) -> bool {
+        self.keys.is_some() || self.cleaned_bytes + self.dirty_bytes + self.active_bytes >= MIN_LARGE_BYTES
+    }
+
     /// Writes the bars and the causes below the tables.
     pub(crate) fn write(&self, out: &mut dyn Write, log: &RetainedLog) -> io::Result<()> {
         if log.facts.bytes() == 0 {

@@ -10,11 +10,11 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use self::advice::{Explanation, write_explanations, write_host_explanations};
+use self::advice::Explanation;
 use self::args::SegmentsArgs;
 use self::compaction::{CompactionReport, KeyCounts};
 use self::json::{log_line, segment_lines, setting_lines};
-use self::text::{write_partition, write_topics};
+use self::text::{write_explanations, write_host_explanations, write_partition, write_topics};
 use crate::cli::output::{self, Style};
 use crate::cli::report::{JsonReport, Report, Summary, TextReport};
 use crate::engine::Reading;

@@ -1,14 +1,25 @@
-//! The tables of `segments`: the topics of a host, or the segments of a partition.
+//! The text of `segments`: the topics of a host or the segments of a partition, and the explanations below them.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use crate::cli::output::{self, Align, Style, Table};
+use super::advice::Explanation;
+use super::compaction::{CompactionReport, KeyCounts, large_partitions};
+use crate::cli::output::{self, Align, Fold, Style, Table};
 use crate::cluster::ConfigSource;
+use crate::ops::Context;
 use crate::ops::retention::HostLogs;
+use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{Amount, HostRetention, LogRetention, RetainedLog, RetentionTotals, StaleSegmentKind};
+use crate::present::retention::advice::Advice;
 use crate::present::retention::fate::{Fate, Tally, fate_label};
 use crate::present::{retention, text};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
+
+/// The number of topics that the list of a host explains without `--verbose`.
+const MAX_EXPLAINED: usize = 3;
+/// The causes of a small partition's size are the first part that a long output leaves out.
+const SMALL_PARTITION_RANK: usize = 19;
 
 /// Writes the topics of a host, largest first. Sizes are disk space, index files included.
 pub(crate) fn write_topics(out: &mut dyn Write, host: &HostRetention, judged: &[LogRetention]) -> io::Result<()> {
@@ -171,4 +182,63 @@ fn write_segments(
         output::paragraph(out, 2, format!("Stale: {count} in {suffix} files ({size}). {fate}"))?;
     }
     Ok(())
+}
+
+/// Writes the explanation of a partition's verdicts, and that of its size, below the tables.
+pub(crate) fn write_explanations(
+    out: &mut dyn Write,
+    context: &Context,
+    read: &HostLogs,
+    log: &RetainedLog,
+    judged: &LogRetention,
+    keys: &KeyCounts,
+) -> io::Result<()> {
+    if let Some(advice) = Advice::of_deletion(log, judged, &read.settings, read.host.now) {
+        let title = format!("Why {} is not what you may expect", log.facts.dir_name);
+        writeln!(out, "\n{}", output::heading(title))?;
+        Explanation::new(context, advice).write_body(out)?;
+    }
+    let Some(report) = CompactionReport::of(context, read, log, judged, keys) else {
+        return Ok(());
+    };
+    if !report.is_notable() && Surprise::of(log, judged, read.host.now).is_none() {
+        return Fold::Detail(SMALL_PARTITION_RANK).write(out, |out| report.write(out, log));
+    }
+    report.write(out, log)?;
+    // A new page, so that the causes do not push a warning out.
+    out.flush()
+}
+
+/// Explains the most important partition of each topic that needs it, and names the topics that do not fit.
+pub(crate) fn write_host_explanations(
+    out: &mut dyn Write,
+    context: &Context,
+    read: &HostLogs,
+    judged: &[LogRetention],
+    keys: &KeyCounts,
+) -> io::Result<()> {
+    let large = large_partitions(&read.host);
+    let rank = |number: usize, log, judged| {
+        let surprise = Surprise::of(log, judged, read.host.now).map(Surprise::rank);
+        surprise.or(large.contains(&number).then_some(Surprise::ActiveSegment.rank()))
+    };
+    let logs = read.host.logs.iter().zip(judged).enumerate();
+    let mut found: Vec<_> =
+        logs.filter_map(|(number, (log, judged))| Some((rank(number, log, judged)?, log, judged))).collect();
+    found.order_by_cached_key(|(rank, log, _)| (*rank, std::cmp::Reverse(log.facts.bytes())));
+    let mut topics = BTreeSet::new();
+    found.retain(|(_, log, _)| topics.insert(log.facts.topic_partition.topic.clone()));
+    let explained = if output::verbose() { found.len() } else { found.len().min(MAX_EXPLAINED) };
+    let (shown, hidden) = found.split_at(explained);
+    for (_, log, judged) in shown {
+        write_explanations(out, context, read, log, judged, keys)?;
+    }
+    if hidden.is_empty() {
+        return Ok(());
+    }
+    let names = hidden.iter().map(|it| it.1.facts.topic_partition.topic.as_str());
+    let count = text::plural(hidden.len() as u64, "more explanation", "more explanations");
+    writeln!(out)?;
+    let hint = format!("Use --verbose to see {count}, for {}.", text::topic_list(names));
+    output::paragraph(out, 0, hint)
 }

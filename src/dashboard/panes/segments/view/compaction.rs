@@ -17,7 +17,7 @@ use crate::present::text;
 /// The columns of a label and the gap after it.
 const LABEL_WIDTH: u16 = 7;
 /// The columns of the longest legend and the gap before it.
-const LEGEND_WIDTH: u16 = 60;
+const LEGEND_WIDTH: u16 = 61;
 const MIN_BAR_WIDTH: u16 = 6;
 
 /// Returns the bars of partition `log` for a pane of this width.
