@@ -143,7 +143,7 @@ impl PlanText<'_> {
             verdict::write(self.out, Style::Good, summary::result(self.plan, applied.freed))?;
             // What an evacuation could not read is in the account of the salvage that follows.
             if self.plan.undoes.is_none() && self.plan.evacuation().is_none() {
-                paragraph(self.out, 0, account::result_text(self.loss))?;
+                paragraph(self.out, 0, account::offline_result_text(self.plan, self.loss))?;
             }
             if let Some(text) = summary::new_log_end(self.plan) {
                 paragraph(self.out, 0, text)?;

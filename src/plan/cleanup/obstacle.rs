@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::freeable::is_protected;
-use super::{Candidates, Choices, Selection};
+use super::{Candidates, Choices, Remedy, RemedyAction, Selection};
 use crate::plan::retention::{PolicyEvidence, RetainedLog};
 
 /// The reason why a cleanup keeps some segments.
@@ -41,6 +41,12 @@ impl Candidates<'_> {
             let topic = facts.topic_partition.topic.as_str();
             let is_taken_whole = || selection.marked().any(|it| it.takes(&facts.log_dir, &facts.dir_name));
             if choices.spares(topic) || is_taken_whole() {
+                continue;
+            }
+            let is_its_compaction = |way: &&Remedy| matches!(&way.action, RemedyAction::Compact { partition, .. } if *partition == facts.topic_partition);
+            if let Some(way) = selection.marked().find(is_its_compaction) {
+                let size: u64 = facts.segments.iter().map(|segment| segment.allocated).sum();
+                *kept.entry((Obstacle::Protected, topic)).or_default() += size.saturating_sub(way.freed);
                 continue;
             }
             let (taken, offered) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));

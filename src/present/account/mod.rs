@@ -14,6 +14,7 @@ pub(crate) use self::outlook::{lost_before, outlook, outranked_text};
 use super::loss::{MAX_NAMES, names_text};
 use super::plan_line::{PlanLine, Tone, line};
 use super::text::{self, capitalized, plural};
+use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::terms::{CommandLine, Order};
 
@@ -400,13 +401,24 @@ pub(crate) fn plan_warning(account: &LossAccount) -> Option<String> {
 
 /// Returns what has been lost once a plan is applied, in full sentences.
 pub(crate) fn result_text(account: &LossAccount) -> String {
+    result_with(account, "No record is lost.", "This plan deleted no record.")
+}
+
+/// Works like [`result_text`] for an offline plan, which may have compacted partitions.
+pub(crate) fn offline_result_text(plan: &RecoveryPlan, account: &LossAccount) -> String {
+    const COMPACTED: &str = "This plan removed only overwritten and aborted records.";
+    if plan.has_compaction() { result_with(account, COMPACTED, COMPACTED) } else { result_text(account) }
+}
+
+/// `if_empty` is the text for an empty account, and `if_none_deleted` opens one without an entry of the plan.
+fn result_with(account: &LossAccount, if_empty: &str, if_none_deleted: &str) -> String {
     if account.is_empty() {
-        return "No record is lost.".to_owned();
+        return if_empty.to_owned();
     }
     let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
     let by_plan = match deleted.as_slice() {
         [] if !account.lower_limits.is_empty() => DELETES_LATER.to_owned(),
-        [] => "This plan deleted no record.".to_owned(),
+        [] => if_none_deleted.to_owned(),
         // The brokers may delete the segments only at their next retention check.
         entries if entries.iter().all(|it| it.on_all_replicas) => {
             format!("All replicas delete {}.", entries_text(entries))

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use crate::format::quantity::short_list;
 use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::{Compaction, CompactionNeed, Remedy, RemedyAction};
-use crate::present::text::{bytes, plural, topic_list};
+use crate::present::text::{bytes, plural};
 use crate::terms::TopicPartition;
 
-pub(crate) const EXPLANATION: &str =
-    "Only overwritten and aborted records are removed. Each key keeps its newest value.";
+pub(crate) const EXPLANATION: &str = "Each key keeps its newest record, as after Kafka's log cleaner.";
+const MAX_TOPICS: usize = 2;
 
 /// Names the partition that a plan compacts, or counts them and names their topics.
 pub(crate) fn compacted_text(plan: &RecoveryPlan) -> String {
@@ -18,7 +19,7 @@ pub(crate) fn compacted_text(plan: &RecoveryPlan) -> String {
         return only.to_string();
     }
     let topics: BTreeSet<&str> = partitions.iter().map(|partition| partition.topic.as_str()).collect();
-    format!("{} of {}", plural(partitions.len() as u64, "partition", "partitions"), topic_list(topics))
+    format!("{} of {}", plural(partitions.len() as u64, "partition", "partitions"), short_list(topics, MAX_TOPICS))
 }
 
 /// Returns what a row loses, and what follows from it.
@@ -39,9 +40,7 @@ pub(crate) fn unselected_text(unselected: &[&Remedy], is_allowed: bool) -> Optio
     };
     if !is_allowed {
         let freed = bytes(unselected.iter().map(|way| way.freed).sum());
-        return Some(format!(
-            "{freed} is overwritten records of compacted topics. To remove them, add --also compaction."
-        ));
+        return Some(format!("compacting would free {freed} or more, but that needs --also compaction."));
     }
     if *lacks == 0 {
         return None;

@@ -35,7 +35,8 @@ pub(in crate::present) fn loss_lines(plan: &RecoveryPlan, loss: &LossAccount) ->
     let mut lines = account::lines(loss);
     let deletes_nothing = loss.of_cause(Cause::Plan).next().is_none();
     if deletes_nothing && has_work(plan) && plan.undoes.is_none() && !plan.accepts_losses() {
-        lines.insert(0, no_record_deleted());
+        let only_overwritten = line("Deletes", Tone::Good, "Only overwritten and aborted records.");
+        lines.insert(0, if plan.has_compaction() { only_overwritten } else { no_record_deleted() });
     }
     lines
 }

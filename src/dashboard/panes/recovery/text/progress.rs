@@ -199,6 +199,9 @@ fn is_stopped(world: &World) -> bool {
 fn applying(work: &Work) -> String {
     let progress = &work.progress;
     match progress.phase {
+        Phase::Scanning if let (done, total @ 1..) = progress.bytes() => {
+            format!("Reading the keys of compacted partitions: {}.", text::bytes_of(done, total))
+        }
         Phase::Listing | Phase::Scanning | Phase::Checking => {
             "Checking locks, free space and permissions before the first change.".to_owned()
         }
