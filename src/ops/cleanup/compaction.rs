@@ -20,7 +20,6 @@ use crate::plan::cleanup::{
 use crate::plan::loss::Holders;
 use crate::plan::preflight::{LogDirFacts, StartupFacts};
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog};
-use crate::present::cleanup::request::CleanupAsk;
 use crate::present::text::{bytes, plural};
 use crate::terms::{Offset, Order, Timestamp};
 
@@ -38,26 +37,65 @@ const MIN_MENTIONED_BYTES: u64 = 1 << 20;
 /// Kafka creates these topics as compacted ones, and reads them as tables whatever their settings are.
 const COORDINATOR_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
-/// Returns how much compactions should free on the volume of `part`, after its stale files and its expired segments.
-pub(super) fn wanted_of_compactions(ask: &CleanupAsk, part: &VolumePart, files: &CleanupFiles) -> u64 {
-    let budget = &part.others.budget;
-    let goal = match part.goal.bytes {
-        // The route and the dashboard read the list before they choose an amount.
-        0 if matches!(ask, CleanupAsk::Free(_)) => {
-            budget.missing().saturating_add(budget.wanted().max(budget.headroom()).min(MAX_HEADROOM))
+/// What the rows of compactions are for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KeyReading {
+    /// The amount and the rows of the request.
+    ForRequest,
+    /// An amount that is chosen later, from what the volume lacks. It is at least this many bytes.
+    ForProposal(u64),
+}
+
+/// How much compactions should free on a volume, after its stale files and its expired segments.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CompactionGoal {
+    /// Any partition is read for these bytes.
+    needed: u64,
+    /// Only a partition that is worth a step is read for these, which include the needed ones.
+    wanted: u64,
+    least_step: u64,
+    /// No key is read if the compacted partitions together have fewer bytes.
+    least_total: u64,
+    /// Whether the rows are only listed.
+    is_for_list: bool,
+}
+
+impl CompactionGoal {
+    pub(super) fn new(reading: KeyReading, choices: &Choices, part: &VolumePart, files: &CleanupFiles) -> Self {
+        let (uploaded, groups) = (BTreeSet::new(), GroupCommits::skipped());
+        let others = &part.others;
+        let all =
+            Candidates { stale: &files.leftovers, logs: &files.logs, uploaded: &uploaded, groups: &groups, others };
+        let lossless = Choices { is_lossless: true, ..Choices::default() };
+        let given_up = all.on(part, &[]).list().select(u64::MAX, &lossless, &Marks::default()).gain;
+        let budget = &others.budget;
+        let least_step = budget.least_step();
+        let KeyReading::ForProposal(least) = reading else {
+            let needed = part.goal.bytes.saturating_sub(given_up);
+            let is_for_list = !choices.also.contains(&Also::Compaction);
+            let least_total = if is_for_list { needed.min(least_step) } else { 0 };
+            return Self { needed, wanted: needed, least_step, least_total, is_for_list };
+        };
+        let with_room =
+            |room: u64| budget.missing().saturating_add(room.min(MAX_HEADROOM)).max(least).saturating_sub(given_up);
+        let lacking = with_room(0);
+        Self {
+            needed: with_room(budget.headroom()),
+            wanted: with_room(budget.headroom().max(budget.wanted())),
+            least_step,
+            least_total: if lacking > 0 { lacking.min(least_step) } else { least_step },
+            is_for_list: false,
         }
-        bytes => bytes,
-    };
-    let (uploaded, groups) = (BTreeSet::new(), GroupCommits::skipped());
-    let all = Candidates {
-        stale: &files.leftovers,
-        logs: &files.logs,
-        uploaded: &uploaded,
-        groups: &groups,
-        others: &part.others,
-    };
-    let lossless = Choices { is_lossless: true, ..Choices::default() };
-    all.on(part, &[]).list().select(goal, &lossless, &Marks::default()).plan.missing
+    }
+
+    /// Returns the bytes to look for in a partition of `size` bytes, once others are `found` to free that much.
+    fn left(&self, found: u64, size: u64) -> u64 {
+        if size <= MIN_BYTES || found >= self.needed && size < self.least_step {
+            return 0;
+        }
+        let left = self.wanted.saturating_sub(found);
+        if self.is_for_list { left.min(MAX_READ_FOR_LIST) } else { left }
+    }
 }
 
 /// Refuses a request that names a partition which cannot be compacted. `refusals` has the reasons.
@@ -78,8 +116,7 @@ pub(super) struct CompactionRequest<'a> {
     pub(super) logs: &'a [&'a RetainedLog],
     pub(super) startup: &'a StartupFacts,
     pub(super) choices: &'a Choices,
-    /// The bytes that stale files and expired segments do not free.
-    pub(super) wanted: u64,
+    pub(super) goal: CompactionGoal,
     /// The rate limit for batches, or `None` if none may be read.
     pub(super) pace: Option<&'a ReadRateLimiter>,
 }
@@ -97,72 +134,79 @@ pub(super) struct FoundCompactions {
 
 impl WayFinder<'_> {
     pub(super) fn compactions(&self, request: &CompactionRequest<'_>) -> FoundCompactions {
-        let mut found = FoundCompactions::default();
-        let is_allowed = request.choices.also.contains(&Also::Compaction);
+        let goal = request.goal;
         let holders = self.host.holders();
-        let mut wanted = request.wanted;
-        let (mut read, mut in_vain, mut unread) = (0, 0, 0);
-        let mut left_out = Vec::new();
-        for (on_disk, log) in self.compacted_partitions(request.logs) {
+        let partitions = self.compacted_partitions(request.logs);
+        let total: u64 = partitions.iter().map(|(_, log)| log.facts.bytes()).sum();
+        let mut found = FoundCompactions::default();
+        let mut tally = Tally::default();
+        for (on_disk, log) in partitions {
             let name = on_disk.partition.to_string();
             let is_named = request.choices.rows.contains(&RowName::Compact(name.clone()));
-            let size = log.facts.bytes();
             if on_disk.is_guarded() {
                 found.ways.extend(is_named.then(|| self.compaction_way(&on_disk, Compaction::unchanged(limits(log)))));
                 continue;
             }
-            if !is_named && (wanted == 0 || size <= MIN_BYTES) {
-                continue;
-            }
-            let has_given_up = in_vain >= MAX_IN_VAIN || !is_allowed && read >= MAX_READ_FOR_LIST;
-            let bounds = self.bounds(&on_disk, log, &holders(on_disk.partition), request.startup);
-            let compaction = match (bounds, request.pace) {
+            let size = log.facts.bytes();
+            let read_goal = match goal.left(tally.freed, size) {
+                _ if is_named => ReadGoal::EVERYTHING,
+                bytes @ 1.. if total >= goal.least_total => ReadGoal { bytes, max_in_vain: MAX_IN_VAIN_PER_LOG },
+                _ => continue,
+            };
+            let has_given_up = tally.in_vain >= MAX_IN_VAIN || goal.is_for_list && tally.read >= MAX_READ_FOR_LIST;
+            let way = match (self.bounds(&on_disk, log, &holders(on_disk.partition), request.startup), request.pace) {
                 (Err(reason), _) => Err(reason.to_owned()),
                 (Ok(_), None) => {
                     found.unread_bytes += size;
                     continue;
                 }
                 (Ok(_), Some(_)) if has_given_up && !is_named => {
-                    unread += size;
+                    tally.unread += size;
                     continue;
                 }
-                (Ok(bounds), Some(pace)) => {
-                    let goal = if is_named {
-                        ReadGoal::EVERYTHING
-                    } else {
-                        let bytes = if is_allowed { wanted } else { wanted.min(MAX_READ_FOR_LIST) };
-                        ReadGoal { bytes, max_in_vain: MAX_IN_VAIN_PER_LOG }
-                    };
-                    self.files.compaction((self.host.disk(), pace), &on_disk, (bounds, goal), limits(log))
-                }
+                (Ok(bounds), Some(pace)) => self.read_keys((&on_disk, log), (bounds, read_goal), pace, &mut tally),
             };
-            let compaction = match compaction {
-                Ok(compaction) => compaction,
+            match way {
+                Ok(way) if way.freed > 0 => found.ways.push(way),
+                Ok(_) => {
+                    _ = found.refusals.insert(name, "it has too few overwritten records to free a block".to_owned())
+                }
                 Err(reason) => {
-                    left_out.extend((size >= MIN_MENTIONED_BYTES).then(|| format!("{name}, because {reason}")));
+                    tally.left_out.extend((size >= MIN_MENTIONED_BYTES).then(|| format!("{name}, because {reason}")));
                     found.refusals.insert(name, reason);
-                    continue;
                 }
-            };
-            let freed = compaction.freed();
-            read += compaction.read_bytes;
-            in_vain += ReadGoal::in_vain(compaction.read_bytes, freed);
-            unread += if compaction.is_partial { size.saturating_sub(compaction.read_bytes) } else { 0 };
-            if freed == 0 {
-                found.refusals.insert(name, "it has too few overwritten records to free a block".to_owned());
-                continue;
             }
-            let way = self.compaction_way(&on_disk, compaction);
-            if way.lacks() == 0 {
-                wanted = wanted.saturating_sub(freed);
-            }
-            found.ways.push(way);
         }
         found.ways.order_by_key(|way| Reverse(way.freed));
-        if wanted > 0 {
-            found.warnings = warnings(&left_out, unread);
+        if tally.freed < goal.needed {
+            found.warnings = tally.warnings();
         }
         found
+    }
+
+    /// Reads one partition until `goal` is met by a compaction that has room to run, and counts that in `tally`.
+    fn read_keys(
+        &self,
+        (on_disk, log): (&PartitionOnDisk<'_>, &RetainedLog),
+        (bounds, mut goal): (ReadBounds, ReadGoal),
+        pace: &ReadRateLimiter,
+        tally: &mut Tally,
+    ) -> Result<Remedy, String> {
+        loop {
+            let compaction = self.files.compaction((self.host.disk(), pace), on_disk, (bounds, goal), limits(log))?;
+            let (read, freed, is_partial) = (compaction.read_bytes, compaction.freed(), compaction.is_partial);
+            let way = self.compaction_way(on_disk, compaction);
+            // The further it reads, the fewer records stay in the first segment.
+            if way.lacks() > 0 && is_partial && freed >= goal.bytes {
+                goal.bytes = freed.saturating_mul(2);
+                continue;
+            }
+            tally.read += read;
+            tally.in_vain += ReadGoal::in_vain(read, freed);
+            tally.unread += if is_partial { log.facts.bytes().saturating_sub(read) } else { 0 };
+            tally.freed += if way.lacks() == 0 { freed } else { 0 };
+            return Ok(way);
+        }
     }
 
     /// Returns the partitions that are or may be compacted. Those that Kafka's cleaner has left the most of come first.
@@ -261,20 +305,33 @@ fn uncleaned_bytes(log: &RetainedLog) -> u64 {
     segments.filter(|segment| Some(segment.base_offset) >= log.facts.cleaner_offset).map(|segment| segment.bytes).sum()
 }
 
-fn warnings(left_out: &[String], unread: u64) -> Vec<String> {
-    let mut warnings = Vec::new();
-    if let Some((first, others)) = left_out.split_first() {
-        let more = match others.len() as u64 {
-            0 => String::new(),
-            count => format!(" It leaves out {} as well.", plural(count, "other partition", "other partitions")),
-        };
-        warnings.push(format!("krescue cannot compact {first}.{more}"));
-    }
-    if unread > 0 {
-        warnings.push(format!(
+/// What the partitions of a volume have yielded so far, in bytes.
+#[derive(Debug, Default)]
+struct Tally {
+    freed: u64,
+    read: u64,
+    in_vain: u64,
+    unread: u64,
+    /// Each partition that is worth a warning, with the reason.
+    left_out: Vec<String>,
+}
+
+impl Tally {
+    fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if let Some((first, others)) = self.left_out.split_first() {
+            let more = match others.len() as u64 {
+                0 => String::new(),
+                count => format!(" It leaves out {} as well.", plural(count, "other partition", "other partitions")),
+            };
+            warnings.push(format!("krescue cannot compact {first}.{more}"));
+        }
+        if self.unread > 0 {
+            warnings.push(format!(
             "The keys of {} of compacted partitions were not read. To read a whole partition, add --select compact:PARTITION.",
-            bytes(unread)
+            bytes(self.unread)
         ));
+        }
+        warnings
     }
-    warnings
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::compaction::{CompactionRequest, check_named_compactions, wanted_of_compactions};
+use super::compaction::{CompactionGoal, CompactionRequest, KeyReading, check_named_compactions};
 use super::deletable::Deletable;
 use super::lost_metadata::SegmentQuery;
 use super::space::{Followers, followers, space_needs, unknown_catch_up};
@@ -129,7 +129,18 @@ impl CleanupInspection {
         asked: (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<Self, OpError> {
-        Ok(Self::read_ends_when(context, host, asked, beside_broker, EndNeed::Now)?.0)
+        Ok(Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, KeyReading::ForRequest))?.0)
+    }
+
+    /// Works like [`Self::read`] for a list from which the amount is chosen later. It is at least `least` bytes.
+    pub(crate) fn read_for_proposal(
+        context: &Context,
+        host: &Host,
+        asked: (&CleanupRequest, &Choices),
+        beside_broker: bool,
+        least: u64,
+    ) -> Result<Self, OpError> {
+        Ok(Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, KeyReading::ForProposal(least)))?.0)
     }
 
     /// Works like [`Self::read`], and also returns what the loss account would otherwise read again. The result is
@@ -141,12 +152,13 @@ impl CleanupInspection {
         beside_broker: bool,
     ) -> Result<(Self, DiskReading), OpError> {
         if super::ends::can_wait(host, asked.0, asked.1) {
-            let mut read = Self::read_ends_when(context, host, asked, beside_broker, EndNeed::Later)?;
+            let mut read =
+                Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Later, KeyReading::ForRequest))?;
             if read.0.read_listed_ends(host).is_some() {
                 return Ok(read);
             }
         }
-        Self::read_ends_when(context, host, asked, beside_broker, EndNeed::Now)
+        Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, KeyReading::ForRequest))
     }
 
     fn read_ends_when(
@@ -154,7 +166,7 @@ impl CleanupInspection {
         host: &Host,
         (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
-        ends: EndNeed,
+        (ends, keys): (EndNeed, KeyReading),
     ) -> Result<(Self, DiskReading), OpError> {
         let (mut from_files, mut unlisted) = (None, Vec::new());
         let mut spec = cleanup_spec(context, host, request, beside_broker)?;
@@ -210,7 +222,7 @@ impl CleanupInspection {
                     logs: &logs.iter().chain(&unlisted).collect::<Vec<_>>(),
                     startup: &facts,
                     choices,
-                    wanted: wanted_of_compactions(&request.ask, part, &files),
+                    goal: CompactionGoal::new(keys, choices, part, &files),
                     pace: may_read.then(|| live_pace.as_ref().unwrap_or(&unlimited)),
                 });
                 part.others.ways.extend(found.ways);

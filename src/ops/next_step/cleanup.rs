@@ -58,6 +58,7 @@ impl Advisor<'_> {
         if goals.is_empty() {
             return Err(Box::new(NextStep::NOTHING));
         }
+        let least = goals.iter().map(|goal| goal.bytes).max().unwrap_or(0);
         let dir = goals.remove(0).dir;
         let reopened = self.beside_broker(&dir)?;
         let host = reopened.as_ref().unwrap_or(self.host);
@@ -70,8 +71,11 @@ impl Advisor<'_> {
         // Without amounts, the inspection reads only the list.
         let others = goals.into_iter().filter(|goal| !host.is_foreign_dir(&goal.dir));
         let others = others.map(|goal| VolumeGoal { bytes: 0, ..goal }).collect();
-        let choices = Choices { volumes: others, also: [Also::Compaction].into(), ..Choices::default() };
-        let inspection = self.inspect(host, &dir, &choices).map_err(refusal)?;
+        let choices = Choices { volumes: others, ..Choices::default() };
+        let asked = (&request(&dir, 0), &choices);
+        let inspection =
+            CleanupInspection::read_for_proposal(&self.context, host, asked, host.presence.is_running(), least)
+                .map_err(refusal)?;
         let mut volumes = Vec::new();
         for part in &inspection.parts {
             let mut part = part.clone();

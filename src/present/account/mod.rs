@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use self::groups::{groups_line, groups_text};
 pub(crate) use self::outlook::{lost_before, outlook, outranked_text};
+use super::cleanup::compaction;
 use super::loss::{MAX_NAMES, names_text};
 use super::plan_line::{PlanLine, Tone, line};
 use super::text::{self, capitalized, plural};
@@ -406,8 +407,11 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
 
 /// Works like [`result_text`] for an offline plan, which may have compacted partitions.
 pub(crate) fn offline_result_text(plan: &RecoveryPlan, account: &LossAccount) -> String {
-    const COMPACTED: &str = "This plan removed only overwritten and aborted records.";
-    if plan.has_compaction() { result_with(account, COMPACTED, COMPACTED) } else { result_text(account) }
+    if plan.has_compaction() {
+        result_with(account, compaction::RESULT, compaction::RESULT)
+    } else {
+        result_text(account)
+    }
 }
 
 /// `if_empty` is the text for an empty account, and `if_none_deleted` opens one without an entry of the plan.

@@ -9,6 +9,7 @@ use crate::present::text::{bytes, plural};
 use crate::terms::TopicPartition;
 
 pub(crate) const EXPLANATION: &str = "Each key keeps its newest record, as after Kafka's log cleaner.";
+pub(crate) const RESULT: &str = "This plan removed only overwritten and aborted records.";
 const MAX_TOPICS: usize = 2;
 
 /// Names the partition that a plan compacts, or counts them and names their topics.

@@ -38,7 +38,7 @@ fn the_next_step_compacts_and_deletes_no_valid_record() {
     let bystander = contents(&broker.partition("plain-0"));
     // It reads no keys, so it must not propose a deletion or a larger volume.
     let status = broker.result("status");
-    assert!(broker.step(&status).is_none() && status["next"].to_string().contains("preflight"), "{status}");
+    assert!(broker.step(&status).is_none() && status["next_text"].to_string().contains("preflight"), "{status}");
     let verdict = broker.verdict();
     let step = broker.step(&verdict).unwrap();
     assert!(step.contains("--also compaction --lossless"), "{step}");

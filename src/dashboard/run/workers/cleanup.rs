@@ -14,7 +14,7 @@ use crate::host::{Host, HostAccess};
 use crate::ops::cleanup::{CleanupInspection, backup_place, dirs_of_volume, is_served, live_ways};
 use crate::ops::clock::now;
 use crate::ops::{Context, OpError};
-use crate::plan::cleanup::{Also, Choices};
+use crate::plan::cleanup::Choices;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 
 /// The amount to free, and whether the operator gave it.
@@ -62,8 +62,9 @@ fn send_offer(
 
     let host = &host;
     let beside_broker = is_beside_broker(host, &request);
-    let choices = Choices { also: [Also::Compaction].into(), ..Choices::default() };
-    let mut cleanup = CleanupInspection::read(context, host, (&request, &choices), beside_broker)?;
+    let least = if amount.is_given { amount.bytes } else { 0 };
+    let mut cleanup =
+        CleanupInspection::read_for_proposal(context, host, (&request, &Choices::default()), beside_broker, least)?;
     cleanup.read_groups_for_proposal(context, host);
     let made = cleanup.preview()?;
     let mut offer = cleanup.offer(context, host, &made, dir);

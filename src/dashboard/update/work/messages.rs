@@ -10,9 +10,10 @@ use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::verdict::wording::{gist, sentence};
 use crate::engine::{JobEvent, JobOutcome};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::loss::LossAccount;
+use crate::plan::loss::{Cause, LossAccount};
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, Verdict};
 use crate::present::account;
+use crate::present::cleanup::compaction;
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::decision;
 use crate::present::offline::summary::freed_text;
@@ -75,7 +76,8 @@ fn changes((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -> Str
         PlanKind::Move => format!("Moved {}", bytes(sum.moved_bytes)),
     };
     let outcomes: Vec<_> = plan.partitions().filter_map(partition_outcome).collect();
-    let result = account::brief::result_text(loss);
+    let is_only_compacted = plan.has_compaction() && loss.of_cause(Cause::Plan).next().is_none();
+    let result = if is_only_compacted { compaction::RESULT.to_owned() } else { account::brief::result_text(loss) };
     match outcomes.as_slice() {
         [outcome] => format!("{main}. {outcome} {result}"),
         _ => format!("{main}. {result}"),
