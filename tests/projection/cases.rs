@@ -1,8 +1,8 @@
 //! One rule of the projection at a time, on the simulated host.
 
-use super::host::{DAY, GIB, HOUR, Host, Policy, Shape, Topic};
+use super::host::{DAY, GIB, HOUR, Host, Keys, Policy, Shape, Topic};
 use super::observer::Observer;
-use crate::plan::volumes::{Cause, Change, Pressure, Protection, TopicChoices};
+use crate::plan::volumes::{Cause, Change, Outlook, Pressure, Protection, TopicChoices};
 
 const WEEK: Policy = Policy::Time(7.0 * DAY);
 
@@ -91,7 +91,7 @@ fn growing() -> Host {
             (50.0, days(3.0)),
             (36.0, WEEK),
             (1.0, WEEK),
-            (9.0, Policy::Compact(GIB)),
+            (9.0, Policy::Compact(Keys::fixed(GIB))),
             (7.0, Policy::ForEver),
         ],
         5.5,
@@ -139,4 +139,46 @@ fn topics_that_fill_a_volume_with_active_segments_get_smaller_ones_in_the_same_p
     // Six segments fit in a tenth of the volume. Today's 1.5 GiB expire together, so 92% leave 17 hours for them.
     assert_eq!((fit.segment_bytes, fit.shortened().count()), (Some(64 << 20), 3));
     assert!(fit.shortened().all(|it| (16.0..=18.0).contains(&(it.1 as f64 / HOUR))), "{fit:?}");
+}
+
+const NEW_KEYS: Policy = Policy::Compact(Keys { new_share: 1.0, reused: 0.0 });
+
+/// Returns a host with one compacted partition, which has got 1 GiB an hour for these `hours`.
+fn compacted(policy: Policy, hours: f64) -> Host {
+    let mut host = Host::new(100.0 * DAY, vec![Topic::new(GIB / HOUR, Shape::Steady, policy, &[1.0])]);
+    host.run(hours * HOUR);
+    host
+}
+
+#[test]
+fn the_cleaners_copy_fills_a_volume_that_the_writes_alone_would_not() {
+    // The cleaner ran at 3 GiB. Its next run copies 7 GiB, so 12 GiB are full in 2 hours and not in 7.
+    let mut host = compacted(NEW_KEYS, 5.0);
+    let pressure = Observer::new(12.0 * GIB).inspect(&host);
+    let inspected = host.now;
+    host.run(DAY);
+    let truth = host.usage.iter().find(|it| it.1 > 12.0 * GIB).unwrap().0 - inspected;
+    assert!((1.9..2.2).contains(&(truth / HOUR)), "{truth}");
+    assert!((pressure.time_left().unwrap() as f64 - truth).abs() < 0.1 * truth, "{:?}", pressure.time_left());
+    assert_eq!(pressure.fastest().unwrap().cause, Cause::Topic("t0".to_owned()));
+}
+
+#[test]
+fn a_small_key_set_levels_off_once_the_cleaner_has_run_and_is_neither_level_nor_filling_before() {
+    let outlook = |policy, hours| Observer::new(4.0 * GIB).inspect(&compacted(policy, hours)).forecast.outlook;
+    let few_keys = Policy::Compact(Keys::fixed(GIB / 100.0));
+    assert!(matches!(outlook(few_keys, 0.9), Outlook::Grows { .. }));
+    assert_eq!(outlook(few_keys, 0.9), outlook(NEW_KEYS, 0.9));
+    assert!(outlook(few_keys, 1.5).level().is_some());
+    assert!(outlook(NEW_KEYS, 1.5).full_in().is_some());
+}
+
+#[test]
+fn a_log_that_the_cleaner_leaves_dirty_gets_no_level() {
+    let mut host = compacted(Policy::Compact(Keys::fixed(GIB / 100.0)), 20.0);
+    let policy = std::mem::replace(&mut host.topics[0].policy, Policy::DeadCleaner);
+    host.run(3.0 * HOUR);
+    // The settings and the server log show no fault, as with an open transaction.
+    host.topics[0].policy = policy;
+    assert!(matches!(Observer::new(50.0 * GIB).inspect(&host).forecast.outlook, Outlook::Grows { .. }));
 }

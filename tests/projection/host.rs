@@ -9,6 +9,8 @@ pub(super) const GIB: f64 = 1_073_741_824.0;
 pub(super) const SEGMENT_SECONDS: f64 = 7.0 * DAY;
 pub(super) const CHECK_SECONDS: f64 = 300.0;
 pub(super) const DELETE_DELAY: f64 = 60.0;
+/// The bytes that the cleaner writes in a second.
+const CLEANER_RATE: f64 = 150e6;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Shape {
@@ -35,16 +37,37 @@ pub(super) enum Policy {
     Time(f64),
     /// The bytes of each partition.
     Size(f64),
-    /// The bytes that the keys of a partition need.
-    Compact(f64),
+    Compact(Keys),
     DeadCleaner,
     ForEver,
+}
+
+/// The keys of a compacted partition.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Keys {
+    /// The share of the records that have a key of their own.
+    pub(super) new_share: f64,
+    /// The bytes that the other keys need. They are written in turn.
+    pub(super) reused: f64,
+}
+
+impl Keys {
+    pub(super) fn fixed(reused: f64) -> Self {
+        Self { new_share: 0.0, reused }
+    }
+
+    /// Returns what a compaction leaves of the last `bytes` that were written before its end.
+    pub(super) fn kept_of_last(self, bytes: f64) -> f64 {
+        bytes * self.new_share + (bytes * (1.0 - self.new_share)).min(self.reused)
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Segment {
     pub(super) number: i64,
     pub(super) bytes: f64,
+    /// Its size before any compaction.
+    pub(super) written: f64,
     pub(super) first_record: f64,
     pub(super) last_record: f64,
     /// When a copy began and finished the file.
@@ -57,6 +80,8 @@ pub(super) struct Partition {
     /// The leader's log. This volume has all of it, unless a copy is under way.
     pub(super) segments: VecDeque<Segment>,
     pub(super) bytes: f64,
+    /// The number of segments that the cleaner has compacted, and their keys.
+    pub(super) cleaned: Option<(usize, Keys)>,
     /// The bytes that a copy has still to fetch, and its rate.
     pub(super) missing: f64,
     pub(super) copy_rate: f64,
@@ -80,6 +105,7 @@ impl Topic {
             share: weight / sum,
             segments: VecDeque::new(),
             bytes: 0.0,
+            cleaned: None,
             missing: 0.0,
             copy_rate: 0.0,
         };
@@ -118,12 +144,14 @@ impl Partition {
                     let part = bytes.min(GIB - last.bytes);
                     (bytes, from) = (bytes - part, from + part * seconds_per_byte);
                     (last.bytes, last.last_record) = (last.bytes + part, from);
+                    last.written = last.bytes;
                 }
                 last => {
                     let number = last.map_or(0, |it| it.number + 1);
                     self.segments.push_back(Segment {
                         number,
                         bytes: 0.0,
+                        written: 0.0,
                         first_record: from,
                         last_record: from,
                         copied: None,
@@ -133,20 +161,50 @@ impl Partition {
         }
     }
 
+    /// Compacts the closed segments if more than half of their bytes are dirty. Returns the bytes of the old files
+    /// that are on the volume beside the result.
+    fn compact(&mut self, keys: Keys) -> f64 {
+        let Some(active) = self.segments.back().copied() else { return 0.0 };
+        let count = self.cleaned.map_or(0, |(count, _)| count);
+        let dirty: f64 = self.segments.range(count..self.segments.len() - 1).map(|it| it.bytes).sum();
+        if dirty <= (self.bytes - active.bytes) / 2.0 || count + 1 == self.segments.len() {
+            return 0.0;
+        }
+        self.segments.pop_back();
+        let mut groups: Vec<Segment> = Vec::new();
+        for segment in self.segments.drain(..) {
+            match groups.last_mut() {
+                Some(group) if group.bytes + segment.bytes <= GIB => {
+                    group.bytes += segment.bytes;
+                    group.written += segment.written;
+                    group.last_record = segment.last_record;
+                }
+                _ => groups.push(segment),
+            }
+        }
+        let mut later = 0.0;
+        for group in groups.iter_mut().rev() {
+            group.bytes = keys.kept_of_last(later + group.written) - keys.kept_of_last(later);
+            later += group.written;
+        }
+        let (before, kept) = (self.bytes, keys.kept_of_last(later));
+        self.cleaned = Some((groups.len(), keys));
+        self.segments = groups.into_iter().chain([active]).collect();
+        self.bytes = kept + active.bytes;
+        before - self.bytes + kept.min(GIB + CLEANER_RATE * DELETE_DELAY)
+    }
+
     /// Runs retention or the cleaner, and returns the deleted bytes.
     fn clean(&mut self, policy: Policy, now: f64) -> f64 {
+        if let Policy::Compact(keys) = policy {
+            return self.compact(keys);
+        }
         let before = self.bytes;
         while self.segments.len() > 1 {
             let oldest = self.segments[0];
             match policy {
                 Policy::Time(seconds) if now - oldest.last_record > seconds => {}
                 Policy::Size(bytes) if self.bytes - oldest.bytes >= bytes => {}
-                Policy::Compact(keys) if self.bytes - self.segments[self.segments.len() - 1].bytes > 2.0 * keys => {
-                    let newest = self.segments.drain(..self.segments.len() - 1).next_back().unwrap();
-                    self.segments.push_front(Segment { bytes: keys, last_record: newest.last_record, ..oldest });
-                    self.bytes = keys + self.segments[1].bytes;
-                    break;
-                }
                 _ => break,
             }
             self.bytes -= oldest.bytes;

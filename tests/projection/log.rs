@@ -64,6 +64,8 @@ pub(super) struct Log {
     pub(super) bytes: f64,
     /// The time of the newest record that was deleted.
     pub(super) deleted_until: Option<f64>,
+    /// The position up to which the cleaner has compacted it.
+    pub(super) cleaned_until: Option<f64>,
     /// The time and the end of the newest appends, oldest first. A time index shows them.
     pub(super) index: VecDeque<(f64, f64)>,
 }
@@ -221,6 +223,7 @@ impl Log {
             let oldest = self.closed[0];
             let last = self.closed[self.closed.len() - 1].records.last;
             self.closed = [Run { records: Records { bytes: keys, last, ..oldest.records }, count: 1, ..oldest }].into();
+            self.cleaned_until = Some(self.active.position);
             self.bytes = keys + self.active.records.bytes;
         }
         before - self.bytes

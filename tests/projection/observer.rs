@@ -3,12 +3,14 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 
-use super::host::{Host, Partition, Policy, Topic};
+use super::host::{Host, Keys, Partition, Policy, Topic};
+use super::log::KIB;
+use crate::plan::retention::kept_share::{BatchSample, CleanedPart, CleanedRange, KeptShare};
 use crate::plan::volumes::{
-    Cause, FolderSample, Pressure, RecordTimes, ReplicaLoad, Replication, SegmentTimes, SizeLimits, SpaceFacts, Trace,
-    VolumeLoad, VolumeSamples,
+    Cause, CleanerProgress, FolderSample, Pressure, RecordTimes, ReplicaLoad, Replication, SegmentTimes, SizeLimits,
+    SpaceFacts, Trace, VolumeLoad, VolumeSamples,
 };
-use crate::terms::Timestamp;
+use crate::terms::{Offset, Timestamp};
 
 pub(super) const FILE: &str = "/data/logs/gc.log";
 
@@ -74,6 +76,7 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
         limits: Some(limits),
         replication: Replication::InSync,
         begun: partition.segments.front().map(|it| time(it.copied.map_or(it.first_record, |it| it.0))),
+        cleaned: progress(partition).filter(|_| limits.is_compacted),
         ..ReplicaLoad::new(path, cause)
     };
     let mut written = 0.0_f64;
@@ -94,4 +97,25 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
         (replica.replication, replica.leader) = (Replication::CatchingUp, Some(Trace::of_sizes(&sizes)));
     }
     replica
+}
+
+fn progress(partition: &Partition) -> Option<CleanerProgress> {
+    let (count, keys) = partition.cleaned?;
+    let written = partition.segments.range(..count).map(|it| it.written).sum();
+    let kept = sampled_share(keys, written, partition.segments[count - 1].written);
+    Some(CleanerProgress { first_dirty: Offset(partition.segments[count].number), kept })
+}
+
+/// Returns what the samples show of a cleaned part that was `written` bytes, `newest` of them in its last segment.
+/// A record has 1 KiB.
+pub(super) fn sampled_share(keys: Keys, written: f64, newest: f64) -> KeptShare {
+    let sample = |kept: f64| BatchSample { bytes: 32 << 10, records: 32, offsets: (32.0 / kept).round() as u64 };
+    let range = |newer: f64, length: f64| {
+        let bytes = keys.kept_of_last(newer + length) - keys.kept_of_last(newer);
+        let sample = if bytes > KIB { sample(bytes / length) } else { BatchSample::default() };
+        CleanedRange { offsets: (length / KIB) as u64, bytes: bytes as u64, sample }
+    };
+    let half = written / 2.0;
+    let (older, newer) = (range(half, half), range(0.0, half));
+    KeptShare::of(&CleanedPart { older, newer, newest: range(0.0, newest), dirty: sample(1.0) })
 }

@@ -8,33 +8,46 @@
 //! in 24 hours.
 #![expect(clippy::doc_markdown, reason = "node_exporter is a name")]
 
-use super::host::{CHECK_SECONDS, DAY, GIB, HOUR, Host, Policy, Shape, Topic};
+use std::ops::Range;
+
+use super::host::{CHECK_SECONDS, DAY, GIB, HOUR, Host, Keys, Policy, Shape, Topic};
 use super::observer::{FILE, Observer};
 use super::random::Random;
 use crate::plan::volumes::{Cause, Outlook, Pressure};
 
 const HOSTS: u64 = 1_000;
+/// These further hosts have a large compacted topic.
+const COMPACTED_HOSTS: u64 = 600;
 /// The number of evenly spread moments at which a host is inspected.
 const MOMENTS: u32 = 12;
 
-/// What happens to a host. The first five stay under 85%, and the others fill.
+/// What happens to a host. Those up to `GrowthThatFits` stay under 85%, and the others fill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
     Nothing,
     Burst,
     ReplacedDisk,
     Move,
+    /// A large compacted topic overwrites the same keys.
+    FixedKeys,
+    NewKeysThatFit,
     GrowthThatFits,
     Growth,
     Flood,
     OtherFile,
     DeadCleaner,
     LargeMove,
+    /// All or some records of a large compacted topic have new keys.
+    NewKeys,
 }
 
-use Event::{Burst, DeadCleaner, Flood, Growth, GrowthThatFits, LargeMove, Move, Nothing, OtherFile, ReplacedDisk};
+use Event::{
+    Burst, DeadCleaner, FixedKeys, Flood, Growth, GrowthThatFits, LargeMove, Move, NewKeys, NewKeysThatFit, Nothing,
+    OtherFile, ReplacedDisk,
+};
 const EVENTS: [Event; 10] =
     [Nothing, Burst, ReplacedDisk, Move, GrowthThatFits, Growth, Flood, OtherFile, DeadCleaner, LargeMove];
+const COMPACTED_EVENTS: [Event; 4] = [FixedKeys, NewKeys, NewKeysThatFit, NewKeys];
 
 impl Random {
     /// Returns a topic of about `bytes`, which keeps one of these numbers of `days`.
@@ -47,6 +60,15 @@ impl Random {
         let policy =
             if self.between(0.0, 1.0) < 0.15 { Policy::Size(bytes / count as f64) } else { Policy::Time(kept) };
         Topic::new(bytes / kept, shape, policy, &weights)
+    }
+
+    /// Returns a compacted topic that gets about `bytes` in a week.
+    fn compacted_topic(&mut self, bytes: f64, has_new_keys: bool, is_steady: bool) -> Topic {
+        let topic = self.topic(bytes, is_steady, &[7.0]);
+        let mixed = self.between(0.2, 0.9);
+        let new_share = if has_new_keys { self.pick(&[1.0, mixed]) } else { 0.0 };
+        let reused = bytes / topic.partitions.len() as f64 / self.scale(10.0, 1_000.0);
+        Topic { policy: Policy::Compact(Keys { new_share, reused }), ..topic }
     }
 }
 
@@ -69,22 +91,30 @@ impl Case {
         let sum: f64 = weights.iter().sum();
         let mut topics: Vec<Topic> = weights.iter().map(|it| random.topic(size * it / sum, is_steady, days)).collect();
         let seconds = match event {
-            Nothing | GrowthThatFits => DAY,
+            Nothing | FixedKeys | NewKeysThatFit | GrowthThatFits => DAY,
             Burst => random.scale(2.0, 600.0),
             ReplacedDisk | Move | LargeMove => (size / random.scale(2e7, 4e8)).clamp(120.0, 12.0 * HOUR),
             Flood | OtherFile => random.scale(600.0, 2.0 * DAY),
-            Growth | DeadCleaner => random.scale(DAY, 5.0 * DAY),
+            Growth | DeadCleaner | NewKeys => random.scale(DAY, 5.0 * DAY),
         };
         let rate = size * random.between(0.3, 1.5) / seconds;
         let compacted = if event == DeadCleaner { rate } else { size / 50.0 / DAY };
-        topics.push(Topic::new(compacted, Shape::Steady, Policy::Compact((size / 200.0).min(GIB)), &[1.0]));
+        topics.push(Topic::new(
+            compacted,
+            Shape::Steady,
+            Policy::Compact(Keys::fixed((size / 200.0).min(GIB))),
+            &[1.0],
+        ));
+        if COMPACTED_EVENTS.contains(&event) {
+            topics.insert(0, random.compacted_topic(size, event != FixedKeys, is_steady));
+        }
         let mut host = Host::new(random.between(100.0, 101.0) * DAY, topics);
         host.run_until(host.now + random.between(8.0, 15.0) * DAY, HOUR);
         host.usage.clear();
         host.run(8.0 * HOUR);
         let now = host.now;
         match event {
-            Nothing => {}
+            Nothing | FixedKeys | NewKeysThatFit | NewKeys => {}
             // At 85%, this is under 5% of the free space.
             Burst => host.topics[0].extra = host.used() * random.between(0.001, 0.008) / seconds,
             ReplacedDisk => {
@@ -154,7 +184,7 @@ impl Case {
 
     fn has_right_cause(&self, pressure: &Pressure) -> bool {
         match (self.event, pressure.fastest().map(|it| &it.cause)) {
-            (Flood, Some(Cause::Topic(name))) => name == "t0",
+            (Flood | NewKeys, Some(Cause::Topic(name))) => name == "t0",
             (OtherFile, Some(Cause::File(path))) => path.as_os_str() == FILE,
             (Growth, Some(Cause::Topic(_)))
             | (DeadCleaner, Some(Cause::DeadCleaner(_)))
@@ -208,9 +238,9 @@ impl Score {
     }
 }
 
-fn simulate(days: &[f64]) -> [(&'static str, Score); 4] {
-    let [mut calm, mut filling, mut time_left, mut level] = [(); 4].map(|()| Score::default());
-    for (seed, event) in (0..HOSTS).zip(EVENTS.into_iter().cycle()) {
+fn simulate(seeds: Range<u64>, events: &[Event], days: &[f64]) -> [(&'static str, Score); 5] {
+    let [mut calm, mut filling, mut time_left, mut level, mut growing] = [(); 5].map(|()| Score::default());
+    for (seed, event) in seeds.zip(events.iter().copied().cycle()) {
         let mut random = Random(seed);
         let case = std::iter::repeat_with(|| Case::new(event, days, &mut random)).flatten().next().unwrap();
         let seen = case.inspect();
@@ -229,17 +259,26 @@ fn simulate(days: &[f64]) -> [(&'static str, Score); 4] {
         } else {
             calm.add(seen.iter().find(|it| it.1.is_tight()).map(describe), !case.exporter_fires(last.0));
         }
+        if case.is_steady && matches!(event, NewKeys | NewKeysThatFit) {
+            growing.add(seen.iter().find(|it| it.1.forecast.outlook.level().is_some()).map(describe), false);
+        }
         if case.is_steady && case.fills() {
             let ((used, slope), truth) = (case.trend(case.start.now + last.0), case.seconds - last.0);
             let is_right = last.1.full_in().is_some_and(|it| is_close(it as f64, truth));
             time_left.add(miss_unless(is_right), is_close((case.capacity - used) / slope, truth));
-        } else if case.is_steady {
+        } else if case.is_steady && event != NewKeysThatFit {
             let truth = case.end.peak(case.start.now + 7.0 * DAY);
             let is_right = matches!(last.1.forecast.outlook, Outlook::Steady { bytes } | Outlook::LevelsOff { bytes, .. } if is_close(bytes as f64, truth));
             level.add(miss_unless(is_right), false);
         }
     }
-    let scores = [("no alarm", calm), ("early alarm", filling), ("time left", time_left), ("level", level)];
+    let scores = [
+        ("no alarm", calm),
+        ("early alarm", filling),
+        ("time left", time_left),
+        ("level", level),
+        ("no level", growing),
+    ];
     for (goal, Score { hosts, missed, missed_by_exporter }) in &scores {
         println!(
             "{goal}: of {hosts} hosts, krescue {} and node_exporter {}",
@@ -247,13 +286,13 @@ fn simulate(days: &[f64]) -> [(&'static str, Score); 4] {
             hosts - missed_by_exporter
         );
     }
-    assert!(scores.iter().all(|it| it.1.hosts >= 200));
     scores
 }
 
 #[test]
 fn simulated_hosts_get_no_false_alarm_an_early_one_and_the_right_figures() {
-    let scores = simulate(&[7.0]);
+    let [scores @ .., _] = simulate(0..HOSTS, &EVENTS, &[7.0]);
+    assert!(scores.iter().all(|it| it.1.hosts >= 200));
     assert!(scores.iter().all(|it| it.1.missed.is_empty()), "{scores:#?}");
 }
 
@@ -261,6 +300,18 @@ fn simulated_hosts_get_no_false_alarm_an_early_one_and_the_right_figures() {
 #[test]
 #[ignore = "slow"]
 fn simulated_hosts_with_short_retention_are_rarely_misjudged() {
-    let scores = simulate(&[7.0, 7.0, 7.0, 3.0, 1.0, 0.25]);
+    let [scores @ .., _] = simulate(0..HOSTS, &EVENTS, &[7.0, 7.0, 7.0, 3.0, 1.0, 0.25]);
+    assert!(scores.iter().all(|it| it.1.hosts >= 200));
     assert!(scores.iter().all(|it| it.1.missed.len() * 100 <= it.1.hosts * 3), "{scores:#?}");
+}
+
+/// A copy that only just fits is taken to fill the volume, so the time left can be too short by one run of the cleaner.
+#[test]
+#[ignore = "slow"]
+fn simulated_hosts_with_a_large_compacted_topic_get_an_alarm_only_if_its_keys_fill_the_volume() {
+    let scores = simulate(HOSTS..HOSTS + COMPACTED_HOSTS, &COMPACTED_EVENTS, &[7.0]);
+    for ((goal, score), percent) in scores.iter().zip([100, 99, 93, 98, 100]) {
+        assert!(score.hosts >= 70, "{goal}");
+        assert!((score.hosts - score.missed.len()) * 100 >= score.hosts * percent, "{goal}: {score:#?}");
+    }
 }

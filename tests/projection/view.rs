@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::cluster::{Broker, Cluster, FileKind, OtherFile, RETENTION_DELAY, Replica, ReplicaId};
-use super::log::{Limits, Log};
+use super::host::Keys;
+use super::log::{KIB, Limits, Log};
+use super::observer::sampled_share;
 use crate::format::other_file::OtherFileKind;
 use crate::log::UsageKind;
 use crate::plan::budget::VolumeBudget;
@@ -15,8 +17,8 @@ use crate::plan::cleanup::{
     VolumeRemedies,
 };
 use crate::plan::volumes::{
-    Cause, FolderSample, Pressure, Quota, RecordTimes, ReplicaLoad, Replication, SegmentTimes, SizeLimits, SpaceFacts,
-    Trace, VolumeLoad, VolumeSamples,
+    Cause, CleanerProgress, FolderSample, Pressure, Quota, RecordTimes, ReplicaLoad, Replication, SegmentTimes,
+    SizeLimits, SpaceFacts, Trace, VolumeLoad, VolumeSamples,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -169,6 +171,11 @@ impl View<'_> {
             limits: Some(size_limits(self.memory.limits[replica.id.topic])),
             ..ReplicaLoad::new(replica_path(replica), Cause::Topic(topic_name(replica.id.topic)))
         };
+        if let Some((keys, end)) = self.memory.limits[replica.id.topic].keys.zip(replica.log.cleaned_until) {
+            let written = end - replica.log.start();
+            let kept = sampled_share(Keys::fixed(keys), written, written);
+            load.cleaned = Some(CleanerProgress { first_dirty: Offset((end / KIB).round() as i64), kept });
+        }
         let leader = self.cluster.leader_log(replica);
         if !self.broker.serves(replica.volume) {
             let stop = segments[segments.len() - 1].last_record;

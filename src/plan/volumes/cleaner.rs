@@ -9,6 +9,10 @@ use crate::terms::Offset;
 
 /// The cleaner is assumed to write this many bytes a second.
 const CLEANER_RATE: f64 = 200e6;
+/// Segments differ in size by a batch or so. A dirty part within this share of its limit may or may not reach it.
+const TIE: f64 = 0.01;
+/// The copy has indexes too, and its size is an estimate.
+const COPY_FACTOR: f64 = 1.05;
 /// Between two points of a curve, this many runs are followed one by one. The last one stands for all others.
 const MAX_RUNS: usize = 4;
 
@@ -101,6 +105,8 @@ pub(super) struct CleanerRuns {
     pub(super) cleaned_until: f64,
     /// The part of the next copy that is on the volume already.
     pub(super) copied: f64,
+    /// The end of the log at the point before.
+    pub(super) reached: f64,
 }
 
 /// The effect of the cleaner at one point of a curve.
@@ -115,11 +121,17 @@ pub(super) struct Cleaned {
 impl CleanerRuns {
     /// Returns the position up to which the next run compacts.
     pub(super) fn next_end(&self) -> f64 {
+        let next = self.end_after(1.0);
+        if next <= self.ends.closed { next } else { self.end_after(1.0 + TIE) }
+    }
+
+    /// Returns the first segment end at which the dirty part exceeds this `share` of its limit.
+    fn end_after(&self, share: f64) -> f64 {
         let ratio = self.settings.min_dirty_ratio;
         let by_ratio = if ratio < 1.0 { self.cleaned_bytes * ratio / (1.0 - ratio) } else { f64::MAX };
         let by_lag = if self.bytes_per_s > 0.0 { self.written_in(self.settings.max_lag_ms) } else { f64::MAX };
         // The half byte keeps a rounding error from finding the last run's end again.
-        self.ends.after(self.cleaned_until + by_ratio.min(by_lag) + 0.5)
+        self.ends.after(self.cleaned_until + share * by_ratio.min(by_lag) + 0.5)
     }
 
     /// Returns the newest bytes, which `min.compaction.lag.ms` protects.
@@ -156,12 +168,19 @@ impl CleanerRuns {
         if next + protected <= end {
             cleaned.peak = cleaned.peak.max(self.copy_until(next));
         }
+        // With only new keys, the dirty part reaches the size of the cleaned one at the end of a segment. The run then
+        // comes at that end or at the next, so the copy must fit at both.
+        let early = self.end_after(1.0 - TIE);
+        if early > self.ends.closed && early < next && (self.reached..=end).contains(&(early + protected)) {
+            cleaned.peak = cleaned.peak.max(self.copy_until(early) - (end - protected - early));
+        }
+        self.reached = end;
         cleaned
     }
 
     /// Returns the space that the run up to `position` needs.
     fn copy_until(&self, position: f64) -> f64 {
         let kept = self.cleaned_bytes + (position - self.cleaned_until) * self.kept;
-        (self.settings.copy_bytes(kept, self.segment_bytes) - self.copied).max(0.0)
+        (COPY_FACTOR * self.settings.copy_bytes(kept, self.segment_bytes) - self.copied).max(0.0)
     }
 }

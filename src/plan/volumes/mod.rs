@@ -44,7 +44,7 @@ pub use report::{VolumeReport, VolumeRow};
 pub(crate) use samples::{FolderSample, VolumeSamples};
 pub(crate) use size_limit::{SizeLimit, rounded_bytes};
 pub use state::DirState;
-pub(crate) use trace::Trace;
+pub(crate) use trace::{Trace, float, whole};
 pub(crate) use {pressure::SOON_SECONDS, samples::Sizes};
 
 #[doc(hidden)]

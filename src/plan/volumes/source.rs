@@ -23,6 +23,9 @@ const COPY_SEGMENTS: u32 = 32;
 
 /// Something holds up the cleaner if a log has been due for this many seconds.
 const CLEANER_TIMEOUT: f64 = 600.0;
+/// Any key set of a segment's size leaves the newest cleaned segment intact. That suggests new keys only in a topic whose
+/// cleaned part takes this share of the volume.
+const SMALL_KEY_SET: f64 = 0.1;
 
 /// A segment on disk.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -163,7 +166,13 @@ impl Source {
             log.note_compaction(it, limits, rate.sustained(), age(until, load.now));
             log
         };
-        let logs = replicas.iter().zip(&traces).map(log).collect();
+        let mut logs: Vec<Log> = replicas.iter().zip(&traces).map(log).collect();
+        let cleaned: f64 = logs.iter().filter_map(|log| log.compaction).map(|it| it.cleaned_bytes).sum();
+        if cleaned < float(load.space.total) * SMALL_KEY_SET {
+            for compaction in logs.iter_mut().filter_map(|log| log.compaction.as_mut()) {
+                compaction.kept.at_most = compaction.kept.lasting;
+            }
+        }
         // A topic that had stopped before the quota was set was not stopped by it.
         let quota = load.quota.filter(|it| it.since > load.now || sum.idle() < age(it.since, load.now) + QUOTA_SLACK);
         let slowed = quota.and_then(|quota| held_back(&sum, &rate, float(quota.bytes_per_s)));
@@ -543,6 +552,7 @@ impl Log {
             cleaned_bytes: compaction.cleaned_bytes,
             cleaned_until: 0.0,
             copied: compaction.copied,
+            reached: end,
         }
     }
 

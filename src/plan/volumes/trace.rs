@@ -185,11 +185,11 @@ pub(super) fn age(at: Timestamp, now: Timestamp) -> f64 {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "a forecast has two digits")]
-pub(super) fn float(number: u64) -> f64 {
+pub(crate) fn float(number: u64) -> f64 {
     number as f64
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
-pub(super) fn whole(number: f64) -> u64 {
+pub(crate) fn whole(number: f64) -> u64 {
     number.round() as u64
 }
