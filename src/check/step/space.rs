@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{NextStep, StepKind};
-use crate::plan::cleanup::{FileInUse, Remedy};
+use crate::plan::cleanup::{CleanerObstacle, FileInUse, Remedy};
 use crate::terms::{CommandLine, Timestamp, TopicPartition};
 
 /// Something that the operator does about a volume. A `dir` is a log dir on it, and an `amount` is the size of the
@@ -16,6 +16,7 @@ pub(crate) enum SpaceStep {
         dir: PathBuf,
         size: u64,
         amount: u64,
+        cleaner: Option<CleanerObstacle>,
     },
     /// Enlarges a volume by the `missing` bytes, because no cleanup frees them. It reserves some for root.
     EnlargeForStart {

@@ -1,19 +1,27 @@
-//! Measures the cleaned part of a compacted log, with one index lookup and four samples of batch headers.
+//! Samples a compacted log: what the cleaner has kept, and where tombstones are. No segment is read whole.
 
 use std::path::Path;
 
-use super::index_end::position_before_offset;
-use crate::disk::Storage;
+use super::index_end::{last_position_before, position_before_offset};
+use crate::disk::{ReadAt, Storage};
 use crate::engine::read::dir_facts::read_whole;
 use crate::format::file_name::{CLEANER_CHECKPOINT, FileKind, segment_file_name};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
+use crate::format::record::{Records, plain_records};
+use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC, crc_matches};
+use crate::plan::cleanup::{TombstoneAmount, Tombstones};
 use crate::plan::retention::kept_share::{BatchSample, CleanedPart, CleanedRange, KeptShare, cleaned_segments};
-use crate::terms::{Offset, limits};
+use crate::plan::volumes::float;
+use crate::terms::{Offset, Timestamp, limits};
 
 /// A sample is read in blocks of this size, until it has this many batches.
 const BLOCK_LEN: usize = 4096;
 const MIN_BATCHES: usize = 8;
+/// The tombstones of each part of a log are counted in this many batches, which have at most this size.
+const TOMBSTONE_SAMPLES: u64 = 4;
+const MAX_BATCH_LEN: u64 = 2 << 20;
+/// A dirty batch may have tombstones if its records have less than this share of the usual size.
+const SMALL_RECORD: f64 = 0.75;
 
 /// The bytes of a segment from a batch on.
 #[derive(Debug, Clone, Copy)]
@@ -21,6 +29,12 @@ struct Piece {
     base_offset: Offset,
     position: u64,
     bytes: u64,
+}
+
+impl Piece {
+    fn of_segments(segments: &[(Offset, u64)]) -> Vec<Self> {
+        segments.iter().map(|&(base_offset, bytes)| Self { base_offset, position: 0, bytes }).collect()
+    }
 }
 
 /// Returns the first dirty offsets of a log dir. A checkpoint that cannot be read has none.
@@ -32,7 +46,8 @@ pub(crate) fn read_cleaner_checkpoint(storage: &dyn Storage, log_dir: &Path) -> 
 /// Returns what the cleaner has kept of the log in `dir`. `segments` has the base offset and the size of each segment,
 /// including the active one. `first_dirty` is the log's entry in the cleaner's checkpoint.
 ///
-/// Returns `None` if the cleaner has not finished a segment, or if a sample cannot be read.
+/// It takes one index lookup and four samples of batch headers. Returns `None` if the cleaner has not finished a
+/// segment, or if a sample cannot be read.
 pub(crate) fn read_kept_share(
     storage: &dyn Storage,
     dir: &Path,
@@ -40,8 +55,7 @@ pub(crate) fn read_kept_share(
     first_dirty: Offset,
 ) -> Option<KeptShare> {
     let count = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), first_dirty);
-    let whole = |&(base_offset, bytes): &(Offset, u64)| Piece { base_offset, position: 0, bytes };
-    let pieces: Vec<Piece> = segments.iter().map(whole).collect();
+    let pieces = Piece::of_segments(segments);
     let (cleaned, dirty) = pieces.split_at_checked(count)?;
     let start = cleaned.first()?.base_offset;
     let end = dirty.first()?.base_offset;
@@ -63,6 +77,40 @@ pub(crate) fn read_kept_share(
     }))
 }
 
+/// What a search for tombstones must know about a log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TombstoneSearch {
+    pub(crate) first_dirty: Offset,
+    /// The average size of a cleaned record.
+    pub(crate) record_bytes: f64,
+    pub(crate) now: Timestamp,
+}
+
+/// Estimates the tombstones of the log in `dir` from a few batches. Only those whose headers suggest tombstones are read.
+pub(crate) fn read_tombstones(
+    storage: &dyn Storage,
+    dir: &Path,
+    segments: &[(Offset, u64)],
+    search: TombstoneSearch,
+) -> Tombstones {
+    let count = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), search.first_dirty);
+    let pieces = Piece::of_segments(segments);
+    let Some((active, closed)) = pieces.split_last() else { return Tombstones::default() };
+    let (cleaned, dirty) = closed.split_at_checked(count).unwrap_or_default();
+    let files = SegmentFiles { storage, dir };
+    // The cleaner stores in the base timestamp when the tombstones of a batch may be removed.
+    let has_expired =
+        |header: &BatchHeader| header.attributes.has_delete_horizon() && header.base_timestamp <= search.now;
+    let has_small_records = |header: &BatchHeader| {
+        float(header.size()) < SMALL_RECORD * search.record_bytes * f64::from(header.records_count)
+    };
+    Tombstones {
+        expired: files.tombstones(cleaned, &has_expired),
+        dirty: files.tombstones(dirty, &has_small_records),
+        active: files.tombstones(&[*active], &has_small_records),
+    }
+}
+
 struct SegmentFiles<'a> {
     storage: &'a dyn Storage,
     dir: &'a Path,
@@ -71,7 +119,7 @@ struct SegmentFiles<'a> {
 impl SegmentFiles<'_> {
     /// Returns the position of the last indexed batch before `offset` in `segment`, or 0.
     fn position_before(&self, segment: Piece, offset: Offset) -> Option<u64> {
-        let index = self.storage.open(&self.dir.join(segment_file_name(segment.base_offset, FileKind::Index))).ok()?;
+        let index = self.open(segment, FileKind::Index)?;
         let relative_offset = offset.0.saturating_sub(segment.base_offset.0);
         let position = position_before_offset(index.as_ref(), index.opened_len().ok()?, relative_offset).ok()?;
         (position.0 <= segment.bytes).then_some(position.0)
@@ -80,21 +128,61 @@ impl SegmentFiles<'_> {
     /// Measures the `pieces` that hold the offsets from `start` to `end`. The one with their middle byte is sampled.
     fn range(&self, pieces: &[Piece], start: Offset, end: Offset) -> Option<CleanedRange> {
         let bytes = pieces.iter().map(|piece| piece.bytes).fold(0, u64::saturating_add);
-        let mut range = CleanedRange { offsets: end.0.abs_diff(start.0), bytes, sample: BatchSample::default() };
-        let mut passed = 0_u64;
-        for piece in pieces {
-            passed = passed.saturating_add(piece.bytes);
-            if passed > bytes / 2 {
-                range.sample = self.sample(*piece)?;
-                break;
-            }
+        let sample = match locate(pieces, bytes / 2) {
+            Some((piece, _)) => self.sample(piece)?,
+            None => BatchSample::default(),
+        };
+        Some(CleanedRange { offsets: end.0.abs_diff(start.0), bytes, sample })
+    }
+
+    /// Divides `segments` into equal parts, and takes each to be like the batch in its middle.
+    fn tombstones(&self, segments: &[Piece], is_candidate: &dyn Fn(&BatchHeader) -> bool) -> TombstoneAmount {
+        let part_bytes = segments.iter().map(|piece| piece.bytes).fold(0, u64::saturating_add) / TOMBSTONE_SAMPLES;
+        let mut amount = TombstoneAmount::default();
+        for part in 0..TOMBSTONE_SAMPLES {
+            let Some((segment, position)) = locate(segments, part * part_bytes + part_bytes / 2) else { continue };
+            let Some((header, count)) = self.count_tombstones(segment, position, is_candidate) else { continue };
+            let records = u64::from(header.records_count.unsigned_abs()).max(count).max(1);
+            amount.count += part_bytes.saturating_mul(count) / header.size();
+            amount.bytes += part_bytes.saturating_mul(count) / records;
         }
-        Some(range)
+        amount
+    }
+
+    /// Counts the tombstones in the last indexed batch before `position`, if its header makes it a candidate.
+    fn count_tombstones(
+        &self,
+        segment: Piece,
+        position: u64,
+        is_candidate: &dyn Fn(&BatchHeader) -> bool,
+    ) -> Option<(BatchHeader, u64)> {
+        let index = self.open(segment, FileKind::Index)?;
+        let start = last_position_before(index.as_ref(), index.opened_len().ok()?, position).ok()?.0;
+        let file = self.open(segment, FileKind::Log)?;
+        let mut batch = vec![0; HEADER_LEN];
+        file.fill(&mut batch, start).ok()?;
+        let header = BatchHeader::decode(&batch)?;
+        let is_readable = is_plausible(&header) && !header.attributes.is_control() && header.size() <= MAX_BATCH_LEN;
+        if !is_readable || !is_candidate(&header) {
+            return None;
+        }
+        batch.resize(usize::try_from(header.size()).ok()?, 0);
+        file.fill(&mut batch, start).ok()?;
+        if !crc_matches(&batch) {
+            return None;
+        }
+        let plain = plain_records(&header, batch.get(HEADER_LEN..)?, limits::WHOLE_BATCH.len()).ok()?;
+        let records = Records::new(&header, &plain).map_while(Result::ok);
+        Some((header, records.filter(|record| record.value.is_none()).count() as u64))
+    }
+
+    fn open(&self, segment: Piece, kind: FileKind) -> Option<Box<dyn ReadAt>> {
+        self.storage.open(&self.dir.join(segment_file_name(segment.base_offset, kind))).ok()
     }
 
     /// Reads the first batch headers of `piece`.
     fn sample(&self, piece: Piece) -> Option<BatchSample> {
-        let file = self.storage.open(&self.dir.join(segment_file_name(piece.base_offset, FileKind::Log))).ok()?;
+        let file = self.open(piece, FileKind::Log)?;
         let mut headers: Vec<BatchHeader> = Vec::new();
         let mut bytes = 0;
         let mut block = [0; BLOCK_LEN];
@@ -119,6 +207,17 @@ impl SegmentFiles<'_> {
         let offsets = headers.last()?.next_offset().0.abs_diff(first_offset.0);
         Some(BatchSample { bytes, records, offsets })
     }
+}
+
+/// Returns the piece that has the byte at `position` of all `pieces`, and the position within it.
+fn locate(pieces: &[Piece], mut position: u64) -> Option<(Piece, u64)> {
+    for piece in pieces {
+        if position < piece.bytes {
+            return Some((*piece, position));
+        }
+        position -= piece.bytes;
+    }
+    None
 }
 
 /// Checks a header whose checksum is not read. Preallocated zeros and older message formats fail.

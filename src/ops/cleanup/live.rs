@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::cleaner::read_compacted;
 use super::dirs_of_volume;
 use super::other_files::{backups, files};
 use crate::disk::Storage as _;
@@ -23,6 +24,7 @@ use crate::ops::{Context, OpError};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyList, RowName, ServedVolume};
 use crate::plan::retention::WhatIf;
+use crate::present::cleanup::live::cleaner_obstacle_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::text::capitalized;
 use crate::route;
@@ -130,6 +132,7 @@ fn read_ways(
     let pressure =
         pressure.ok_or_else(|| OpError::failed(format!("cannot read the free space of {}", dir.display())))?;
     let mut read = ask_and_read(context, host, None, Extent::Cleanup(&[], WhatIf::default(), EndNeed::Now))?;
+    let tombstones = read_compacted(context, host, pressure, &mut read.host.logs)?;
     let image = &host.all_topics().image;
     let holders = |topic: &str, only: Option<&TopicPartition>| {
         let Some(image) = image.as_deref() else {
@@ -157,8 +160,10 @@ fn read_ways(
         holders: &holders,
         files: [other_files.remedies, backups(context, dir)].concat(),
         deleted_dirs: on.iter().flat_map(|it| deleted_dirs(host, it)).collect(),
+        tombstones,
     };
     let mut ways = volume.ways(dir, target, choices);
+    warnings.extend(ways.cleaner_obstacle.as_ref().map(cleaner_obstacle_text));
     ways.warnings = warnings;
     ways.file_in_use = other_files.in_use;
     if target.is_some() {

@@ -5,6 +5,7 @@
 
 mod ages;
 mod alternatives;
+mod cleaner;
 mod compaction;
 mod deletable;
 mod ends;

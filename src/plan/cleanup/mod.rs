@@ -17,6 +17,7 @@ mod active;
 mod alternatives;
 mod backup;
 mod choose;
+mod cleaner;
 mod compaction;
 mod deletion;
 mod freeable;
@@ -40,6 +41,7 @@ pub use alternatives::{
 pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
+pub(crate) use cleaner::{CleanerObstacle, TombstoneAmount, Tombstones, cleaned_record_bytes};
 pub(crate) use compaction::{
     Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment, unfinished_compaction,
 };
@@ -51,7 +53,7 @@ pub(crate) use leader::LeaderCopy;
 pub(crate) use least_loss::{Candidates, Choices, Marks, RecordRisk, Selection};
 pub(crate) use obstacle::Obstacle;
 pub(crate) use outside::{is_outside_dir, outside_name};
-pub(crate) use remedy::{Also, FileInUse, Remedy, RemedyAction, VolumeRemedies};
+pub(crate) use remedy::{Also, FileInUse, Remedy, RemedyAction, RollEffect, VolumeRemedies};
 pub(crate) use remedy_list::RemedyList;
 pub(crate) use row_name::RowName;
 pub(crate) use served::ServedVolume;

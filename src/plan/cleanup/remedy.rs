@@ -110,6 +110,12 @@ pub(crate) enum RemedyAction {
         topic: String,
         /// A lower `segment.bytes`, if the segments are too large for the volume.
         segment_bytes: Option<u64>,
+        effect: RollEffect,
+    },
+    /// Sets `max.compaction.lag.ms`, so that the cleaner does not wait for `min.cleanable.dirty.ratio`.
+    CompactionLag {
+        topic: String,
+        lag_ms: i64,
     },
     /// Shortens `retention.ms` of the large topics by the same share.
     Fit(Fit),
@@ -119,6 +125,16 @@ pub(crate) enum RemedyAction {
         partition: TopicPartition,
         before: Offset,
     },
+}
+
+/// What Kafka does with the segments that a roll has closed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RollEffect {
+    Deletes,
+    /// The cleaner has room to compact them, but nothing shows how much it will remove.
+    MayShrink,
+    /// The cleaner is known to remove most of such records.
+    Shrinks,
 }
 
 impl Remedy {
@@ -202,7 +218,7 @@ impl Remedy {
             | RemedyAction::Compact { .. }
             | RemedyAction::Replica { .. } => 1,
             RemedyAction::LocalRetention { .. } => 2,
-            RemedyAction::Roll { .. } => 3,
+            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } => 3,
             RemedyAction::Fit(_) => 4,
             RemedyAction::Retention(_) => 5,
             RemedyAction::DeleteRecords { .. } => 6,
@@ -211,6 +227,11 @@ impl Remedy {
 
     pub(crate) fn is_roll(&self) -> bool {
         matches!(self.action, RemedyAction::Roll { .. })
+    }
+
+    /// Checks whether it only makes Kafka delete sooner what it would delete anyway.
+    pub(crate) fn hastens_kafka(&self) -> bool {
+        matches!(self.action, RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. })
     }
 
     /// Returns its request to a running broker. Files have none, because a cleanup deletes them.
@@ -237,7 +258,10 @@ impl Remedy {
             RemedyAction::LocalRetention { topic, bytes } => {
                 configs(topic, "local.retention.bytes", bytes.to_string(), None)
             }
-            RemedyAction::Roll { topic, segment_bytes } => {
+            RemedyAction::CompactionLag { topic, lag_ms } => {
+                configs(topic, "max.compaction.lag.ms", lag_ms.to_string(), None)
+            }
+            RemedyAction::Roll { topic, segment_bytes, .. } => {
                 configs(topic, "segment.ms", ROLL_MS.to_string(), *segment_bytes)
             }
             RemedyAction::Retention(limit) => {
@@ -257,7 +281,9 @@ impl Remedy {
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
-            RemedyAction::Roll { .. } | RemedyAction::DeleteRecords { .. } => change.records += self.freed,
+            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::DeleteRecords { .. } => {
+                change.records += self.freed
+            }
             RemedyAction::Move { partition, .. } => {
                 change.files += self.freed;
                 change.moved = Some(partition.to_string());
@@ -303,6 +329,7 @@ impl Remedy {
             | RemedyAction::DeleteRecords { partition, .. } => Some(&partition.topic),
             RemedyAction::LocalRetention { topic, .. }
             | RemedyAction::Roll { topic, .. }
+            | RemedyAction::CompactionLag { topic, .. }
             | RemedyAction::Retention(SizeLimit { topic, .. }) => Some(topic),
             _ => None,
         }
@@ -316,8 +343,8 @@ impl Remedy {
     /// Checks whether it is known to free space and to lose nothing that is needed.
     pub(crate) fn is_harmless(&self) -> bool {
         match &self.action {
-            // Internal topics have few keys. The compaction of another topic may need more space than it frees.
-            RemedyAction::Roll { topic, .. } => is_internal(topic),
+            // Internal topics have few keys.
+            RemedyAction::Roll { topic, effect, .. } => *effect == RollEffect::Shrinks || is_internal(topic),
             _ => !self.loses_records() && !self.may_be_needed(),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::mem::discriminant;
 use std::path::PathBuf;
 
-use super::{FileInUse, Remedy};
+use super::{CleanerObstacle, FileInUse, Remedy};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::volumes::{GOAL_PERCENT, NEARLY_FULL, Pressure};
 use crate::terms::{Order, TopicPartition};
@@ -28,7 +28,9 @@ pub(crate) struct RemedyList {
     pub(crate) is_moving_away: bool,
     /// A topic whose large active segments are set to roll with their next records.
     pub(crate) rolling: Option<String>,
-    /// Sentences about space that the rows leave out, because a link or a snapshot keeps it in use.
+    /// Why the cleaner cannot shrink the largest compacted topic that has no row.
+    pub(crate) cleaner_obstacle: Option<CleanerObstacle>,
+    /// Sentences about space that the rows leave out, such as that which a link or a snapshot keeps in use.
     pub(crate) warnings: Vec<String>,
     /// The largest such file on the volume.
     pub(crate) file_in_use: Option<FileInUse>,
@@ -52,6 +54,7 @@ impl RemedyList {
             pending_ms: 0,
             is_moving_away: false,
             rolling: None,
+            cleaner_obstacle: None,
             warnings: Vec::new(),
             file_in_use: None,
             movable: BTreeMap::new(),

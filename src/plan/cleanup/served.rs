@@ -1,11 +1,14 @@
 //! Finds and sizes the ways to free a volume that a running broker serves.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
+use super::cleaner::{CleanerRun, has_new_keys, has_short_lag, is_cleaner_running, short_lag_ms, space_for_copy};
 use super::remedy::ROLL_MS;
-use super::{Choices, Remedy, RemedyAction, RemedyList, can_shorten, freeable};
+use super::{
+    Choices, CleanerObstacle, Remedy, RemedyAction, RemedyList, RollEffect, Tombstones, can_shorten, freeable,
+};
 use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::segment_size::oversized_segments;
@@ -17,6 +20,10 @@ const MAX_MOVES: usize = 3;
 const MAX_TOPICS: usize = 10;
 /// Kafka has forgotten a renamed file that is still there this long after its delay.
 const OVERDUE_MS: u64 = 600_000;
+/// An idle cleaner looks for work this often by default, in ms.
+const CLEANER_BACKOFF_MS: u64 = 15_000;
+/// The list says why a compacted topic has no row if that takes one part in this many of the volume.
+const LARGE_DIVISOR: u64 = 10;
 const MIB: u64 = 1 << 20;
 
 /// The facts about a volume and its broker.
@@ -34,11 +41,23 @@ pub(crate) struct ServedVolume<'a> {
     pub(crate) files: Vec<Remedy>,
     /// The size of each `-delete` dir, and when it was renamed.
     pub(crate) deleted_dirs: Vec<(u64, Timestamp)>,
+    /// The tombstones of the large compacted partitions, by their dirs.
+    pub(crate) tombstones: HashMap<PathBuf, Tombstones>,
 }
 
 struct TopicLogs<'a> {
     name: &'a str,
     logs: Vec<&'a RetainedLog>,
+}
+
+impl TopicLogs<'_> {
+    fn bytes(&self) -> u64 {
+        self.logs.iter().map(|log| log.facts.bytes()).sum()
+    }
+
+    fn compacts(&self) -> bool {
+        self.logs.iter().any(|log| log.limits.policy.compacts())
+    }
 }
 
 impl ServedVolume<'_> {
@@ -61,7 +80,15 @@ impl ServedVolume<'_> {
             topics.iter().filter_map(row).take(MAX_TOPICS).collect()
         };
         ways.extend(rows(&|it| self.local_retention(it, amount)));
-        ways.extend(rows(&|it| self.roll(it, budget.least_step().min(amount), budget.topic() == Some(it.name))));
+        let least = budget.least_step().min(amount).max(MIB);
+        let mut hastening = rows(&|it| self.roll(it, least, budget.topic() == Some(it.name)));
+        hastening.extend(rows(&|it| self.compaction_lag(it, least)));
+        let obstacle = |topic: &TopicLogs<'_>| {
+            let has_row = hastening.iter().any(|row| row.topic() == Some(topic.name));
+            self.cleaner_obstacle(topic, has_row)
+        };
+        let cleaner_obstacle = topics.iter().find_map(obstacle);
+        ways.extend(hastening.into_iter().filter(|row| row.topic().is_some_and(|it| self.missing_for_copy(it) == 0)));
         let has_culprit = source.is_some_and(|it| !choices.spares(it));
         if !has_culprit {
             ways.extend(self.fit(choices, asked));
@@ -76,10 +103,15 @@ impl ServedVolume<'_> {
             let floods = budget.topic() == Some(of.name);
             let logs =
                 of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS || floods && is_past_segment_size(it));
-            logs.filter_map(|it| freed_by_roll(it, true)).sum::<u64>() >= worth.max(MIB)
+            let freed = |log: &RetainedLog| {
+                let run = if has_short_lag(log) { self.cleaner_run(log) } else { CleanerRun::default() };
+                freed_by_roll(log, true).unwrap_or(run.freed_after_roll.saturating_sub(run.freed_now))
+            };
+            logs.map(|it| freed(it)).sum::<u64>() >= worth.max(MIB) && self.missing_for_copy(of.name) == 0
         });
         RemedyList {
             rolling: rolling.map(|it| it.name.to_owned()),
+            cleaner_obstacle,
             ways,
             pending_ms,
             is_moving_away: !leaving.is_empty(),
@@ -114,7 +146,88 @@ impl ServedVolume<'_> {
         let moved: u64 = leaving.iter().map(|it| it.facts.bytes()).sum();
         let expired = self.deleted_by(staying, None);
         let check = if expired > 0 { self.check_interval() } else { 0 };
-        (renamed + moved + expired, delay.saturating_add(check))
+        let (compacted, lag) = self.pending_compaction(staying);
+        (renamed + moved + expired + compacted, delay.saturating_add(check.max(lag)))
+    }
+
+    /// Returns the bytes that a short `max.compaction.lag.ms` is about to free, and how long the cleaner may wait.
+    fn pending_compaction(&self, staying: &[&RetainedLog]) -> (u64, u64) {
+        let (mut bytes, mut wait_ms) = (0, 0);
+        for topic in by_topic(staying, None) {
+            let Some(log) = topic.logs.first().filter(|log| has_short_lag(log)) else { continue };
+            let freed: u64 = topic.logs.iter().map(|log| self.cleaner_run(log).freed_now).sum();
+            if freed > 0 && self.missing_for_copy(topic.name) == 0 {
+                bytes += freed;
+                wait_ms = wait_ms.max(cleaner_wait(log));
+            }
+        }
+        (bytes, wait_ms)
+    }
+
+    fn cleaner_run(&self, log: &RetainedLog) -> CleanerRun {
+        if !log.limits.policy.compacts() {
+            return CleanerRun::default();
+        }
+        let tombstones = self.tombstones.get(&log.facts.log_dir.join(&log.facts.dir_name));
+        CleanerRun::of(log, tombstones.copied().unwrap_or_default(), self.host.now)
+    }
+
+    /// Returns the bytes that the cleaner lacks to compact `topic`. A setting applies to all volumes, so each counts.
+    fn missing_for_copy(&self, topic: &str) -> u64 {
+        let logs: Vec<_> = self.logs(LogRole::Current).filter(|log| log.facts.topic_partition.topic == topic).collect();
+        let missing = |volume: &Pressure| {
+            let here = logs.iter().filter(|log| volume.holds(&log.facts.log_dir));
+            let kept = here.clone().map(|log| self.cleaner_run(log).kept).sum();
+            let needed = here.clone().map(|log| space_for_copy(log, kept)).max().unwrap_or(0);
+            // A run that is under way has written some of its copy.
+            let copies = here.flat_map(|log| &log.facts.leftovers).filter(|it| it.kind != StaleSegmentKind::Deleted);
+            needed.saturating_sub(volume.space.free).saturating_sub(copies.map(|it| it.allocated).sum())
+        };
+        self.volumes.iter().map(missing).max().unwrap_or(0)
+    }
+
+    /// Returns the row that makes the cleaner compact the partitions that it would leave alone, and that no roll covers.
+    fn compaction_lag(&self, of: &TopicLogs<'_>, least: u64) -> Option<Remedy> {
+        let first = of.logs.first().filter(|log| !has_short_lag(log))?;
+        let logs = of.logs.iter().filter(|log| log.limits.segment_ms <= ROLL_MS || freed_by_roll(log, false).is_none());
+        let runs: Vec<_> = logs.map(|log| self.cleaner_run(log)).filter(|run| !run.is_due).collect();
+        let now: u64 = runs.iter().map(|run| run.freed_now).sum();
+        let after_roll: u64 = runs.iter().map(|run| run.freed_after_roll).sum();
+        let needs_write = now < least.max(after_roll / 2);
+        let freed = if needs_write { after_roll } else { now };
+        if freed < least {
+            return None;
+        }
+        let action = RemedyAction::CompactionLag { topic: of.name.to_owned(), lag_ms: short_lag_ms(first) };
+        Some(Remedy {
+            within_ms: if needs_write { None } else { Some(cleaner_wait(first).saturating_add(delete_delay(first))) },
+            brokers: (self.holders)(of.name, None),
+            ..Remedy::new(action, freed)
+        })
+    }
+
+    /// Returns why the cleaner cannot shrink a topic. `has_row` says whether a setting would help if there were room.
+    fn cleaner_obstacle(&self, of: &TopicLogs<'_>, has_row: bool) -> Option<CleanerObstacle> {
+        if !of.compacts() || !has_row && of.bytes() < self.pressure.space.total / LARGE_DIVISOR {
+            return None;
+        }
+        let topic = of.name.to_owned();
+        let is_most = |holds: &dyn Fn(&RetainedLog) -> bool| {
+            of.logs.iter().filter(|log| holds(log)).map(|log| log.facts.bytes()).sum::<u64>() > of.bytes() / 2
+        };
+        let is_under_way = of.logs.iter().any(|log| {
+            let run = self.cleaner_run(log);
+            (run.is_due || has_short_lag(log)) && run.freed_after_roll >= MIB
+        });
+        if has_row || is_under_way {
+            let missing = self.missing_for_copy(of.name);
+            return (missing > 0).then_some(CleanerObstacle::NoRoom { topic, missing });
+        }
+        if is_most(&|log| !is_cleaner_running(log)) {
+            return Some(CleanerObstacle::NotRunning { topic });
+        }
+        let deletes = of.logs.iter().any(|log| log.limits.deletes());
+        is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes })
     }
 
     fn unheld(&self, it: &RetainedLog) -> u64 {
@@ -218,11 +331,20 @@ impl ServedVolume<'_> {
         let oversized = oversized_segments(of.logs.iter().copied(), self.pressure.space.total);
         let segment_bytes = oversized.first().map(|it| it.segment_bytes);
 
-        let freed: u64 = logs.filter_map(|it| freed_by_roll(it, floods)).sum();
-        (freed >= least.max(MIB)).then(|| Remedy {
+        let freed: u64 = logs.clone().filter_map(|it| freed_by_roll(it, floods)).sum();
+        let rolled = logs.filter(|it| freed_by_roll(it, floods).is_some());
+        let known: u64 = rolled.map(|it| self.cleaner_run(it).freed_after_roll).sum();
+        let effect = if !of.compacts() {
+            RollEffect::Deletes
+        } else if known > freed / 2 {
+            RollEffect::Shrinks
+        } else {
+            RollEffect::MayShrink
+        };
+        (freed >= least).then(|| Remedy {
             within_ms: None,
             brokers: (self.holders)(of.name, None),
-            ..Remedy::new(RemedyAction::Roll { topic: of.name.to_owned(), segment_bytes }, freed)
+            ..Remedy::new(RemedyAction::Roll { topic: of.name.to_owned(), segment_bytes, effect }, freed)
         })
     }
 
@@ -300,7 +422,7 @@ impl ServedVolume<'_> {
 fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
     let (active, limits) = (log.facts.segments.last()?, &log.limits);
     let shrinks = if limits.policy.compacts() {
-        limits.cleaner_enabled && !limits.cleaner_gave_up
+        is_cleaner_running(log) && (limits.deletes() || !has_new_keys(log))
     } else {
         let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
         limits.deletes() && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
@@ -312,6 +434,11 @@ fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
 fn is_past_segment_size(log: &RetainedLog) -> bool {
     let size = u64::try_from(log.config.segment_bytes.value).ok();
     log.facts.segments.last().zip(size).is_some_and(|(active, size)| active.bytes > size)
+}
+
+/// Returns the longest time until the cleaner begins with a log that has a short `max.compaction.lag.ms`.
+fn cleaner_wait(log: &RetainedLog) -> u64 {
+    short_lag_ms(log).unsigned_abs().saturating_add(CLEANER_BACKOFF_MS)
 }
 
 fn delete_delay(log: &RetainedLog) -> u64 {

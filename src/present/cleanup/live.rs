@@ -2,7 +2,8 @@
 
 use super::list::Row;
 use crate::plan::Class;
-use crate::plan::cleanup::{Remedy, RemedyAction};
+use crate::plan::cleanup::{CleanerObstacle, Remedy, RemedyAction};
+use crate::plan::retention::is_internal;
 use crate::plan::volumes::{Fit, FitTopic, Protection, SizeLimit};
 use crate::present::pressure::rough_duration;
 use crate::present::text::{self, duration, plural};
@@ -30,7 +31,10 @@ pub(crate) fn what(way: &Remedy) -> String {
         RemedyAction::LocalRetention { topic, bytes } => {
             format!("limit {topic} to {} on disk per partition", text::bytes(*bytes))
         }
-        RemedyAction::Roll { topic, segment_bytes } => {
+        RemedyAction::CompactionLag { topic, lag_ms } => {
+            format!("make the log cleaner compact {topic} (max.compaction.lag.ms={lag_ms})")
+        }
+        RemedyAction::Roll { topic, segment_bytes, .. } => {
             let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
             format!("roll the active segments of {topic}{}", size.unwrap_or_default())
         }
@@ -95,9 +99,38 @@ pub(crate) fn needed_size_text(fit: &Fit) -> String {
     format!("A volume of {} would need no change.", text::bytes(fit.needed_size))
 }
 
+/// Says why no setting makes the log cleaner shrink a topic, and what helps instead.
+pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
+    match obstacle {
+        CleanerObstacle::NewKeys { topic, deletes } => {
+            let cause = format!(
+                "Compaction cannot shrink topic {topic}: the log cleaner has kept most of its records, because their \
+                 keys are new."
+            );
+            if is_internal(topic) {
+                return format!("{cause} It needs a larger volume, or clients that reuse their ids.");
+            }
+            let deletion = if *deletes { "a lower retention" } else { "cleanup.policy=compact,delete" };
+            format!(
+                "{cause} It needs a larger volume, or {deletion}. With that setting, retention deletes the oldest \
+                 keys with their only values."
+            )
+        }
+        CleanerObstacle::NoRoom { topic, missing } => format!(
+            "The log cleaner could shrink topic {topic}, but may need {} more free space for its copy. Free that much \
+             first, or enlarge the volume.",
+            text::bytes(*missing)
+        ),
+        CleanerObstacle::NotRunning { topic } => {
+            format!("No setting of topic {topic} frees space, because the log cleaner is disabled or has failed on it.")
+        }
+    }
+}
+
 /// Returns the space that a row frees on this volume.
 pub(crate) fn frees(way: &Remedy) -> String {
     match way.action {
+        RemedyAction::CompactionLag { .. } => format!("about {}", text::bytes(way.freed)),
         RemedyAction::Roll { .. } => format!("up to {}", text::bytes(way.freed)),
         _ => text::bytes(way.freed),
     }
@@ -131,7 +164,7 @@ pub(crate) fn brokers(way: &Remedy) -> String {
 pub(crate) fn risk(way: &Remedy) -> (&'static str, Class) {
     match &way.action {
         RemedyAction::Files { .. } | RemedyAction::Backup { .. } => Row::Way(0, way).risk(),
-        RemedyAction::Roll { .. } => ("same as Kafka", Class::B),
+        _ if way.hastens_kafka() => ("same as Kafka", Class::B),
         _ if way.deletes_only_later() => ("LOSS LATER", Class::C),
         _ if way.loses_records() => ("DATA LOSS", Class::C),
         _ => ("no data loss", Class::A),

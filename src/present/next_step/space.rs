@@ -16,7 +16,13 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
     let list = |dir: &Path, amount: &u64| CommandLine::cleanup().free(size(*amount)).on(dir).with(options);
     let wait = |why: String| format!("Wait. {why} Then check again: {}", CommandLine::status().with(options));
     match step {
-        SpaceStep::EnlargeVolume { dir, size, amount } => {
+        SpaceStep::EnlargeVolume { dir, size, amount, cleaner: Some(obstacle) } => format!(
+            "Enlarge the volume to {}. {} Or choose what to free: {}",
+            bytes(*size),
+            live::cleaner_obstacle_text(obstacle),
+            list(dir, amount)
+        ),
+        SpaceStep::EnlargeVolume { dir, size, amount, cleaner: None } => {
             format!("Enlarge the volume to {}, or choose what to free: {}", bytes(*size), list(dir, amount))
         }
         SpaceStep::EnlargeForStart { dir, missing, reserved, obstacle } => {

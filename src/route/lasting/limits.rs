@@ -42,7 +42,8 @@ impl<'a> Planner<'a> {
         let Some(limit) = limit.filter(|_| !self.space.attempts.contains_key(&Attempt::SizeLimit)) else {
             // Retention and compaction reach an active segment only once it is closed.
             let roll = volume.rows().find(|remedy| remedy.is_roll() && remedy.topic() == Some(topic));
-            self.fix.limits.extend(roll.map(|remedy| volume.change(remedy.clone())));
+            let new = roll.filter(|remedy| !self.fix.has(remedy));
+            self.fix.limits.extend(new.map(|remedy| volume.change(remedy.clone())));
             return roll.is_none() && self.layout.has_size_limit(topic);
         };
         self.layout.set_limits(&limit.change());

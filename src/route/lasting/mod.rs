@@ -20,7 +20,7 @@ use std::path::Path;
 use super::{Attempt, ClusterChange, Space, Step};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
+use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList, RollEffect};
 use crate::plan::volumes::{
     Cause, Change, Layout, NEARLY_FULL, Pressure, Projection, ReplicaMove, WEEK_SECONDS, move_limit, size_for,
 };
@@ -114,6 +114,11 @@ impl LastingFix {
 
     pub(super) fn shorter_retention(&self) -> Option<Step> {
         self.limits.iter().find(|change| change.remedy.fit().is_some()).cloned().map(Step::Relieve)
+    }
+
+    fn has(&self, remedy: &Remedy) -> bool {
+        let is_harmless = self.harmless.iter().any(|step| matches!(step, Step::Relieve(it) if it.remedy == *remedy));
+        is_harmless || self.limits.iter().any(|change| change.remedy == *remedy)
     }
 
     pub(super) fn into_steps(self) -> Vec<Step> {
@@ -454,6 +459,11 @@ impl<'a> Planner<'a> {
     /// Adds the step for a volume that reaches `peak` bytes after all remedies.
     fn give_up(&mut self, volume: Volume<'a>, peak: u64) {
         let Some(list) = volume.list else { return };
+        // A compaction that may free nothing loses nothing either, so it is worth a try before a larger volume.
+        let may_shrink = |row: &&Remedy| matches!(row.action, RemedyAction::Roll { effect: RollEffect::MayShrink, .. });
+        if let Some(roll) = volume.rows().filter(may_shrink).find(|row| !self.fix.has(row)) {
+            self.fix.rest.push(Step::Relieve(volume.change(roll.clone())));
+        }
         let (dir, amount) = (list.dir.clone(), list.target);
         let step = if list.pending > 0 {
             SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
@@ -462,7 +472,7 @@ impl<'a> Planner<'a> {
         } else if volume.projection().is_catching_up() && !volume.pressure.is_soon_full() {
             SpaceStep::AwaitCatchUp { dir }
         } else {
-            SpaceStep::EnlargeVolume { dir, size: size_for(peak), amount }
+            SpaceStep::EnlargeVolume { dir, size: size_for(peak), amount, cleaner: list.cleaner_obstacle.clone() }
         };
         self.fix.rest.push(step.into());
     }

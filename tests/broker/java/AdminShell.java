@@ -172,6 +172,41 @@ public final class AdminShell {
                 }
                 return "";
             }
+            // produce-keys TOPIC MS FIRST COUNT KEYS SIZE: record N has the key FIRST + N % KEYS. A negative size is a tombstone.
+            case "produce-keys" -> {
+                int size = Integer.parseInt(words[6]);
+                byte[] value = size < 0 ? null : new byte[size];
+                List<Future<?>> sent = new ArrayList<>();
+                for (int number = 0; number < Integer.parseInt(words[4]); number++) {
+                    String key = String.format("customer-%031d", Integer.parseInt(words[3]) + number % Integer.parseInt(words[5]));
+                    sent.add(producer.send(new ProducerRecord<>(words[1], 0, Long.valueOf(words[2]), key.getBytes(), value)));
+                    // A partition that was just created may refuse the first batch, and later ones must not overtake it.
+                    if (number == 0) {
+                        sent.get(0).get();
+                    }
+                }
+                for (Future<?> one : sent) {
+                    one.get();
+                }
+                return "";
+            }
+            // table TOPIC: the number of keys that have a value in partition 0
+            case "table" -> {
+                List<TopicPartition> partition = List.of(new TopicPartition(words[1], 0));
+                Map<String, Object> properties = Map.of("bootstrap.servers", bootstrap, "fetch.max.wait.ms", "50");
+                ByteArrayDeserializer bytes = new ByteArrayDeserializer();
+                try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(properties, bytes, bytes)) {
+                    consumer.assign(partition);
+                    consumer.seekToBeginning(partition);
+                    long end = consumer.endOffsets(partition).get(partition.get(0));
+                    Map<String, byte[]> table = new HashMap<>();
+                    while (consumer.position(partition.get(0)) < end) {
+                        consumer.poll(Duration.ofMillis(200))
+                            .forEach(record -> table.compute(new String(record.key()), (key, old) -> record.value()));
+                    }
+                    return "" + table.size();
+                }
+            }
             // stored TOPIC: the offsets that a consumer reads from partition 0
             case "stored" -> {
                 List<TopicPartition> partition = List.of(new TopicPartition(words[1], 0));

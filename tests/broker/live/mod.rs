@@ -19,6 +19,7 @@ macro_rules! on_each_release {
 
 mod cleaner;
 mod cluster_changes;
+mod compacted;
 mod forecast;
 mod load;
 mod replicas;

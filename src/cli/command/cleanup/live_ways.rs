@@ -67,6 +67,7 @@ fn kind(way: &Remedy) -> &'static str {
         RemedyAction::Replica { .. } => "replica",
         RemedyAction::LocalRetention { .. } => "local_retention",
         RemedyAction::Roll { .. } => "roll",
+        RemedyAction::CompactionLag { .. } => "compaction_lag",
         RemedyAction::Fit(_) => "fit",
         RemedyAction::Retention(_) => "retention",
         RemedyAction::DeleteRecords { .. } => "delete_records",

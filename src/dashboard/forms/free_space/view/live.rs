@@ -9,7 +9,7 @@ use crate::dashboard::forms::free_space::state::live::{LiveList, LiveRow};
 use crate::dashboard::kit::view::canvas::cut_middle;
 use crate::dashboard::kit::view::drawn::Target;
 use crate::plan::Class;
-use crate::plan::cleanup::{Remedy, RemedyAction};
+use crate::plan::cleanup::Remedy;
 use crate::plan::loss::{LossClaim, LossEvidence};
 use crate::present::account::claim::{self, DELETED_BACKUP, UNRECOGNIZED_FILE};
 use crate::present::cleanup::live::{brokers, fit_topic_text, frees, needed_size_text, risk, what, when};
@@ -85,7 +85,7 @@ impl Page<'_> {
             let class = if list.selected().any(Remedy::loses_records) {
                 dialog.border = Some(theme.danger);
                 Class::C
-            } else if list.selected().any(|it| matches!(it.action, RemedyAction::Roll { .. })) {
+            } else if list.selected().any(Remedy::hastens_kafka) {
                 Class::B
             } else {
                 Class::A

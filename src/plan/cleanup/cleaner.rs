@@ -1,0 +1,142 @@
+//! Estimates what Kafka's log cleaner would free of a partition if it ran now, and the space that it needs for that.
+
+use super::remedy::ROLL_MS;
+use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, is_internal};
+use crate::plan::volumes::{CleanerSettings, float, is_proved_by, whole};
+use crate::terms::Timestamp;
+
+/// The copy is an estimate, and the producers keep writing. So the cleaner needs this many times its size.
+const COPY_MARGIN: f64 = 1.25;
+
+/// An estimate of the tombstones in some segments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct TombstoneAmount {
+    pub(crate) count: u64,
+    pub(crate) bytes: u64,
+}
+
+/// The tombstones in each part of a log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct Tombstones {
+    /// Those in the cleaned part that are past `delete.retention.ms`. They stay until the cleaner runs again.
+    pub(crate) expired: TombstoneAmount,
+    pub(crate) dirty: TombstoneAmount,
+    pub(crate) active: TombstoneAmount,
+}
+
+/// Why no setting makes the cleaner shrink a large compacted topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum CleanerObstacle {
+    /// Most of its records have new keys. `deletes` says whether its policy includes `delete`.
+    NewKeys { topic: String, deletes: bool },
+    /// A volume lacks these bytes for the cleaner's copy.
+    NoRoom { topic: String, missing: u64 },
+    /// The cleaner is disabled, has died, or has marked a partition as uncleanable.
+    NotRunning { topic: String },
+}
+
+/// What a run of the cleaner would do to one log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) struct CleanerRun {
+    /// The bytes that it frees without a further write, and those that it frees once the active segment has rolled.
+    pub(super) freed_now: u64,
+    pub(super) freed_after_roll: u64,
+    /// The most that it copies.
+    pub(super) kept: u64,
+    /// Whether Kafka will run it without any change.
+    pub(super) is_due: bool,
+}
+
+impl CleanerRun {
+    /// Returns the run that a short `max.compaction.lag.ms` causes. Without a history, it is not known to free anything.
+    pub(super) fn of(log: &RetainedLog, tombstones: Tombstones, now: Timestamp) -> Self {
+        let Some(dirty) = (CompactionFacts { log: &log.facts, limits: &log.limits, now }).dirty_part() else {
+            return Self::default();
+        };
+        let active = log.facts.segments.last().map_or(0, |active| active.bytes);
+        let reaches_active = dirty.limited_by == RetentionReason::Active && log.limits.min_compaction_lag_ms <= ROLL_MS;
+        let closed = Part { bytes: dirty.dirty_bytes, tombstones: tombstones.dirty };
+        let all = if reaches_active { closed.with(active, tombstones.active) } else { closed };
+        if all.bytes == 0 {
+            return Self::default();
+        }
+        let freed_of_cleaned = |part: Part| {
+            let deleted = whole(float(part.tombstones.count) * cleaned_record_bytes(log, &dirty).unwrap_or(0.0));
+            deleted.saturating_add(tombstones.expired.bytes).min(dirty.clean_bytes)
+        };
+        let overwritten = log.limits.evidence.kept.map_or(0.0, |kept| 1.0 - kept.lasting);
+        let freed = |part: Part| freed_of_cleaned(part) + whole(overwritten * float(part.value_bytes()));
+        let can_run = is_cleaner_running(log) && !dirty.is_passed_over;
+        let kept_values = whole(most_kept(log, dirty.clean_bytes, all.bytes) * float(all.value_bytes()));
+        Self {
+            freed_now: if can_run && closed.bytes > 0 { freed(closed) } else { 0 },
+            freed_after_roll: if can_run { freed(all) } else { 0 },
+            kept: dirty.clean_bytes - freed_of_cleaned(all) + (all.bytes - all.value_bytes()) + kept_values,
+            is_due: dirty.is_due,
+        }
+    }
+}
+
+/// Segments that the cleaner has not compacted yet.
+#[derive(Debug, Clone, Copy)]
+struct Part {
+    bytes: u64,
+    tombstones: TombstoneAmount,
+}
+
+impl Part {
+    fn with(self, bytes: u64, more: TombstoneAmount) -> Self {
+        let TombstoneAmount { count, bytes: tombstone_bytes } = self.tombstones;
+        let tombstones = TombstoneAmount { count: count + more.count, bytes: tombstone_bytes + more.bytes };
+        Self { bytes: self.bytes + bytes, tombstones }
+    }
+
+    /// Returns the bytes of the records that have a value.
+    fn value_bytes(self) -> u64 {
+        self.bytes.saturating_sub(self.tombstones.bytes)
+    }
+}
+
+/// Returns the highest share of `new_bytes` that the cleaner may keep.
+fn most_kept(log: &RetainedLog, cleaned_bytes: u64, new_bytes: u64) -> f64 {
+    let at_most = log.limits.evidence.kept.map(|kept| kept.at_most);
+    if !is_internal(&log.facts.topic_partition.topic) {
+        return at_most.unwrap_or(1.0);
+    }
+    // Internal topics have few keys, unless a cleaned part of some size shows otherwise.
+    if is_proved_by(cleaned_bytes, new_bytes) { at_most.unwrap_or(0.0) } else { 0.0 }
+}
+
+/// Returns the average size of a record in the cleaned part, which is what a tombstone frees.
+pub(crate) fn cleaned_record_bytes(log: &RetainedLog, dirty: &DirtyPart) -> Option<f64> {
+    let offsets = dirty.first_dirty.0.abs_diff(log.facts.segments.first()?.base_offset.0);
+    let records = log.limits.evidence.kept?.of_offsets * float(offsets);
+    Some(float(dirty.clean_bytes) / records.max(1.0))
+}
+
+pub(super) fn is_cleaner_running(log: &RetainedLog) -> bool {
+    log.limits.cleaner_enabled && !log.limits.cleaner_gave_up && !log.limits.evidence.cleaner_died
+}
+
+/// Checks whether the cleaner has kept most records of `log`, in a part that is large enough to tell about the rest.
+pub(super) fn has_new_keys(log: &RetainedLog) -> bool {
+    let active = log.facts.segments.last().map_or(0, |active| active.bytes);
+    let is_proved = is_proved_by(log.facts.bytes() - active, active);
+    is_proved && log.limits.evidence.kept.is_some_and(|kept| kept.has_mostly_new_keys())
+}
+
+/// Returns the `max.compaction.lag.ms` that makes the cleaner act now. Kafka rejects one below the minimum lag.
+pub(super) fn short_lag_ms(log: &RetainedLog) -> i64 {
+    log.limits.min_compaction_lag_ms.max(ROLL_MS)
+}
+
+pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
+    log.limits.max_compaction_lag_ms <= short_lag_ms(log)
+}
+
+/// Returns the free space that the cleaner needs to copy `kept` bytes of the topic of `log`.
+pub(super) fn space_for_copy(log: &RetainedLog, kept: u64) -> u64 {
+    let largest = log.facts.segments.iter().map(|segment| segment.bytes).max().unwrap_or(0);
+    let segment_bytes = u64::try_from(log.config.segment_bytes.value).unwrap_or(0).max(largest);
+    whole(COPY_MARGIN * CleanerSettings::of(&log.config).copy_bytes(float(kept), segment_bytes))
+}

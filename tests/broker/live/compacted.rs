@@ -1,0 +1,199 @@
+//! A compacted topic fills the volume of a running broker. The volume is a tmpfs in the test's own mount namespace.
+
+use std::fs;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
+
+use serde_json::Value;
+
+use crate::broker_operations::{eventually, krescue, lines};
+use crate::reference_loader::work_folder;
+use crate::support::admin::Admin;
+use crate::support::broker::Broker;
+use crate::support::kafka::Kafka;
+use crate::support::namespace::{inside, mount, mount_tmpfs};
+use crate::support::trio::RunOutput;
+
+const MIB: u64 = 1 << 20;
+const HOUR_MS: u128 = 3_600_000;
+const COMPACTED: &str = "cleanup.policy=compact segment.bytes=1048576";
+
+#[test]
+fn one_setting_frees_what_tombstones_have_deleted_3_9_1() {
+    with_host("tombstones", "3.9.1", tombstones);
+}
+
+#[test]
+fn one_setting_frees_what_tombstones_have_deleted_4_4_0() {
+    with_host("tombstones", "4.4.0", tombstones);
+}
+
+#[test]
+fn only_new_keys_raise_the_alarm_3_9_1() {
+    with_host("new-keys", "3.9.1", new_keys);
+}
+
+#[test]
+fn only_new_keys_raise_the_alarm_4_4_0() {
+    with_host("new-keys", "4.4.0", new_keys);
+}
+
+struct Host {
+    kafka: Arc<Kafka>,
+    broker: Broker,
+    admin: Admin,
+    dir: PathBuf,
+}
+
+fn with_host(name: &str, version: &str, scenario: fn(&mut Host)) {
+    let kafka = Kafka::resolve(version);
+    if !inside() {
+        return;
+    }
+    let folder = work_folder(&format!("live-compacted-{name}-{version}"));
+    let dir = folder.join("data1");
+    mount_tmpfs(&dir, "size=400m");
+    let log_dirs = format!("log.dirs={}", dir.display());
+    let settings = [log_dirs.as_str(), "log.segment.delete.delay.ms=500", "log.cleaner.backoff.ms=500"];
+    let mut broker = Broker::create(Arc::clone(&kafka), &folder, &settings);
+    broker.start();
+    let admin = Admin::start(&kafka, &broker.bootstrap());
+    scenario(&mut Host { kafka, broker, admin, dir });
+}
+
+impl Host {
+    fn krescue(&self, line: &str) -> RunOutput {
+        krescue(&self.kafka, &self.broker, line)
+    }
+
+    fn status(&self) -> Value {
+        lines(&self.krescue("status --json"), "status")[0].clone()
+    }
+
+    fn outlook(&self) -> Value {
+        lines(&self.krescue("volumes --json"), "volume")[0]["projection"]["outlook"].clone()
+    }
+
+    /// Returns the rows of a cleanup that change `topic`.
+    fn ways(&self, topic: &str) -> Vec<Value> {
+        let ran = self.krescue("cleanup --free 4MiB --on data1 --quarantine none --json");
+        lines(&ran, "live_way").into_iter().filter(|way| way["topic"] == topic).cloned().collect()
+    }
+
+    fn apply(&self, command: &Value) {
+        let words: Vec<String> = serde_json::from_value(command.clone()).unwrap();
+        // The first four words are the options that `krescue` adds.
+        self.krescue(&format!("{} --apply --yes-to-all", words[4..].join(" "))).exits(0);
+    }
+
+    /// Resizes the volume, so that it has this much free space.
+    fn leave_free(&self, bytes: u64) {
+        let stat = nix::sys::statvfs::statvfs(&self.dir).unwrap();
+        let size = (stat.blocks() - stat.blocks_free()) * stat.fragment_size() + bytes;
+        mount(&["-t", "tmpfs", "-o", &format!("remount,size={size}"), "tmpfs"], &self.dir);
+    }
+
+    /// Returns the bytes of the files of partition 0 whose names contain `part`.
+    fn bytes(&self, topic: &str, part: &str) -> u64 {
+        let files = fs::read_dir(self.dir.join(format!("{topic}-0"))).unwrap().flatten();
+        let files = files.filter(|file| file.file_name().to_str().unwrap().contains(part));
+        files.map(|file| file.metadata().map_or(0, |it| it.len())).sum()
+    }
+
+    /// Waits until the cleaner has compacted every closed segment, and the old files are gone.
+    fn await_cleaner(&self, topic: &str) {
+        let is_done = || {
+            let files = fs::read_dir(self.dir.join(format!("{topic}-0"))).unwrap().flatten();
+            let bases = files.filter_map(|it| it.file_name().to_str()?.strip_suffix(".log")?.parse::<u64>().ok());
+            let entry = format!("{topic} 0 {}", bases.max().unwrap());
+            let checkpoint = fs::read_to_string(self.dir.join("cleaner-offset-checkpoint")).unwrap();
+            checkpoint.lines().any(|line| line == entry) && self.bytes(topic, ".log.") == 0
+        };
+        eventually(is_done, |is_done| *is_done);
+    }
+
+    /// Applies `command`, and checks that Kafka frees about the `promised` bytes.
+    fn assert_frees(&self, command: &Value, promised: &Value) {
+        let before = self.bytes("table", ".log");
+        self.apply(command);
+        self.await_cleaner("table");
+        let (after, promised) = (self.bytes("table", ".log"), promised.as_u64().unwrap());
+        eprintln!("{}: {before} bytes became {after}, and krescue expected to free {promised}", self.kafka.version);
+        assert!((before - after).abs_diff(promised) < promised / 4);
+    }
+}
+
+fn now_ms() -> u128 {
+    UNIX_EPOCH.elapsed().unwrap().as_millis()
+}
+
+fn next_text(status: &Value) -> &str {
+    status["next"].as_str().unwrap_or_default()
+}
+
+/// 150,000 keys are deleted, and 10 stay. The tombstones are too small to make the partition due.
+fn tombstones(host: &mut Host) {
+    let at = now_ms() - HOUR_MS;
+    host.admin.run("create audit 1 retention.ms=-1");
+    host.admin.run(&format!("produce-keys audit {at} 0 1200 1 100000"));
+    host.admin.run("create table 1 segment.bytes=1048576 delete.retention.ms=1");
+    host.admin.run(&format!("produce-keys table {at} 0 150010 150010 200"));
+    host.admin.run("set topic table cleanup.policy compact");
+    host.await_cleaner("table");
+    host.admin.run(&format!("produce-keys table {at} 10 150000 150000 -1"));
+
+    // The copy of the tombstones does not fit.
+    host.leave_free(3 * MIB);
+    eventually(|| host.status(), |status| next_text(status).contains("free space for its copy"));
+    assert_eq!(host.ways("table"), [] as [Value; 0]);
+
+    host.leave_free(15 * MIB);
+    let ways = host.ways("table");
+    let [way] = &ways[..] else { panic!("{ways:?}") };
+    assert_eq!([&way["what"], &way["class"]], ["compaction_lag", "B"], "{way}");
+    assert_eq!(way["best"], true);
+    let status = host.status();
+    assert_eq!(status["next_command"], way["command"], "{status}");
+    host.assert_frees(&status["next_command"], &way["allocated"]);
+    assert_eq!(host.admin.run("table table"), "10");
+    assert_ne!(host.status()["health"], "disk_filling");
+
+    // The tombstones have expired, but stay while too little is dirty.
+    host.admin.run("set topic table max.compaction.lag.ms");
+    host.admin.wait_for("config topic table max.compaction.lag.ms", &format!("DEFAULT_CONFIG {}", i64::MAX));
+    host.admin.run(&format!("produce-keys table {at} 0 8000 10 200"));
+    let ways = eventually(|| host.ways("table"), |ways| !ways.is_empty());
+    host.assert_frees(&ways[0]["command"], &ways[0]["allocated"]);
+    assert_eq!(host.admin.run("table table"), "10");
+}
+
+/// Two topics get the same writes, one after the other. The first has 100 keys, and the second only new ones.
+fn new_keys(host: &mut Host) {
+    host.leave_free(40 * MIB);
+    host.admin.run(&format!("create prices 1 {COMPACTED}"));
+    for _ in 0..45 {
+        host.admin.run(&format!("produce-keys prices {} 0 1000 100 1000", now_ms()));
+        let status = host.status();
+        assert_ne!(status["health"], "disk_filling", "{status}");
+    }
+    host.admin.run("delete prices");
+
+    host.admin.run(&format!("create orders 1 {COMPACTED}"));
+    let mut first_keys = (0..18_000).step_by(500);
+    let status = loop {
+        let first = first_keys.next().unwrap_or_else(|| panic!("no alarm before the cleaner's copy fills the volume"));
+        host.admin.run(&format!("produce-keys orders {} {first} 500 500 1000", now_ms()));
+        let status = host.status();
+        if status["health"] == "disk_filling" {
+            break status;
+        }
+    };
+    eprintln!("{}: {} bytes raised the alarm: {status}", host.kafka.version, host.bytes("orders", ".log"));
+    assert!(status["health_text"].as_str().unwrap().contains("orders"), "{status}");
+    assert_eq!(host.outlook(), "full");
+    assert_eq!(host.ways("orders"), [] as [Value; 0]);
+    let listed = host.krescue("cleanup --free 4MiB --on data1 --quarantine none");
+    assert!(listed.out.contains("cleanup.policy=compact,delete"), "{listed:?}");
+    assert!(status.to_string().contains("Enlarge the volume"), "{status}");
+}
