@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use crate::engine::{TombstoneSearch, read_tombstones};
 use crate::host::Host;
-use crate::ops::retention::compaction::add_kept_shares;
+use crate::ops::retention::compaction::sample_kept_shares;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::ops::{Context, OpError};
@@ -17,6 +17,8 @@ use crate::terms::Timestamp;
 
 /// Completes the `logs` of the compacted topics that are worth a step on a volume, and returns their tombstones by
 /// partition dir. A cleanup has not read their timestamps and open transactions, which limit the cleaner.
+///
+/// `status` takes these samples too. Its next step would otherwise delete records where a compaction is enough.
 pub(super) fn read_compacted(
     context: &Context,
     host: &Host,
@@ -32,7 +34,7 @@ pub(super) fn read_compacted(
     let is_large = |log: &RetainedLog| sizes.contains_key(&log.facts.topic_partition.topic);
     let selection: BTreeSet<_> =
         logs.iter().filter(|log| is_large(log)).map(|log| log.facts.topic_partition.clone()).collect();
-    if selection.is_empty() || host.skips_batches() {
+    if selection.is_empty() {
         return Ok(HashMap::new());
     }
     let complete = read_logs(context, host, (Some(selection), None), Extent::Everything, &|| true)?.host.logs;
@@ -45,7 +47,7 @@ pub(super) fn read_compacted(
             log.facts = LogFacts { high_watermark, log_start_offset, ..facts };
         }
     }
-    add_kept_shares(host, logs);
+    sample_kept_shares(host, logs);
     let large = logs.iter().filter(|log| is_large(log));
     Ok(large.filter_map(|log| Some((dir_of(&log.facts), tombstones(host, log, context.now)?))).collect())
 }

@@ -25,9 +25,13 @@ const MAX_READS: u32 = 3;
 
 /// Notes in the largest compacted partitions how much of their cleaned part the log cleaner has kept.
 pub(crate) fn add_kept_shares(host: &Host, logs: &mut [RetainedLog]) {
-    if host.skips_batches() {
-        return;
+    if !host.skips_batches() {
+        sample_kept_shares(host, logs);
     }
+}
+
+/// Works like [`add_kept_shares`], also for a check that scans no segment.
+pub(crate) fn sample_kept_shares(host: &Host, logs: &mut [RetainedLog]) {
     let is_cleaned = |log: &&mut RetainedLog| log.limits.policy.compacts() && log.facts.cleaner_offset.is_some();
     let mut cleaned: Vec<_> = logs.iter_mut().filter(is_cleaned).collect();
     cleaned.order_by_cached_key(|log| Reverse(log.facts.bytes()));

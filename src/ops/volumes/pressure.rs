@@ -55,7 +55,8 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
                     add_replication(volume, image, broker);
                 }
             }
-            for volume in &mut volumes {
+            // The alarm of a running broker needs a few batch headers, even in a check that scans no segment.
+            for volume in volumes.iter_mut().filter(|it| it.load.is_served || !host.skips_batches()) {
                 add_cleaner_progress(volume, host.disk());
             }
             // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.

@@ -22,7 +22,7 @@ const MAX_TOPICS: usize = 10;
 const OVERDUE_MS: u64 = 600_000;
 /// An idle cleaner looks for work this often by default, in ms.
 const CLEANER_BACKOFF_MS: u64 = 15_000;
-/// The list says why a compacted topic has no row if that takes one part in this many of the volume.
+/// The list says why a compacted topic has no row if it fills the volume, or takes one part in this many of it.
 const LARGE_DIVISOR: u64 = 10;
 const MIB: u64 = 1 << 20;
 
@@ -208,7 +208,9 @@ impl ServedVolume<'_> {
 
     /// Returns why the cleaner cannot shrink a topic. `has_row` says whether a setting would help if there were room.
     fn cleaner_obstacle(&self, of: &TopicLogs<'_>, has_row: bool) -> Option<CleanerObstacle> {
-        if !of.compacts() || !has_row && of.bytes() < self.pressure.space.total / LARGE_DIVISOR {
+        let is_large = of.bytes() >= self.pressure.space.total / LARGE_DIVISOR;
+        let fills = self.pressure.fastest().is_some_and(|share| share.cause.topic() == Some(of.name));
+        if !of.compacts() || !(has_row || is_large || fills) {
             return None;
         }
         let topic = of.name.to_owned();

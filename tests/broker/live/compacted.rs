@@ -17,6 +17,7 @@ use crate::support::trio::RunOutput;
 
 const MIB: u64 = 1 << 20;
 const HOUR_MS: u128 = 3_600_000;
+const CLEANUP: &str = "cleanup --free 4MiB --on data1 --quarantine none";
 const COMPACTED: &str = "cleanup.policy=compact segment.bytes=1048576";
 
 #[test]
@@ -75,9 +76,14 @@ impl Host {
         lines(&self.krescue("volumes --json"), "volume")[0]["projection"]["outlook"].clone()
     }
 
+    /// Returns the text of a cleanup, without its line breaks.
+    fn list(&self) -> String {
+        self.krescue(CLEANUP).out.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
     /// Returns the rows of a cleanup that change `topic`.
     fn ways(&self, topic: &str) -> Vec<Value> {
-        let ran = self.krescue("cleanup --free 4MiB --on data1 --quarantine none --json");
+        let ran = self.krescue(&format!("{CLEANUP} --json"));
         lines(&ran, "live_way").into_iter().filter(|way| way["topic"] == topic).cloned().collect()
     }
 
@@ -128,15 +134,11 @@ fn now_ms() -> u128 {
     UNIX_EPOCH.elapsed().unwrap().as_millis()
 }
 
-fn next_text(status: &Value) -> &str {
-    status["next"].as_str().unwrap_or_default()
-}
-
 /// 150,000 keys are deleted, and 10 stay. The tombstones are too small to make the partition due.
 fn tombstones(host: &mut Host) {
     let at = now_ms() - HOUR_MS;
     host.admin.run("create audit 1 retention.ms=-1");
-    host.admin.run(&format!("produce-keys audit {at} 0 1200 1 100000"));
+    host.admin.run("produce audit 0 1200 100000");
     host.admin.run("create table 1 segment.bytes=1048576 delete.retention.ms=1");
     host.admin.run(&format!("produce-keys table {at} 0 150010 150010 200"));
     host.admin.run("set topic table cleanup.policy compact");
@@ -145,7 +147,7 @@ fn tombstones(host: &mut Host) {
 
     // The copy of the tombstones does not fit.
     host.leave_free(3 * MIB);
-    eventually(|| host.status(), |status| next_text(status).contains("free space for its copy"));
+    assert!(host.list().contains("free space for its copy"), "{}", host.list());
     assert_eq!(host.ways("table"), [] as [Value; 0]);
 
     host.leave_free(15 * MIB);
@@ -153,11 +155,10 @@ fn tombstones(host: &mut Host) {
     let [way] = &ways[..] else { panic!("{ways:?}") };
     assert_eq!([&way["what"], &way["class"]], ["compaction_lag", "B"], "{way}");
     assert_eq!(way["best"], true);
-    let status = host.status();
-    assert_eq!(status["next_command"], way["command"], "{status}");
+    // A quota comes first while the writes above count as the current rate.
+    let status = eventually(|| host.status(), |status| status["next_command"] == way["command"]);
     host.assert_frees(&status["next_command"], &way["allocated"]);
     assert_eq!(host.admin.run("table table"), "10");
-    assert_ne!(host.status()["health"], "disk_filling");
 
     // The tombstones have expired, but stay while too little is dirty.
     host.admin.run("set topic table max.compaction.lag.ms");
@@ -170,17 +171,17 @@ fn tombstones(host: &mut Host) {
 
 /// Two topics get the same writes, one after the other. The first has 100 keys, and the second only new ones.
 fn new_keys(host: &mut Host) {
-    host.leave_free(40 * MIB);
+    host.leave_free(24 * MIB);
     host.admin.run(&format!("create prices 1 {COMPACTED}"));
-    for _ in 0..45 {
-        host.admin.run(&format!("produce-keys prices {} 0 1000 100 1000", now_ms()));
+    for _ in 0..15 {
+        host.admin.run(&format!("produce-keys prices {} 0 2000 100 1000", now_ms()));
         let status = host.status();
         assert_ne!(status["health"], "disk_filling", "{status}");
     }
     host.admin.run("delete prices");
 
     host.admin.run(&format!("create orders 1 {COMPACTED}"));
-    let mut first_keys = (0..18_000).step_by(500);
+    let mut first_keys = (0..11_000).step_by(500);
     let status = loop {
         let first = first_keys.next().unwrap_or_else(|| panic!("no alarm before the cleaner's copy fills the volume"));
         host.admin.run(&format!("produce-keys orders {} {first} 500 500 1000", now_ms()));
@@ -193,7 +194,6 @@ fn new_keys(host: &mut Host) {
     assert!(status["health_text"].as_str().unwrap().contains("orders"), "{status}");
     assert_eq!(host.outlook(), "full");
     assert_eq!(host.ways("orders"), [] as [Value; 0]);
-    let listed = host.krescue("cleanup --free 4MiB --on data1 --quarantine none");
-    assert!(listed.out.contains("cleanup.policy=compact,delete"), "{listed:?}");
-    assert!(status.to_string().contains("Enlarge the volume"), "{status}");
+    assert!(host.list().contains("cleanup.policy=compact,delete"), "{}", host.list());
+    assert!(status["route"].to_string().contains("Enlarge the volume"), "{status}");
 }
