@@ -152,12 +152,12 @@ fn compacted(policy: Policy, hours: f64) -> Host {
 
 #[test]
 fn the_cleaners_copy_fills_a_volume_that_the_writes_alone_would_not() {
-    // The cleaner ran at 3 GiB. Its next run copies 7 GiB, so 12 GiB are full in 2 hours and not in 7.
+    // The cleaner ran at 3 GiB. Its next run copies 7 GiB, so 13 GiB are full in 2 hours and not in 8.
     let mut host = compacted(NEW_KEYS, 5.0);
-    let pressure = Observer::new(12.0 * GIB).inspect(&host);
+    let pressure = Observer::new(13.0 * GIB).inspect(&host);
     let inspected = host.now;
     host.run(DAY);
-    let truth = host.usage.iter().find(|it| it.1 > 12.0 * GIB).unwrap().0 - inspected;
+    let truth = host.usage.iter().find(|it| it.1 > 13.0 * GIB).unwrap().0 - inspected;
     assert!((1.9..2.2).contains(&(truth / HOUR)), "{truth}");
     assert!((pressure.time_left().unwrap() as f64 - truth).abs() < 0.1 * truth, "{:?}", pressure.time_left());
     assert_eq!(pressure.fastest().unwrap().cause, Cause::Topic("t0".to_owned()));

@@ -1,6 +1,7 @@
 //! Estimates what Kafka's log cleaner would free of a partition if it ran now, and the space that it needs for that.
 
 use super::remedy::ROLL_MS;
+use crate::plan::retention::kept_share::KeptShare;
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, is_internal};
 use crate::plan::volumes::{CleanerSettings, float, is_proved_by, whole};
 use crate::terms::Timestamp;
@@ -122,7 +123,7 @@ pub(super) fn is_cleaner_running(log: &RetainedLog) -> bool {
 pub(super) fn has_new_keys(log: &RetainedLog) -> bool {
     let active = log.facts.segments.last().map_or(0, |active| active.bytes);
     let is_proved = is_proved_by(log.facts.bytes() - active, active);
-    is_proved && log.limits.evidence.kept.is_some_and(|kept| kept.has_mostly_new_keys())
+    is_proved && log.limits.evidence.kept.is_some_and(KeptShare::has_mostly_new_keys)
 }
 
 /// Returns the `max.compaction.lag.ms` that makes the cleaner act now. Kafka rejects one below the minimum lag.
