@@ -181,12 +181,13 @@ fn new_keys(host: &mut Host) {
     host.admin.run("delete prices");
 
     host.admin.run(&format!("create orders 1 {COMPACTED}"));
-    let mut first_keys = (0..11_000).step_by(500);
+    let mut first_keys = (0..11_000).step_by(250);
     let status = loop {
         let first = first_keys.next().unwrap_or_else(|| panic!("no alarm before the cleaner's copy fills the volume"));
-        host.admin.run(&format!("produce-keys orders {} {first} 500 500 1000", now_ms()));
+        host.admin.run(&format!("produce-keys orders {} {first} 250 250 1000", now_ms()));
         let status = host.status();
-        if status["health"] == "disk_filling" {
+        // In its first ten seconds, the route takes any rate for a burst.
+        if status["health"] == "disk_filling" && status["route"].to_string().contains("Enlarge the volume") {
             break status;
         }
     };
@@ -195,5 +196,4 @@ fn new_keys(host: &mut Host) {
     assert_eq!(host.outlook(), "full");
     assert_eq!(host.ways("orders"), [] as [Value; 0]);
     assert!(host.list().contains("cleanup.policy=compact,delete"), "{}", host.list());
-    assert!(status["route"].to_string().contains("Enlarge the volume"), "{status}");
 }
