@@ -18,6 +18,7 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
@@ -42,7 +43,7 @@ import org.apache.kafka.common.utils.Utils;
 /**
  * The applications of the compaction tests. It reads a command a line and answers "OK ..." or "ERROR ...".
  *
- * <pre>java CompactionClient SEED LOGS</pre>
+ * <pre>java CompactionClient SEED LOGS NEWEST_GROUP_PROTOCOL</pre>
  */
 public final class CompactionClient {
     /** Commands whose classes only some releases have. */
@@ -58,17 +59,17 @@ public final class CompactionClient {
     private final SeededLogs logs;
     private final Groups groups;
 
-    private CompactionClient(long seed, int count) {
+    private CompactionClient(long seed, int count, String protocol) {
         partitions = IntStream.range(0, count).mapToObj(number -> new TopicPartition("log" + number, 0)).toList();
         logs = new SeededLogs(this, seed);
-        groups = new Groups(this, seed);
+        groups = new Groups(this, seed, protocol);
     }
 
     public static void main(String[] args) throws Exception {
         // Clients log while the broker is down. Nobody reads the pipe between two commands, so it would fill up.
         PrintStream out = System.out;
         System.setOut(new PrintStream(OutputStream.nullOutputStream()));
-        CompactionClient client = new CompactionClient(Long.parseLong(args[0]), Integer.parseInt(args[1]));
+        CompactionClient client = new CompactionClient(Long.parseLong(args[0]), Integer.parseInt(args[1]), args[2]);
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             try {
@@ -178,10 +179,12 @@ public final class CompactionClient {
             var ends = admin.listOffsets(partitions.stream().collect(Collectors.toMap(it -> it, it -> OffsetSpec.latest()))).all().get();
             starts.forEach(consumer::seek);
             partitions.forEach(it -> out.println("offsets " + it + " " + starts.get(it) + " " + stable.get(it) + " " + ends.get(it).offset()));
-            await("the consumer reaches the last stable offsets", () -> {
+            List<TopicPartition> unfinished = new ArrayList<>(partitions);
+            await(() -> "the consumer reaches the last stable offsets of " + unfinished, () -> {
                 consumer.poll(Duration.ofMillis(50)).forEach(record -> out.println("record " + record.topic() + "-0 " + record.offset() + " "
                     + record.timestamp() + " " + Segments.hex(record.key()) + " " + Segments.content(record.value(), record.headers().toArray())));
-                return partitions.stream().allMatch(it -> consumer.position(it) >= stable.get(it));
+                unfinished.removeIf(it -> consumer.position(it) >= stable.get(it));
+                return unfinished.isEmpty();
             });
         }
     }
@@ -280,6 +283,10 @@ public final class CompactionClient {
 
     /** Polls until the condition holds. An error that Kafka calls retriable counts as false. */
     static void await(String what, Callable<Boolean> condition) throws Exception {
+        await(() -> what, condition);
+    }
+
+    private static void await(Supplier<String> what, Callable<Boolean> condition) throws Exception {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         Exception last = null;
         while (System.nanoTime() < deadline) {
@@ -295,7 +302,7 @@ public final class CompactionClient {
             }
             Thread.sleep(10);
         }
-        throw new IllegalStateException("timeout: " + what, last);
+        throw new IllegalStateException("timeout: " + what.get(), last);
     }
 
     Properties properties() {

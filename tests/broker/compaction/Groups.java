@@ -21,17 +21,19 @@ final class Groups {
     static final String TOPIC = "input";
     static final int PARTITIONS = 3;
     static final int RECORDS = 100;
-    /** The protocol of a group is the start of its name. */
+    /** The groups that are not named classic use the newest protocol of the release. */
     private static final List<String> NAMES = List.of("classic-a", "classic-b", "consumer-a", "consumer-b");
     private static final String TRANSACTIONAL = "classic-transactional";
     private static final String DELETED = "consumer-deleted";
 
     private final CompactionClient client;
     private final Random random;
+    private final String newestProtocol;
     /** The acknowledged commits, by group and partition. */
     private final Map<String, String> committed = new TreeMap<>();
 
-    Groups(CompactionClient client, long seed) {
+    Groups(CompactionClient client, long seed, String newestProtocol) {
+        this.newestProtocol = newestProtocol;
         this.client = client;
         random = new Random(seed);
     }
@@ -135,7 +137,7 @@ final class Groups {
     private KafkaConsumer<byte[], byte[]> join(String group) throws Exception {
         Properties properties = client.properties();
         properties.put("group.id", group);
-        properties.put("group.protocol", group.split("-")[0]);
+        properties.put("group.protocol", group.startsWith("classic") ? "classic" : newestProtocol);
         properties.put("enable.auto.commit", "false");
         properties.put("auto.offset.reset", "earliest");
         properties.put("fetch.max.wait.ms", "10");

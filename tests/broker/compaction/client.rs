@@ -49,7 +49,10 @@ impl Client {
         let files: Vec<_> = sources.iter().map(|(name, text)| (*name, text.as_str())).collect();
         let extras = JvmExtras { jars: vec![kafka.jar_from_files("CompactionClient", &files)], ..JvmExtras::default() };
         let mut command = kafka.java_with("512m", "CompactionClient", &extras);
-        command.args([seed.to_string(), logs.to_string()]);
+        // Kafka 3.9 has only a preview of the consumer protocol, whose coordinator cannot load a log that Kafka's own
+        // cleaner has compacted. There, all groups are classic.
+        let protocol = if kafka.is_4() { "consumer" } else { "classic" };
+        command.args([&seed.to_string(), &logs.to_string(), protocol]);
         let topics = (0..logs).map(|number| format!("log{number}")).collect();
         Self { shell: Admin::spawn(command), topics, file: folder.join("answer") }
     }

@@ -78,8 +78,13 @@ impl Original {
     }
 
     /// Returns the markers, the last data batch of each producer, and the last batch of the log.
+    ///
+    /// The batch before the first open transaction stays too. Without it, the position of a `read_committed` consumer
+    /// never reaches the last stable offset.
     fn required_batches(&self) -> Vec<&Batch> {
         let mut required = Vec::from_iter(self.log.batches.last());
+        let stable = outcomes(&self.log, i64::MAX).into_iter().take_while(|(_, outcome)| *outcome != Outcome::Open);
+        required.extend(stable.last().map(|(batch, _)| batch));
         let mut last_of_producer = BTreeMap::new();
         for batch in &self.log.batches {
             if matches!(batch.header.kind, Kind::Commit | Kind::Abort | Kind::ExpiredMarker) {

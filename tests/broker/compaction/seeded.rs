@@ -38,7 +38,6 @@ const SETTINGS: [&str; 15] = [
     "log.index.size.max.bytes=1048576",
     "num.recovery.threads.per.data.dir=2",
 ];
-const SETTINGS_OF_3: [&str; 1] = ["group.coordinator.rebalance.protocols=classic,consumer"];
 const SETTINGS_OF_4: [&str; 5] = [
     "share.coordinator.state.topic.replication.factor=1",
     "share.coordinator.state.topic.min.isr=1",
@@ -57,7 +56,7 @@ pub(super) enum Stop {
 pub(super) type Originals = BTreeMap<String, Original>;
 
 pub(super) fn settings(kafka: &Kafka) -> Vec<&'static str> {
-    [&SETTINGS[..], if kafka.is_4() { &SETTINGS_OF_4 } else { &SETTINGS_OF_3 }].concat()
+    [&SETTINGS[..], if kafka.is_4() { &SETTINGS_OF_4 } else { &[] }].concat()
 }
 
 /// Copies the stopped node `from` to the folder `to`, whose log dirs are missing or empty.

@@ -72,7 +72,7 @@ impl Tool<'_> {
         let was_killed = changes.len() == change;
         // Exit code 3 says that less was freed than was asked for.
         let is_done = matches!(answer.exit, 0 | 3);
-        assert!(is_done != was_killed, "{words:?}, killed: {was_killed}, exit {}\n{}", answer.exit, answer.tail());
+        assert_ne!(is_done, was_killed, "{words:?}, killed: {was_killed}, exit {}\n{}", answer.exit, answer.tail());
         Job { changes, was_killed }
     }
 
