@@ -119,14 +119,14 @@ impl Host {
         eventually(is_done, |is_done| *is_done);
     }
 
-    /// Applies `command`, and checks that Kafka frees about the `promised` bytes.
-    fn assert_frees(&self, command: &Value, promised: &Value) {
+    /// Applies `command`, and returns what Kafka frees in percent of the `promised` bytes.
+    fn freed_percent(&self, command: &Value, promised: &Value) -> u64 {
         let before = self.bytes("table", ".log");
         self.apply(command);
         self.await_cleaner("table");
         let (after, promised) = (self.bytes("table", ".log"), promised.as_u64().unwrap());
         eprintln!("{}: {before} bytes became {after}, and krescue expected to free {promised}", self.kafka.version);
-        assert!((before - after).abs_diff(promised) < promised / 4);
+        (before - after) * 100 / promised
     }
 }
 
@@ -157,7 +157,7 @@ fn tombstones(host: &mut Host) {
     assert_eq!(way["best"], true);
     // A quota comes first while the writes above count as the current rate.
     let status = eventually(|| host.status(), |status| status["next_command"] == way["command"]);
-    host.assert_frees(&status["next_command"], &way["allocated"]);
+    assert!((75..125).contains(&host.freed_percent(&status["next_command"], &way["allocated"])));
     assert_eq!(host.admin.run("table table"), "10");
 
     // The tombstones have expired, but stay while too little is dirty.
@@ -165,7 +165,8 @@ fn tombstones(host: &mut Host) {
     host.admin.wait_for("config topic table max.compaction.lag.ms", &format!("DEFAULT_CONFIG {}", i64::MAX));
     host.admin.run(&format!("produce-keys table {at} 0 8000 10 200"));
     let ways = eventually(|| host.ways("table"), |ways| !ways.is_empty());
-    host.assert_frees(&ways[0]["command"], &ways[0]["allocated"]);
+    // The last tombstones free more than the average cleaned record, which is now mostly a tombstone itself.
+    assert!((75..200).contains(&host.freed_percent(&ways[0]["command"], &ways[0]["allocated"])));
     assert_eq!(host.admin.run("table table"), "10");
 }
 
