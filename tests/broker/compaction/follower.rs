@@ -1,4 +1,4 @@
-//! Broker 2 is compacted while broker 1 goes on. It must rejoin the ISR, and then serve the same tables as broker 1.
+//! Broker 2 is compacted while broker 1 keeps running. It must rejoin the ISR, and serve the same tables as broker 1.
 //!
 //! Broker 2 follows half of the logs. It leads the others until its crash, and ends them with records that overwrite keys
 //! but never reach broker 1. Those records are truncated later, so they must replace nothing.
