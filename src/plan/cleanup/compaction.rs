@@ -8,7 +8,7 @@ use super::DeletionCost;
 use crate::format::file_name::{FileKind, leading_offset, segment_file_name};
 use crate::log::{Finding, FindingCode, SegmentLimits, Severity};
 use crate::plan::{PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction, Verdict};
-use crate::terms::{CommandLine, Offset};
+use crate::terms::{CommandLine, Offset, Order as _};
 
 const BLOCK: u64 = 4096;
 const GUARD_PREFIX: &str = "krescue-";
@@ -167,7 +167,7 @@ impl RecoveryPlan {
         let dirs = self.log_dirs.iter().enumerate();
         let logs = dirs.flat_map(|(at, dir)| dir.partitions.iter().map(move |log| (at, log)));
         let mut logs: Vec<_> = logs.filter(|(_, log)| log.is_compaction()).collect();
-        logs.sort_by_cached_key(|(_, log)| CompactionNeed::of(&log.rewrites()).beside);
+        logs.order_by_cached_key(|(_, log)| CompactionNeed::of(&log.rewrites()).beside);
         logs
     }
 }

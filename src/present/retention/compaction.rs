@@ -6,6 +6,7 @@ use super::advice::{Advice, Change, Step, active_segment, smaller_lag};
 use super::limit_text::{size_limit_text, time_limit_text};
 use super::policy;
 use crate::cluster::SettingsTable;
+use crate::plan::cleanup::RowName;
 use crate::plan::retention::compacted_size::{
     CauseShare, CompactedSize, IgnoredLimits, KeyBytes, LogPart, PartBytes, SizeCause, advised_compaction_lag,
 };
@@ -195,7 +196,12 @@ impl CompactedLog<'_> {
         if self.host.is_served {
             return Step::manual("Wait for the log cleaner. It needs free space for its copy of the segments.");
         }
-        Step::manual("Start the broker. Its log cleaner needs free space for its copy of the segments.")
+        let facts = &self.log.facts;
+        let row = RowName::Compact(facts.topic_partition.to_string()).to_string();
+        Step::running(
+            "Start the broker. If its log cleaner has no room for a copy of the segments, compact them first.",
+            CommandLine::cleanup().select(row).on(&facts.log_dir).build(),
+        )
     }
 
     fn open_transaction(&self, size: &str) -> (String, Vec<Step>) {
