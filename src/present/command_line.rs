@@ -1,5 +1,6 @@
 //! The parts of printed shell commands: option values, hashes and quoting.
 
+use crate::plan::cleanup::RowName;
 use crate::plan::evacuation::evacuation_command;
 use crate::plan::{HandOver, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
 use crate::terms::command_line::Builder;
@@ -55,6 +56,12 @@ pub(crate) fn command_of(plan: &RecoveryPlan) -> CommandLine {
         PlanKind::Mend if plan.accepts_losses() => CommandLine::accept_loss().build(),
         PlanKind::Mend => CommandLine::preflight().fix().build(),
         PlanKind::Metadata(method) => method.subcommand().into(),
+        PlanKind::CleanUp
+            if let Some((dir, log)) = plan.compactions().first()
+                && let Some(dir) = plan.log_dirs.get(*dir) =>
+        {
+            CommandLine::cleanup().select(RowName::Compact(log.dir_name.clone()).to_string()).on(&dir.path).build()
+        }
         PlanKind::CleanUp => {
             CommandLine::cleanup().stale_files().when(plan.beside_broker, Builder::<Cleanup>::while_running).build()
         }

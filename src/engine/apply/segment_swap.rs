@@ -11,17 +11,21 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use siphasher::sip128::SipHasher13;
+
 use super::log_failure::ApplyFailure;
 use super::space::existing_ancestor;
 use crate::disk::{DiskAction, DiskError, Ownership, Piece, Storage, Volume, VolumeSpace, pool_of};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::compaction::{CompactionError, PieceWriter, Survivors, check_batches};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
-use crate::format::file_name::{CLEANED_SUFFIX, FileKind, segment_file_name};
+use crate::engine::read::dir_facts::read_whole;
+use crate::format::file_name::{CLEANED_SUFFIX, FileKind, META_PROPERTIES, segment_file_name};
+use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::size_text;
 use crate::log::SegmentLimits;
 use crate::plan::cleanup::guard_name;
-use crate::terms::Offset;
+use crate::terms::{CommandLine, Offset, limits};
 
 /// The folder of the staged segments in the state dir.
 const STAGING_FOLDER: &str = "compaction";
@@ -134,9 +138,12 @@ impl SegmentSwap<'_> {
         let staged = self.staged_path()?;
         if !self.exists(&staged) {
             return Err(ApplyFailure::Failed(format!(
-                "the records of {} are not in this state dir, which has no {}. Use the --state-dir of the interrupted job",
+                "the records of {} are not in this state dir, which has no {}. Use the --state-dir of the interrupted \
+                 job. Only if that is lost, delete {}, and find out with {} which records are missing",
                 self.path(FileKind::Log).display(),
-                staged.display()
+                staged.display(),
+                self.guard().display(),
+                CommandLine::verify()
             )));
         }
         let survivors = check_batches(self.storage, &staged, self.base_offset, limits)?;
@@ -246,10 +253,19 @@ impl SegmentSwap<'_> {
         self.dir.join(guard_name(self.base_offset))
     }
 
-    /// The inodes name the segment, because its path differs between containers, and two brokers can share a state dir.
+    /// The name depends on the broker and the partition, because two brokers can share a state dir. It does not depend on
+    /// the path or the inode, which change when the log dir is copied to a larger volume.
     fn staged_path(&self) -> Result<PathBuf, DiskError> {
-        let [dir, log] = [self.dir, &self.path(FileKind::Log)].map(|path| self.storage.stat(path));
-        let name = format!("{}-{}-{}", dir?.inode, log?.inode, segment_file_name(self.base_offset, FileKind::Log));
+        let path = self.dir.with_file_name(META_PROPERTIES);
+        let meta = match read_whole(self.storage, &path, limits::PROPERTIES_FILE.bytes()) {
+            Err(error) if error.is_not_found() => None,
+            read => MetaProperties::parse(&read?).ok(),
+        };
+        let (cluster, node) = meta.map_or((None, None), |meta| (meta.cluster_id, meta.node_id));
+        let partition = self.dir.file_name().unwrap_or_default().display();
+        let identity = format!("{}/{}/{partition}", cluster.unwrap_or_default(), node.unwrap_or(-1));
+        let hash = SipHasher13::new().hash(identity.as_bytes()).as_u128();
+        let name = format!("{hash:032x}-{}", segment_file_name(self.base_offset, FileKind::Log));
         Ok(self.state_dir.join(STAGING_FOLDER).join(name))
     }
 

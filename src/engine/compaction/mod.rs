@@ -17,4 +17,4 @@ pub(crate) use estimate::estimate_compaction;
 pub(in crate::engine) use survey::Survey;
 pub(crate) use survey::{ReadBounds, ReadGoal};
 pub(in crate::engine) use survivors::{PieceWriter, Survivors, check_batches};
-pub(crate) use usage::{KeyUsage, RecordShare, read_key_usage};
+pub(crate) use usage::read_key_usage;

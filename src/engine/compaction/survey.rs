@@ -105,7 +105,7 @@ impl Survey {
             end: Offset::ZERO,
             records: 0,
             history: ProducerHistory::default(),
-            decisions: Decisions { keys, removed: RecordSet::default(), first: 0 },
+            decisions: Decisions { keys, removed: RecordSet::default(), first: 0, last_batch: None },
             undecided: Place::default(),
         };
         let mut bytes_read = 0;
@@ -124,6 +124,10 @@ impl Survey {
             surveyor.decide_until_horizon()?;
         }
         surveyor.decide_skipped_keys()?;
+        // A consumer reaches the first open transaction only by a batch that ends there.
+        if let Some(last) = surveyor.decisions.last_batch {
+            surveyor.history.keep_batch(last);
+        }
         surveyor.history.finish();
         let horizon = surveyor.horizon();
         let Surveyor { segments, end, history, decisions, .. } = surveyor;
@@ -163,6 +167,8 @@ struct Decisions {
     removed: RecordSet,
     /// The record at which this pass begins.
     first: u32,
+    /// The base offset of the last batch before the horizon.
+    last_batch: Option<Offset>,
 }
 
 impl Decisions {
@@ -178,6 +184,7 @@ impl Decisions {
         let header = batch.header();
         let numbers = place.record..place.record.saturating_add(data_records(header));
         let after = Place { position: place.position + header.size(), record: numbers.end, ..place };
+        self.last_batch = Some(header.base_offset);
         if numbers.is_empty() || numbers.end <= self.first {
             return Ok(after);
         }

@@ -8,7 +8,7 @@ use super::log_damage::{DamageReport, ScannedDamage, not_recorded_finding};
 use super::log_driver::LogDriver;
 use super::log_finish::finish;
 use super::log_scans::PlanPool;
-use super::log_structure::plan_structure;
+use super::log_structure::{plan_guarded, plan_structure};
 use super::log_target::LogTarget;
 use super::plan_spec::{PlanSpec, Reading};
 use super::reuse::may_be_planned_again;
@@ -57,6 +57,9 @@ impl LogPlanner<'_> {
             if target.has_left {
                 let mut plan = target.untouched(Verdict::Nothing);
                 mark_unchecked(&mut plan);
+                return Ok(self.report(target, plan, &damage, false));
+            }
+            if let Some(plan) = plan_guarded(target) {
                 return Ok(self.report(target, plan, &damage, false));
             }
             let cache = self.cache.of(target);

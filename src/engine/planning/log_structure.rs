@@ -33,6 +33,17 @@ pub(in crate::engine) fn plan_structure(target: &LogTarget) -> PartitionPlan {
     plan
 }
 
+/// Returns the plan of a partition whose compaction is unfinished, if it is one. One of its segments may be half
+/// overwritten, so its batches and indexes say nothing about damage, and no repair may touch them.
+pub(super) fn plan_guarded(target: &LogTarget) -> Option<PartitionPlan> {
+    let guard = target.entries.iter().find(|entry| guarded_segment(&entry.stamp.name).is_some())?;
+    Some(PartitionPlan {
+        verdict: Verdict::Refused { cause: "its compaction is unfinished".to_owned() },
+        findings: vec![unfinished_compaction(&guard.stamp.name)],
+        ..plan_structure(target)
+    })
+}
+
 /// Returns the base offset of the first segment that startup scans.
 fn first_read(target: &LogTarget, segments: &[(Offset, u64)]) -> Option<Offset> {
     if target.inputs.is_clean() || matches!(target.parsed, DirName::Delete(_)) {
@@ -67,7 +78,6 @@ fn findings(target: &LogTarget, segments: &[(Offset, u64)]) -> Vec<Finding> {
                 )
                 .file(name),
             ),
-            PartitionFile::BadNumber if guarded_segment(name).is_some() => Some(unfinished_compaction(name)),
             PartitionFile::BadNumber => Some(
                 Finding::new(
                     FindingCode::Refused,

@@ -60,6 +60,11 @@ impl ProducerHistory {
         Ok(())
     }
 
+    /// Lets the batch at `base_offset` stay, whoever wrote it.
+    pub(crate) fn keep_batch(&mut self, base_offset: Offset) {
+        self.kept.push(base_offset);
+    }
+
     /// Settles which batches must stay.
     pub(crate) fn finish(&mut self) {
         self.kept.extend(self.recent.drain().flat_map(|(_, offsets)| offsets));

@@ -151,6 +151,7 @@ impl CleanupInspection {
         };
         let plan = &self.selection.plan;
         Some(match plan.freed {
+            0 if !unselected.is_empty() && !is_allowed => format!("Nothing is selected: {why}"),
             0 => format!("Nothing can be freed: {why}"),
             freed => format!(
                 "Only {} can be freed, {} less than requested: {why}",

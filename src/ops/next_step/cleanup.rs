@@ -20,7 +20,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Also, Choices, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal};
 use crate::plan::preflight::{Problem, StartupFacts, missing_inodes};
-use crate::present::cleanup::compaction::compacted_text;
+use crate::present::cleanup::compaction::compacted_count_text;
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
@@ -313,7 +313,7 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
         0 if selections().any(|it| it.also().contains(&Also::Replicas)) => {
             "by dropping replicas that Kafka fetches again".to_owned()
         }
-        0 if plan.has_compaction() => format!("by compacting {}, as Kafka's cleaner would", compacted_text(plan)),
+        0 if plan.has_compaction() => format!("by compacting {}", compacted_count_text(plan)),
         0 if has_expired => "and lose only expired records".to_owned(),
         0 => "without losing a record".to_owned(),
         moves => format!("by moving {}", plural(moves, "partition", "partitions")),
@@ -325,6 +325,8 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
     // After a move, its destination may fill first. The next check judges both volumes.
     let first_full = volumes.iter().min_by_key(|it| it.budget.lasts(it.selection.gain).unwrap_or(u64::MAX));
     let lasts = first_full.filter(|_| moves == 0).and_then(|it| lasts_text(&it.budget, it.selection.gain));
-    let lasts = lasts.map(|it| format!(" ({it})")).unwrap_or_default();
+    // A compaction takes time as well.
+    let subject = if plan.has_compaction() { "the space " } else { "" };
+    let lasts = lasts.map(|it| format!(" ({subject}{it})")).unwrap_or_default();
     format!("free {} {place} {how}{lasts}", bytes(PlanSummary::of(plan).freed_bytes))
 }

@@ -5,22 +5,31 @@ use std::collections::BTreeSet;
 use crate::format::quantity::short_list;
 use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::{Compaction, CompactionNeed, Remedy, RemedyAction};
-use crate::present::text::{bytes, plural};
+use crate::present::text::{bytes, plural, with_period};
 use crate::terms::TopicPartition;
 
 pub(crate) const EXPLANATION: &str = "Each key keeps its newest record, as after Kafka's log cleaner.";
 pub(crate) const RESULT: &str = "This plan removed only overwritten and aborted records.";
 const MAX_TOPICS: usize = 2;
 
-/// Names the partition that a plan compacts, or counts them and names their topics.
-pub(crate) fn compacted_text(plan: &RecoveryPlan) -> String {
-    let partitions: Vec<_> =
-        plan.compactions().into_iter().filter_map(|(_, log)| log.topic_partition.as_ref()).collect();
-    if let [only] = partitions[..] {
-        return only.to_string();
+/// Names the partition that a plan compacts, or counts them.
+pub(crate) fn compacted_count_text(plan: &RecoveryPlan) -> String {
+    match plan.compactions()[..] {
+        [(_, only)] => only.dir_name.clone(),
+        ref all => plural(all.len() as u64, "partition", "partitions"),
     }
-    let topics: BTreeSet<&str> = partitions.iter().map(|partition| partition.topic.as_str()).collect();
-    format!("{} of {}", plural(partitions.len() as u64, "partition", "partitions"), short_list(topics, MAX_TOPICS))
+}
+
+/// Says what the compactions of a plan do, as a label and a sentence.
+pub(crate) fn effect(plan: &RecoveryPlan) -> (&'static str, String) {
+    let (logs, count) = (plan.compactions(), compacted_count_text(plan));
+    if logs.iter().all(|(_, log)| log.compaction_end().is_none()) {
+        return ("Finishes", format!("The interrupted compaction of {count}, with the records in the state dir."));
+    }
+    let partitions = logs.iter().filter_map(|(_, log)| log.topic_partition.as_ref());
+    let topics: BTreeSet<&str> = partitions.map(|partition| partition.topic.as_str()).collect();
+    let text = if logs.len() == 1 { count } else { format!("{count} of {}", short_list(topics, MAX_TOPICS)) };
+    ("Compacts", with_period(&text))
 }
 
 /// Returns what a row loses, and what follows from it.

@@ -8,7 +8,7 @@ use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::present::balance::move_text;
-use crate::present::cleanup::compaction::compacted_text;
+use crate::present::cleanup::compaction;
 use crate::present::cleanup::short_dir;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
@@ -50,7 +50,8 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     };
     let mut lines = vec![line("Frees", Tone::Good, freed)];
     if plan.has_compaction() {
-        lines.push(line("Compacts", Tone::Plain, with_period(&compacted_text(plan))));
+        let (label, text) = compaction::effect(plan);
+        lines.push(line(label, Tone::Plain, text));
     }
     if plan.has_move() {
         lines.push(line("Moves", Tone::Plain, first_few(&move_sentences(plan), 4)));

@@ -92,6 +92,18 @@ fn only_a_committed_record_before_the_first_open_transaction_replaces_one() {
 }
 
 #[test]
+fn the_batch_before_the_first_open_transaction_stays_so_that_consumers_get_there() {
+    let mut log = TestLog::new();
+    log.plain("a").plain("a").transactional(2, "b").transactional(3, "c").end_transaction(2, false);
+    (0..5).for_each(|_| _ = log.transactional(2, "d"));
+    let host = Host::new(&log);
+    host.compact();
+    let left: Vec<_> = host.batches().iter().take(3).map(|it| (it.base, it.records.len())).collect();
+    assert_eq!(left, [(1, 1), (2, 0), (3, 1)]);
+    host.assert_intact();
+}
+
+#[test]
 fn the_last_batches_of_a_producer_stay_without_their_records() {
     let mut log = TestLog::new();
     (0..7).for_each(|_| _ = log.idempotent(9, "ab"));
