@@ -187,6 +187,7 @@ impl Assessment {
                 let failing = warnings.iter().find(|it| it.finding.code == FindingCode::FailedDisk)?;
                 Some((StartCause::FailingDisk, *failing))
             })
+            .or_else(|| Some((StartCause::Refill, warning(ProblemKind::CleanerCopy)?)))
             .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
             .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)))
             .or_else(|| {

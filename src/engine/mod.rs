@@ -33,7 +33,7 @@ pub(crate) use apply::space::{backup_on_volume, copied_backup_bytes};
 pub(crate) use apply::unchanged::is_failed_dir;
 pub(crate) use audit::audit_file::{AuditRecord, read_audit_records, read_standing_records};
 pub(crate) use backup::saves::Save;
-pub(crate) use compaction::{CompactionError, LogReader, ReadBounds, ReadGoal, read_key_usage};
+pub(crate) use compaction::{CompactionError, LogReader, ReadBounds, ReadGoal, estimate_compaction, read_key_usage};
 pub(crate) use export::{
     ExportCheckpoints, ExportCounts, ExportFilter, ExportSink, ExportSource, ExportedRecord, Isolation,
     Part as ExportPart, RecordLines, SkipReason, Skipped,

@@ -31,6 +31,8 @@ pub(crate) struct VolumeCleanup {
     pub(crate) emptied: usize,
     pub(crate) deleted: Vec<DeletedSegments>,
     pub(super) stale_bytes: u64,
+    /// The compaction that lacks the least room for its first survivors, if any lacks some.
+    pub(crate) blocked_compaction: Option<Remedy>,
 }
 
 /// The oldest segments that a cleanup deletes from one partition.
@@ -65,7 +67,19 @@ impl VolumeCleanup {
         });
         let (deleted, stale_bytes) = (deleted.collect(), stale.map(|files| files.allocated).sum());
         let budget = list.others.budget.clone();
-        Self { dir: dir.to_owned(), target, choices, selection, budget, emptied, deleted, stale_bytes }
+        let blocked = list.others.ways.iter().filter(|way| way.lacks() > 0);
+        let blocked_compaction = blocked.min_by_key(|way| way.lacks()).cloned();
+        Self {
+            dir: dir.to_owned(),
+            target,
+            choices,
+            selection,
+            budget,
+            emptied,
+            deleted,
+            stale_bytes,
+            blocked_compaction,
+        }
     }
 
     pub(super) fn loses_records(&self) -> bool {

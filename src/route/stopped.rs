@@ -239,6 +239,9 @@ fn risk_of_start(report: &HostReport) -> Option<NextStep> {
     if let Some(job) = report.of_kind(ProblemKind::UnfinishedJob) {
         return Some(follow_advice(job).about(job.finding.code));
     }
+    if let Some(problem) = report.of_kind(ProblemKind::CleanerCopy) {
+        return Some(NextStep::fix(problem).with_code(problem.kind().name()));
+    }
     if let Some(problem) = report.of_kind(ProblemKind::FirstLeader) {
         return Some(NextStep::fix(problem));
     }

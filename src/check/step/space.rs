@@ -144,7 +144,7 @@ pub(crate) enum CleanupObstacle {
         topic: String,
         any_topic: CommandLine,
     },
-    /// The gate has refused the plan with these sentences.
+    /// These sentences say why the gate has refused the plan, or what a compaction lacks.
     Refused(String),
 }
 

@@ -181,7 +181,7 @@ fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
         (ProblemKind::Log, Impact::DataLoss | Impact::Damage, _) | (ProblemKind::LastStop, ..) => None,
         (_, Impact::DataLoss, _) if is_in_account => None,
         (ProblemKind::Log, Impact::Warning, _) if problem.partition.as_ref().is_some_and(is_refetched) => None,
-        (ProblemKind::Refills, ..) => Some(problem.finding.text.clone()),
+        (ProblemKind::Refills | ProblemKind::CleanerCopy, ..) => Some(problem.finding.text.clone()),
         (_, Impact::Warning, Some(place)) => Some(format!("{place}: {text}")),
         _ => Some(text),
     }

@@ -175,6 +175,14 @@ impl Settings<'_> {
                  includes delete"
             ));
         }
+        let (before, after) = self.policies();
+        if has(before, "compact") && !has(after, "delete") && self.limits().is_partial {
+            notes.push(
+                "the topic is only compacted: Kafka removes overwritten records and tombstones, and each key keeps \
+                 its newest value"
+                    .to_owned(),
+            );
+        }
         if self.is_tiered() && is_changed("retention.") {
             notes.push(
                 "tiered topic: retention.* also counts remote storage, whose size brokers do not \

@@ -14,7 +14,7 @@ use crate::host::encoding::hidden_settings;
 use crate::host::permissions::add_denials;
 use crate::host::{Host, Presence};
 use crate::log::{FindingCode, Severity};
-use crate::ops::cleanup::refill_problems;
+use crate::ops::cleanup::{cleaner_copy_problems, refill_problems};
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::deleted::copy_back::copy_back;
 use crate::ops::leaders::startup::{Leadership, last_copies};
@@ -107,7 +107,8 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     }
 
     let missing = MissingRecords::for_verdict(context, host, &startup, Some(plan), facts.last_stop.as_ref());
-    let refills = refill_problems(host, &startup, &facts.pressure);
+    let mut refills = cleaner_copy_problems(host, &startup, &facts.pressure, scan.reading != Reading::Structure);
+    refills.extend(refill_problems(host, &startup, &facts.pressure));
     facts.compared = [last_copies(context, Some(plan), &loss), leadership.problems, refills, missing.problems].concat();
     facts.compared.extend(indexes.problems);
     (evidence.compared_gaps, evidence.accepted_ends) = (missing.compared_gaps, missing.accepted_ends);

@@ -17,6 +17,7 @@ use crate::plan::cleanup::{
     Also, Candidates, Choices, Compaction, CompactionNeed, GroupCommits, Marks, Remedy, RemedyAction, RowName,
     VolumePart,
 };
+use crate::plan::copy_proof::CopyProof;
 use crate::plan::loss::Holders;
 use crate::plan::preflight::{LogDirFacts, StartupFacts};
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog};
@@ -169,7 +170,7 @@ impl WayFinder<'_> {
             match way {
                 Ok(way) if way.freed > 0 => found.ways.push(way),
                 Ok(_) => {
-                    _ = found.refusals.insert(name, "it has too few overwritten records to free a block".to_owned())
+                    _ = found.refusals.insert(name, "it has too few overwritten records to free a block".to_owned());
                 }
                 Err(reason) => {
                     tally.left_out.extend((size >= MIN_MENTIONED_BYTES).then(|| format!("{name}, because {reason}")));
@@ -260,7 +261,7 @@ impl WayFinder<'_> {
         let committed = if holders.is_sole_replica() { Some(Offset(i64::MAX)) } else { on_disk.high_watermark };
         let committed = committed.ok_or("its high watermark is unknown")?;
         let leader = self.host.cluster().and_then(|cluster| cluster.leaders.get(on_disk.partition));
-        let on_leader = holders.proof.map(|proof| proof.same_until()).or(leader.map(|leader| leader.log_end));
+        let on_leader = holders.proof.map(CopyProof::same_until).or(leader.map(|leader| leader.log_end));
         let lag = log.limits.min_compaction_lag_ms;
         Ok(ReadBounds {
             end: committed.min(on_leader.unwrap_or(committed)),
@@ -293,7 +294,7 @@ fn is_coordinator_topic(log: &RetainedLog) -> bool {
     COORDINATOR_TOPICS.contains(&log.facts.topic_partition.topic.as_str())
 }
 
-fn limits(log: &RetainedLog) -> SegmentLimits {
+pub(super) fn limits(log: &RetainedLog) -> SegmentLimits {
     SegmentLimits {
         index_interval_bytes: log.config.index_interval_bytes.value,
         segment_index_bytes: log.config.segment_index_bytes.value,

@@ -20,7 +20,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Also, Choices, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal};
 use crate::plan::preflight::{Problem, StartupFacts, missing_inodes};
-use crate::present::cleanup::compaction::compacted_count_text;
+use crate::present::cleanup::compaction::{compacted_count_text, unselected_text};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
@@ -141,7 +141,9 @@ impl Advisor<'_> {
             choices.volumes.push(VolumeGoal { dir: other.dir.clone(), bytes: other.target, topic });
         }
         let step = self.step(self.cleanup_request(&first.dir, first.target, choices));
+        let blocked = first.blocked_compaction.as_ref().and_then(|way| unselected_text(&[way], true));
         let mut obstacle = match first.choices.topic.clone() {
+            _ if let Some(text) = blocked.clone() => CleanupObstacle::Refused(text),
             Some(topic) => CleanupObstacle::TopicFills { topic, any_topic: self.any_cleanup(&first.dir, first.target) },
             None => CleanupObstacle::NothingToDelete,
         };
@@ -177,7 +179,7 @@ impl Advisor<'_> {
                 Err(Refusal { error, .. }) if error.code == ErrorCode::Precondition && self.context.now_given => {
                     return Err(Failure::blocked(Proposal::outside(&error).shown));
                 }
-                Err(_) if first.choices.topic.is_some() && first.selection.plan.missing > 0 => {}
+                Err(_) if (first.choices.topic.is_some() || blocked.is_some()) && first.selection.plan.missing > 0 => {}
                 Err(Refusal { error, .. }) => obstacle = CleanupObstacle::Refused(with_period(&error.to_string())),
             }
         }

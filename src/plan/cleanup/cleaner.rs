@@ -136,8 +136,13 @@ pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
 }
 
 /// Returns the free space that the cleaner needs to copy `kept` bytes of the topic of `log`.
-pub(super) fn space_for_copy(log: &RetainedLog, kept: u64) -> u64 {
+pub(crate) fn space_for_copy(log: &RetainedLog, kept: u64) -> u64 {
+    whole(COPY_MARGIN * float(copy_of(log, kept)))
+}
+
+/// Returns how many of those bytes are on the volume twice at the same time.
+pub(crate) fn copy_of(log: &RetainedLog, kept: u64) -> u64 {
     let largest = log.facts.segments.iter().map(|segment| segment.bytes).max().unwrap_or(0);
     let segment_bytes = u64::try_from(log.config.segment_bytes.value).unwrap_or(0).max(largest);
-    whole(COPY_MARGIN * CleanerSettings::of(&log.config).copy_bytes(float(kept), segment_bytes))
+    whole(CleanerSettings::of(&log.config).copy_bytes(float(kept), segment_bytes))
 }

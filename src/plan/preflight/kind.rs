@@ -28,6 +28,8 @@ pub(crate) enum ProblemKind {
     Blocks,
     /// The producers would soon fill a volume.
     Refills,
+    /// The log cleaner would fill a volume right after the start.
+    CleanerCopy,
     /// A log dir was replaced or removed, and other brokers have its partitions.
     NewDisk,
     /// The cause of the last failure may remain.
@@ -61,7 +63,7 @@ pub(crate) enum ProblemKind {
 }
 
 impl ProblemKind {
-    const NAMED: [Self; 24] = [
+    const NAMED: [Self; 25] = [
         Self::Log,
         Self::Permissions,
         Self::BatchesUnread,
@@ -72,6 +74,7 @@ impl ProblemKind {
         Self::UnfinishedCompaction,
         Self::Blocks,
         Self::Refills,
+        Self::CleanerCopy,
         Self::NewDisk,
         Self::LastStop,
         Self::Unit,
@@ -101,6 +104,7 @@ impl ProblemKind {
             Self::UnfinishedCompaction => "unfinished_compaction",
             Self::Blocks => "blocks",
             Self::Refills => "refills",
+            Self::CleanerCopy => "cleaner_copy",
             Self::NewDisk => "new_disk",
             Self::LastStop => "last_stop",
             Self::Unit => "systemd_unit",

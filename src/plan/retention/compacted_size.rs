@@ -151,6 +151,7 @@ impl CauseShare {
 
 /// The retention limits that Kafka does not apply to a partition, because its policy lacks `delete`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct IgnoredLimits {
     pub(crate) time: bool,
     pub(crate) size: bool,

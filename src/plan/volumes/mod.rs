@@ -22,6 +22,7 @@ mod report;
 mod samples;
 mod size_limit;
 mod source;
+mod source_log;
 mod state;
 mod trace;
 

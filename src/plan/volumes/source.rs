@@ -1,13 +1,12 @@
 //! The future of one thing that takes space: what it writes, and which whole segments retention deletes.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::cleaner::{CleanerRuns, SegmentEnds};
 use super::curve::Totals;
 use super::rate::{MIN_PAUSE, Rate, Reach};
+use super::source_log::{Cleaning, Effects, Log, Moment, Segment};
 use super::trace::{DAY, HOUR, Trace, age, float, whole};
 use super::{Cause, ReplicaLoad, SizeLimits, VolumeLoad};
-use crate::plan::retention::kept_share::KeptShare;
 use crate::terms::Timestamp;
 
 /// A quota can pause a client for this many seconds after one large request.
@@ -18,76 +17,9 @@ const QUOTA_SLACK: f64 = 5.0;
 const OUTAGE_PAUSE: f64 = 600.0;
 /// A copy's rate is the average of this many seconds.
 const COPY_WINDOW: f64 = 60.0;
-/// The log that a catch-up copies is taken to have this many segments, of even ages.
-const COPY_SEGMENTS: u32 = 32;
-
-/// Something holds up the cleaner if a log has been due for this many seconds.
-const CLEANER_TIMEOUT: f64 = 600.0;
 /// Any key set of a segment's size leaves the newest cleaned segment intact. That suggests new keys only in a topic whose
 /// cleaned part takes this share of the volume.
 const SMALL_KEY_SET: f64 = 0.1;
-
-/// A segment on disk.
-#[derive(Debug, Clone, Copy, PartialEq)]
-struct Segment {
-    /// The size of the log up to the end of this segment.
-    end: f64,
-    /// The age of the newest record in it or before it, because only a prefix of a log is deleted.
-    age: f64,
-}
-
-#[derive(Debug, Clone, PartialEq)]
-struct Log {
-    path: PathBuf,
-    /// The space that its files take.
-    allocated: f64,
-    /// The last one is the active segment.
-    segments: Vec<Segment>,
-    /// The seconds since the active segment began, and since the first one did.
-    active_age: f64,
-    age: f64,
-    /// Its part of the topic's writes.
-    share: f64,
-    is_blocked: bool,
-    /// `None` if nothing shows what the cleaner keeps of it.
-    compaction: Option<Compaction>,
-}
-
-/// What the cleaner has done to a log so far.
-#[derive(Debug, Clone, Copy, PartialEq)]
-struct Compaction {
-    kept: KeptShare,
-    cleaned_bytes: f64,
-    /// The files of a run that is under way.
-    copied: f64,
-    /// Whether the cleaner should have compacted the log some time ago.
-    is_overdue: bool,
-}
-
-/// What a topic has written until one time of a curve, as far as each limit can have acted on it by then.
-#[derive(Debug, Clone, Copy)]
-struct Moment {
-    time: f64,
-    checked: f64,
-    expired: f64,
-    /// All writes until this time, and those until one `file.delete.delay.ms` before it. Only the cleaner needs them.
-    written: f64,
-    settled: f64,
-}
-
-/// What Kafka does to the logs of a source, at each time of a curve.
-struct Effects {
-    /// The bytes that are deleted since the time before.
-    deleted: Vec<f64>,
-    /// The space that the cleaner needs for a moment. It compacts one log at a time, so the largest need counts.
-    peaks: Vec<f64>,
-}
-
-impl Effects {
-    fn new(count: usize) -> Self {
-        Self { deleted: vec![0.0; count], peaks: vec![0.0; count] }
-    }
-}
 
 /// The replicas of a topic, the copies of one kind, or other files.
 #[derive(Debug, Clone, PartialEq)]
@@ -356,15 +288,6 @@ impl Source {
     }
 }
 
-/// What a curve expects of the cleaner for one log.
-#[derive(Debug, Clone, Copy)]
-struct Cleaning {
-    /// The share of the new writes that stays.
-    kept: f64,
-    /// The state from which its runs follow. `None` if nothing says when they come, or what they free.
-    on_schedule: Option<Compaction>,
-}
-
 /// The size of one replica over time.
 pub(super) struct Future<'a> {
     pub(super) path: Option<&'a Path>,
@@ -476,118 +399,6 @@ impl Retention<'_> {
                 deleted = end;
             }
         }
-    }
-}
-
-impl Log {
-    fn of(replica: &ReplicaLoad, limits: SizeLimits, share: f64, load: &VolumeLoad) -> Self {
-        let mut last = Segment { end: 0.0, age: f64::MAX };
-        let mut segments = Vec::with_capacity(replica.segments.len());
-        if !replica.is_copying() {
-            for segment in &replica.segments {
-                last = Segment {
-                    end: last.end + float(segment.bytes),
-                    age: last.age.min(age(segment.written_at, load.now)),
-                };
-                segments.push(last);
-            }
-        } else if share > 0.0 {
-            let (bytes, span) = (float(replica.log_bytes() + replica.incoming), float(limits.ms.unwrap_or(0)) / 1000.0);
-            let parts = (1..=COPY_SEGMENTS).map(|number| f64::from(number) / f64::from(COPY_SEGMENTS));
-            segments.extend(parts.map(|part| Segment { end: bytes * part, age: span * (1.0 - part) }));
-        }
-        let oldest = replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|it| it.age)).unwrap_or(0.0);
-        Self {
-            path: replica.path.clone(),
-            allocated: float(replica.bytes),
-            active_age: segments.iter().rev().nth(1).map_or(oldest, |it| it.age),
-            age: oldest,
-            segments,
-            share,
-            // A segment that waits for its upload may wait for ever.
-            is_blocked: replica.is_blocked || limits.is_tiered && load.is_served && replica.is_overdue(load.now),
-            compaction: None,
-        }
-    }
-
-    /// Adds what the cleaner has done to `replica`. Its topic gets `bytes_per_s`, and its broker has been down for
-    /// `downtime` seconds.
-    fn note_compaction(&mut self, replica: &ReplicaLoad, limits: SizeLimits, bytes_per_s: f64, downtime: f64) {
-        let last_cleaned = replica.cleaned_segments().checked_sub(1).and_then(|index| self.segments.get(index));
-        let (Some(progress), Some(last_cleaned)) = (replica.cleaned, last_cleaned) else { return };
-        if replica.is_copying() {
-            return;
-        }
-        let copied = float(replica.returning);
-        let compaction = Compaction { kept: progress.kept, cleaned_bytes: last_cleaned.end, copied, is_overdue: false };
-        let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
-        let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
-        let waited = closed.iter().rfind(|it| it.age > waiting).map_or(0.0, |it| it.end - last_cleaned.end);
-        let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.share * bytes_per_s);
-        runs.ends.closed = waited;
-        let is_overdue = waited > 0.0 && runs.next_end() <= waited && copied == 0.0;
-        self.compaction = Some(Compaction { is_overdue, ..compaction });
-    }
-
-    /// An alarm assumes that the cleaner keeps no more than its history shows, and a promise that it removes no more.
-    fn cleaning(&self, reach: Reach) -> Cleaning {
-        let on_schedule = self.compaction.filter(|it| !it.is_overdue);
-        let kept = match reach {
-            Reach::Proved => self.compaction.map_or(0.0, |it| it.kept.lasting),
-            Reach::Sustained => on_schedule.map_or(1.0, |it| it.kept.at_most),
-        };
-        Cleaning { kept, on_schedule }
-    }
-
-    fn cleaner_runs(&self, compaction: Compaction, kept: f64, limits: SizeLimits, bytes_per_s: f64) -> CleanerRuns {
-        let end = self.bytes() - compaction.cleaned_bytes;
-        // Only a write rolls a segment.
-        let (until_roll, size) = if bytes_per_s > 0.0 { self.rolls(limits, bytes_per_s) } else { (1.0, 1.0) };
-        CleanerRuns {
-            settings: limits.cleaner,
-            segment_bytes: limits.segment_bytes,
-            ends: SegmentEnds { closed: end - self.active_bytes(), active: end + until_roll, now: end, size },
-            bytes_per_s,
-            kept,
-            cleaned_bytes: compaction.cleaned_bytes,
-            cleaned_until: 0.0,
-            copied: compaction.copied,
-            reached: end,
-        }
-    }
-
-    /// Adds the cleaner's `runs` to `effects`. Retention changes when the later ones come, so with it only the copy of
-    /// the next run counts.
-    fn add_runs(&self, mut runs: CleanerRuns, has_retention: bool, moments: &[Moment], effects: &mut Effects) {
-        let end = runs.ends.now;
-        let position = |written: f64| if written < 0.0 { f64::MIN } else { end + self.share * written };
-        for ((moment, deleted), peak) in moments.iter().zip(&mut effects.deleted).zip(&mut effects.peaks) {
-            let cleaned = runs.advance(position(moment.settled), position(moment.written));
-            if !has_retention {
-                *deleted += cleaned.removed;
-                *peak = peak.max(cleaned.peak);
-                continue;
-            }
-            *peak = peak.max(cleaned.peak - cleaned.removed);
-            if runs.cleaned_until > 0.0 {
-                return;
-            }
-        }
-    }
-
-    /// Returns the bytes until the active segment is rolled, and the size of the later segments.
-    fn rolls(&self, limits: SizeLimits, bytes_per_s: f64) -> (f64, f64) {
-        let (roll_bytes, roll_time) = (float(limits.segment_bytes), float(limits.segment_ms) / 1000.0);
-        let until_roll = (roll_bytes - self.active_bytes()).min(bytes_per_s * (roll_time - self.active_age)).max(0.0);
-        (until_roll, roll_bytes.min(bytes_per_s * roll_time).max(1.0))
-    }
-
-    fn active_bytes(&self) -> f64 {
-        self.bytes() - self.segments.iter().rev().nth(1).map_or(0.0, |it| it.end)
-    }
-
-    fn bytes(&self) -> f64 {
-        self.segments.last().map_or(0.0, |it| it.end)
     }
 }
 

@@ -18,6 +18,8 @@ use crate::terms::CommandLine;
 /// The glyphs of the three sections of a bar.
 pub(crate) const GLYPHS: [char; 3] = ['█', '▒', '░'];
 
+const TOMBSTONES: &str = "A tombstone stays for delete.retention.ms, and then until the cleaner's next run.";
+
 /// One section of a bar.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Section {
@@ -56,6 +58,9 @@ pub(crate) fn keys_summary(keys: KeyBytes) -> String {
         0 => "No overwritten or deleted record was found.".to_owned(),
         bytes => format!("Compaction could free about {} ({}%).", text::bytes(bytes), percent(bytes)),
     };
+    if keys.deleted > keys.live + keys.overwritten {
+        let _ = write!(summary, " {TOMBSTONES}");
+    }
     if percent(keys.other) > 0 {
         let size = text::bytes(keys.other);
         let _ =
@@ -157,7 +162,7 @@ impl CompactedLog<'_> {
             "Nothing shrinks live keys without loss. Enlarge the volume, move the partition, or let old keys expire with \
              cleanup.policy=compact,delete."
         };
-        (cause, vec![Step::manual(step)])
+        (cause, vec![Step::manual(step), Step::manual(format!("They may be tombstones, too. {TOMBSTONES}"))])
     }
 
     fn active_segment(&self, bytes: u64) -> (String, Vec<Step>) {

@@ -51,6 +51,31 @@ fn the_next_step_compacts_and_deletes_no_valid_record() {
 }
 
 #[test]
+fn the_start_waits_for_room_for_the_records_that_the_cleaner_will_copy() {
+    if !inside() {
+        return;
+    }
+    let step_with = |log: &TestLog, free: u64, setting: &str| {
+        let broker = Broker::sole_on_one_volume();
+        install(&broker, log);
+        shell(&broker, &format!("echo {setting} >> server.properties"));
+        broker.fill_volume(free);
+        let verdict = broker.verdict();
+        (verdict["next_text"].to_string(), verdict["verdict"] == "safe_to_start")
+    };
+    // Records without a key all stay, as those with keys of their own do. The closed segments have 15 MB.
+    let (kept, overwritten) = (TestLog::overwritten("____", 4, 250), TestLog::overwritten("abcd", 4, 250));
+    let (step, is_safe) = step_with(&kept, 8 << 20, "");
+    assert!(step.contains("room for the log cleaner") && !is_safe, "{step}");
+    for (log, free, setting) in
+        [(&kept, 18 << 20, ""), (&overwritten, 8 << 20, ""), (&kept, 8 << 20, "log.cleaner.enable=false")]
+    {
+        let (step, _) = step_with(log, free, setting);
+        assert!(!step.contains("log cleaner"), "{free} {setting}: {step}");
+    }
+}
+
+#[test]
 fn a_cleanup_that_would_delete_records_names_the_compaction_as_the_better_step() {
     if !inside() {
         return;

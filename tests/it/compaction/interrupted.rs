@@ -118,13 +118,15 @@ fn the_next_step_removes_a_guard_even_after_kafka_has_tried_to_start() {
         assert_eq!(verdict["verdict"], "do_not_start");
         let command = verdict["next_command"].as_array().unwrap_or_else(|| panic!("{verdict}"));
         assert!(command.contains(&"compact:t-0".into()), "{verdict}");
-        for command in ["recover", "verify t-0", "salvage t-0"] {
+        for command in ["recover", "verify t-0"] {
             let findings = host.run(&format!("{command} --json")).kind("finding");
             let of_log = findings.iter().filter(|it| it["partition"] == "t-0");
             assert_eq!(Vec::from_iter(of_log.map(|it| &it["code"])), ["foreign_name"], "{command}");
         }
-        // A copy to a larger volume has other inodes.
         let copy = contents(&host.dir());
+        let salvage = host.run("salvage t-0 --drop-ambiguous --apply --yes-to-all");
+        assert!(contents(&host.dir()) == copy && format!("{}{}", salvage.out, salvage.err).contains("compaction"));
+        // A copy to a larger volume has other inodes.
         fs::remove_dir_all(host.dir()).unwrap();
         fs::create_dir(host.dir()).unwrap();
         copy.iter().for_each(|(name, bytes)| fs::write(host.dir().join(name), bytes).unwrap());

@@ -1,0 +1,145 @@
+//! Finds the volumes of a stopped broker that Kafka's log cleaner would fill right after the start.
+//!
+//! The cleaner copies the records that stay in each partition that is due, and the old files remain for a while. So the
+//! copies of all those partitions need room at the same time. No producer has a part in that.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::sync::atomic::AtomicU64;
+
+use super::space::space_needs;
+use crate::disk::{ReadOptions, ReadRateLimiter};
+use crate::engine::{LogReader, ReadBounds, ReadGoal, estimate_compaction};
+use crate::format::file_name::PartitionFile;
+use crate::host::Host;
+use crate::log::{FindingCode, Severity};
+use crate::ops::retention::compaction::sample_kept_shares;
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::read_logs;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{copy_of, space_for_copy};
+use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, ProblemKind, StartupEffect, StartupFacts};
+use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog};
+use crate::plan::volumes::{Pressure, float, whole};
+use crate::present::text::{bytes, plural};
+use crate::terms::{CommandLine, Order as _};
+
+/// The keys of at most this many bytes are read on a volume. The other partitions are judged by their cleaned part.
+const MAX_READ: u64 = 4 << 30;
+
+/// Returns a warning for each such volume. Without `reads_keys`, a partition that was never cleaned does not count.
+pub(crate) fn cleaner_copy_problems(
+    host: &Host,
+    facts: &StartupFacts,
+    volumes: &[Pressure],
+    reads_keys: bool,
+) -> Vec<Problem> {
+    if !host.presence.is_down() {
+        return Vec::new();
+    }
+    let max_read = if reads_keys && !host.skips_batches() { MAX_READ } else { 0 };
+    volumes.iter().filter_map(|volume| problem(host, facts, volume, max_read)).collect()
+}
+
+fn problem(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) -> Option<Problem> {
+    let dirs = facts.dirs.iter().filter(|dir| volume.holds(&dir.path));
+    let listed: Vec<&PartitionFacts> = dirs.flat_map(LogDirFacts::logs).collect();
+    let settings = host.topics().lookup();
+    let is_compacted = |log: &&&PartitionFacts| log.parsed.partition().is_some_and(|it| settings(&it.topic).compact);
+    let closed_bytes = |log: &&PartitionFacts| log.segments().iter().rev().skip(1).map(|it| it.bytes).sum::<u64>();
+    let most: u64 = listed.iter().filter(is_compacted).map(closed_bytes).sum();
+    // A volume that a small copy would fill is almost full, which has a warning of its own.
+    if most < VolumeBudget::of(volume).least_step() || most <= volume.space.free / 2 {
+        return None;
+    }
+    let needs = space_needs(host, facts);
+    if needs.iter().filter_map(|need| need.problem(facts)?.dir).any(|dir| volume.holds(&dir)) {
+        return None;
+    }
+    let budget = VolumeBudget::before_start(volume, &needs);
+    let stale: u64 = listed.iter().map(|log| stale_bytes(log)).sum();
+    let room = budget.free.saturating_add(stale).saturating_sub(budget.startup);
+    if most <= room {
+        return None;
+    }
+    let selection: BTreeSet<_> =
+        listed.iter().filter(is_compacted).filter_map(|log| log.parsed.partition().cloned()).collect();
+    let read = read_logs(host.context(), host, (Some(selection), None), Extent::Everything, &|| true).ok()?;
+    let mut logs = read.host.logs;
+    logs.retain(|log| volume.holds(&log.facts.log_dir) && due_part(host, log).is_some());
+    logs.order_by_cached_key(|log| Reverse(log.facts.bytes()));
+    sample_kept_shares(host, &mut logs);
+
+    let (largest, others) = logs.split_first()?;
+    let kept = kept_bytes(host, &logs, room, max_read)?;
+    let copy = copy_of(largest, kept);
+    if copy <= room {
+        return None;
+    }
+    let more = match others.len() as u64 {
+        0 => String::new(),
+        count => format!(" and {}", plural(count, "other partition", "other partitions")),
+    };
+    let text = format!(
+        "Right after the start, Kafka's log cleaner will copy about {} of {}{more}, but has room for only {}. The log dir \
+         would go offline.",
+        bytes(copy),
+        largest.facts.topic_partition,
+        bytes(room)
+    );
+    let (dir, missing) = (volume.dirs.first()?, space_for_copy(largest, kept).saturating_sub(room));
+    let cleanup = CommandLine::cleanup().free(missing).on(dir).also("compaction").lossless().build();
+    let next = format!(
+        "Make {} of room for the log cleaner, or start with log.cleaner.enable=false until it has that. Enlarge the \
+         volume, or see what {cleanup} can free.",
+        bytes(missing)
+    );
+    let problem =
+        Problem::new(FindingCode::SpaceStillMissing, StartupEffect::FailsLater, text).severity(Severity::Warning);
+    Some(Problem { rule: ProblemKind::CleanerCopy.name(), ..problem.dir(dir).next(next) })
+}
+
+/// Returns the size of the files that Kafka deletes at startup.
+fn stale_bytes(log: &PartitionFacts) -> u64 {
+    let is_stale = |name| matches!(PartitionFile::parse(name), PartitionFile::Deleted | PartitionFile::Cleaned { .. });
+    log.entries.iter().filter(|entry| is_stale(&entry.name)).map(|entry| entry.len).sum()
+}
+
+fn due_part(host: &Host, log: &RetainedLog) -> Option<DirtyPart> {
+    let dirty = CompactionFacts { log: &log.facts, limits: &log.limits, now: host.context().now }.dirty_part()?;
+    (log.limits.cleaner_enabled && log.limits.policy.compacts() && dirty.is_due).then_some(dirty)
+}
+
+/// Returns the bytes that the cleaner is known to keep of `logs`, or `None` as soon as they are sure to fit into `room`.
+fn kept_bytes(host: &Host, logs: &[RetainedLog], room: u64, mut max_read: u64) -> Option<u64> {
+    let parts: Vec<_> = logs.iter().filter_map(|log| Some((log, due_part(host, log)?))).collect();
+    let mut unjudged: u64 = parts.iter().map(|(_, part)| part.clean_bytes + part.dirty_bytes).sum();
+    let mut kept = 0;
+    for (log, part) in parts {
+        if kept + unjudged <= room {
+            return None;
+        }
+        let size = part.clean_bytes + part.dirty_bytes;
+        unjudged -= size;
+        let mut removed = None;
+        if size <= max_read {
+            max_read -= size;
+            removed = removed_by_keys(host, log, &part);
+        }
+        let by_history =
+            log.limits.evidence.kept.map(|it| part.clean_bytes + whole(it.lasting * float(part.dirty_bytes)));
+        kept += removed.map(|removed| size.saturating_sub(removed)).or(by_history).unwrap_or(0);
+    }
+    Some(kept)
+}
+
+/// Returns the bytes that the next run removes from `log`, or `None` if its keys cannot be read.
+fn removed_by_keys(host: &Host, log: &RetainedLog, part: &DirtyPart) -> Option<u64> {
+    let dir = log.facts.log_dir.join(&log.facts.dir_name);
+    let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
+    let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
+    let reader = LogReader { storage: host.disk(), dir: &dir, options, is_wanted: &|| true };
+    let bounds = ReadBounds { end: part.first_uncleanable, ..ReadBounds::WHOLE_LOG };
+    let compaction = estimate_compaction(&reader, bounds, ReadGoal::EVERYTHING, super::compaction::limits(log)).ok()?;
+    Some(compaction.freed())
+}
