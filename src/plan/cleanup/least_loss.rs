@@ -12,7 +12,7 @@ use super::{
 };
 use crate::log::UsageKind;
 use crate::plan::volumes::TopicChoices;
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{Offset, Order as _, Timestamp, TopicPartition};
 
 /// Everything that can be selected.
 #[derive(Debug, Clone, Copy)]
@@ -365,7 +365,7 @@ impl<'a> Selector<'a> {
     fn fill_with_compactions(&mut self) {
         let ways = self.all.others.ways.iter().enumerate();
         let mut left: Vec<_> = ways.filter(|(_, way)| way.is_compaction()).collect();
-        left.sort_by_key(|(_, way)| Reverse(way.freed));
+        left.order_by_key(|(_, way)| Reverse(way.freed));
         while !self.is_done()
             && let Some(next) = left.iter().position(|(_, way)| way.lacks() <= self.gain)
         {

@@ -167,7 +167,7 @@ impl IgnoredLimits {
         Self { time: limits.retention_ms >= 0, size: limits.retention_bytes >= 0 }
     }
 
-    /// Returns those that were set for this topic. A broker's limit is meant for other topics, so it misleads nobody.
+    /// Returns those that were set for this topic. A broker's limit is meant for other topics, so it is not misleading.
     pub(crate) fn of_topic(log: &RetainedLog) -> Self {
         let is_own = |source| matches!(source, ConfigSource::Topic | ConfigSource::WhatIf);
         let all = Self::of(log);

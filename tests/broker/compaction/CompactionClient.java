@@ -66,7 +66,7 @@ public final class CompactionClient {
     }
 
     public static void main(String[] args) throws Exception {
-        // Clients log while the broker is down. Nobody reads the pipe between two commands, so it would fill up.
+        // Clients log while the broker is down. The pipe is not read between two commands, so it would fill up.
         PrintStream out = System.out;
         System.setOut(new PrintStream(OutputStream.nullOutputStream()));
         CompactionClient client = new CompactionClient(Long.parseLong(args[0]), Integer.parseInt(args[1]), args[2]);

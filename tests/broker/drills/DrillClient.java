@@ -94,7 +94,7 @@ public final class DrillClient {
     }
 
     public static void main(String[] args) throws Exception {
-        // Clients log while brokers are down. Nobody reads the pipe between two commands, so it would fill up.
+        // Clients log while brokers are down. The pipe is not read between two commands, so it would fill up.
         PrintStream out = System.out;
         System.setOut(new PrintStream(OutputStream.nullOutputStream()));
         DrillClient client = new DrillClient(args[0], Path.of(args[1]));

@@ -142,7 +142,7 @@ fn a_limit_without_the_policy_delete_is_marked() {
     assert_eq!(ignored(&limited), json!(["retention.bytes"]));
     assert_eq!(causes(&compaction(&tree, &limited, &[])), ["due", "ignored_limit"]);
     assert!(segments(&tree, &limited, &["t-0"]).out.contains("1000 B (topic, ignored)"));
-    // The default of 7 days is ignored too, but nobody has set it for this topic.
+    // The default of 7 days is ignored too, but it was not set for this topic.
     assert_eq!(ignored(COMPACT), json!(["retention.ms"]));
     assert_eq!(ignored("t cleanup.policy=compact,delete\nt retention.ms=86400000\n"), json!([]));
 }
