@@ -107,7 +107,8 @@ pub(crate) fn cause_text(pressure: &Pressure) -> String {
             format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", part(it))
         }
     });
-    let sentences: Vec<String> = [largest, fastest, limits_text(pressure)].into_iter().flatten().collect();
+    let copy = pressure.is_filled_by_copy().then(|| "The log cleaner's next copy will not fit.".to_owned());
+    let sentences: Vec<String> = [largest, fastest, copy, limits_text(pressure)].into_iter().flatten().collect();
     sentences.join(" ")
 }
 

@@ -161,6 +161,7 @@ fn the_cleaners_copy_fills_a_volume_that_the_writes_alone_would_not() {
     assert!((1.9..2.2).contains(&(truth / HOUR)), "{truth}");
     assert!((pressure.time_left().unwrap() as f64 - truth).abs() < 0.1 * truth, "{:?}", pressure.time_left());
     assert_eq!(pressure.fastest().unwrap().cause, Cause::Topic("t0".to_owned()));
+    assert!(pressure.is_filled_by_copy());
 }
 
 #[test]

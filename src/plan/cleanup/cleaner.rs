@@ -34,6 +34,8 @@ pub(crate) enum CleanerObstacle {
     NoRoom { topic: String, missing: u64 },
     /// The cleaner is disabled, has died, or has marked a partition as uncleanable.
     NotRunning { topic: String },
+    /// Most of its records are newer than `min.compaction.lag.ms`.
+    MinLag { topic: String },
 }
 
 /// What a run of the cleaner would do to one log.
@@ -124,6 +126,14 @@ pub(super) fn has_new_keys(log: &RetainedLog) -> bool {
     let active = log.facts.segments.last().map_or(0, |active| active.bytes);
     let is_proved = is_proved_by(log.facts.bytes() - active, active);
     is_proved && log.limits.evidence.kept.is_some_and(KeptShare::has_mostly_new_keys)
+}
+
+/// Checks whether `min.compaction.lag.ms` keeps the cleaner from most of `log`.
+pub(super) fn is_mostly_too_new(log: &RetainedLog, now: Timestamp) -> bool {
+    let dirty = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part();
+    dirty.is_some_and(|part| {
+        part.limited_by == RetentionReason::CompactionLag && part.clean_bytes + part.dirty_bytes < log.facts.bytes() / 2
+    })
 }
 
 /// Returns the `max.compaction.lag.ms` that makes the cleaner act now. Kafka rejects one below the minimum lag.

@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-use super::cleaner::{CleanerRun, has_new_keys, has_short_lag, is_cleaner_running, short_lag_ms, space_for_copy};
+use super::cleaner::{
+    CleanerRun, has_new_keys, has_short_lag, is_cleaner_running, is_mostly_too_new, short_lag_ms, space_for_copy,
+};
 use super::remedy::ROLL_MS;
 use super::{
     Choices, CleanerObstacle, Remedy, RemedyAction, RemedyList, RollEffect, Tombstones, can_shorten, freeable,
@@ -227,6 +229,9 @@ impl ServedVolume<'_> {
         }
         if is_most(&|log| !is_cleaner_running(log)) {
             return Some(CleanerObstacle::NotRunning { topic });
+        }
+        if is_most(&|log| is_mostly_too_new(log, self.host.now)) {
+            return Some(CleanerObstacle::MinLag { topic });
         }
         let deletes = of.logs.iter().any(|log| log.limits.deletes());
         is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes })

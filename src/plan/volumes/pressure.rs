@@ -59,6 +59,7 @@ impl Cause {
 
 /// The part of a volume and of its growth that has one cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Share {
     pub(crate) cause: Cause,
     pub(crate) bytes: u64,
@@ -70,6 +71,7 @@ pub(crate) struct Share {
     until_full: u64,
     last_day: u64,
     pub(crate) has_jumped: bool,
+    has_cleaner_runs: bool,
 }
 
 impl Share {
@@ -83,6 +85,7 @@ impl Share {
             until_full: 0,
             last_day: 0,
             has_jumped: false,
+            has_cleaner_runs: false,
         }
     }
 
@@ -165,6 +168,13 @@ impl Pressure {
 
     pub(crate) fn is_nearly_full(&self) -> bool {
         self.space.used_percent() >= NEARLY_FULL
+    }
+
+    /// Checks whether the log cleaner's copy, and not the writes, will take most of the free space.
+    pub(crate) fn is_filled_by_copy(&self) -> bool {
+        let rate: u64 = self.shares.iter().map(|share| share.bytes_per_s).sum();
+        let is_early = self.full_in().is_some_and(|seconds| rate.saturating_mul(seconds) < self.space.free / 2);
+        is_early && self.fastest().is_some_and(|share| share.has_cleaner_runs)
     }
 
     /// Returns the seconds until the volume is full, if that is soon.
@@ -270,6 +280,7 @@ fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> V
         share.until_full += growth(end, Reach::Proved).max(with_copy);
         share.last_day += whole(source.grown);
         share.has_jumped |= source.has_jumped;
+        share.has_cleaner_runs |= source.has_cleaner_runs();
     }
     let other = load.replicas.as_ref().map(|_| Share { bytes: load.other_bytes(), ..Share::new(Cause::OtherFiles) });
     let mut shares: Vec<Share> = by_cause.into_values().chain(other).collect();

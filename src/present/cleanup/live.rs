@@ -121,6 +121,10 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
              first, or enlarge the volume.",
             text::bytes(*missing)
         ),
+        CleanerObstacle::MinLag { topic } => format!(
+            "Most records of topic {topic} are too new to be compacted. If no consumer needs every value for so long, \
+             lower its min.compaction.lag.ms."
+        ),
         CleanerObstacle::NotRunning { topic } => {
             format!("No setting of topic {topic} frees space, because the log cleaner is disabled or has failed on it.")
         }

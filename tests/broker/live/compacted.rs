@@ -40,6 +40,11 @@ fn only_new_keys_raise_the_alarm_4_4_0() {
     with_host("new-keys", "4.4.0", new_keys);
 }
 
+#[test]
+fn a_minimum_lag_is_named_as_the_obstacle_4_4_0() {
+    with_host("minimum-lag", "4.4.0", minimum_lag);
+}
+
 struct Host {
     kafka: Arc<Kafka>,
     broker: Broker,
@@ -197,4 +202,13 @@ fn new_keys(host: &mut Host) {
     assert_eq!(host.outlook(), "full");
     assert_eq!(host.ways("orders"), [] as [Value; 0]);
     assert!(host.list().contains("cleanup.policy=compact,delete"), "{}", host.list());
+}
+
+/// All but 100 records are overwritten, but the topic keeps every value for a day.
+fn minimum_lag(host: &mut Host) {
+    host.admin.run(&format!("create recent 1 {COMPACTED} min.compaction.lag.ms=86400000"));
+    host.admin.run(&format!("produce-keys recent {} 0 10000 100 1000", now_ms()));
+    host.leave_free(3 * MIB);
+    assert_eq!(host.ways("recent"), [] as [Value; 0]);
+    assert!(host.list().contains("lower its min.compaction.lag.ms"), "{}", host.list());
 }
