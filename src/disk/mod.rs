@@ -82,6 +82,7 @@ pub use session::{changes_forbidden, forbid_changes};
 pub(crate) use session::{confine_changes, confined_to};
 pub(crate) use simulated::simulate_volumes;
 pub(crate) use snapshot::Snapshot;
+pub(crate) use storage::append_to_file;
 pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
 pub(crate) use superblock::{ext_bytes, ext_bytes_in};
 pub use tree_usage::{TreeUsage, tree_usage};

@@ -138,18 +138,6 @@ pub trait Storage: Send + Sync {
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError>;
     /// Creates or truncates a file, applies `owner` and writes `bytes`.
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError>;
-    /// Adds `bytes` to the end of an existing file.
-    fn append(&self, path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-        check_writable(DiskAction::Write, path)?;
-        let append = || {
-            let file = files::edit(path)?;
-            let end = file.metadata()?.len();
-            file.write_all_at(bytes, end)?;
-            super::page_cache::start_writeback(&file, end, bytes.len() as u64);
-            Ok(())
-        };
-        append().map_err(DiskError::of(DiskAction::Write, path))
-    }
     /// Creates `to` with mode 0600, containing `len` bytes of `from` starting at `position`. Holes stay holes.
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError>;
     /// Copies a range of `from` into the existing file `to`, which grows as needed.
@@ -181,6 +169,19 @@ pub trait Storage: Send + Sync {
 /// The [`Storage`] that operates on the real file system.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RealStorage;
+
+/// Adds `bytes` to a new file that [`Storage::write_file`] has begun, for contents that are too large for memory.
+pub(crate) fn append_to_file(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
+    check_writable(DiskAction::Write, path)?;
+    let append = || {
+        let file = files::edit(path)?;
+        let end = file.metadata()?.len();
+        file.write_all_at(bytes, end)?;
+        super::page_cache::start_writeback(&file, end, bytes.len() as u64);
+        Ok(())
+    };
+    append().map_err(DiskError::of(DiskAction::Write, path))
+}
 
 impl Storage for RealStorage {
     fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {

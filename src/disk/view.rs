@@ -52,10 +52,6 @@ impl<V: DiskView> Storage for V {
         read_only(path)
     }
 
-    fn append(&self, path: &Path, _: &[u8]) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
     fn copy_range(&self, _: &Path, _: u64, _: u64, path: &Path) -> Result<(), DiskError> {
         read_only(path)
     }

@@ -110,10 +110,6 @@ impl Storage for ChangedFiles<'_> {
         self.changed(path, self.storage.write_file(path, bytes, owner))
     }
 
-    fn append(&self, path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-        self.changed(path, self.storage.append(path, bytes))
-    }
-
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         self.changed(to, self.storage.copy_range(from, position, len, to))
     }

@@ -15,7 +15,7 @@ use siphasher::sip128::SipHasher13;
 
 use super::log_failure::ApplyFailure;
 use super::space::existing_ancestor;
-use crate::disk::{DiskAction, DiskError, Ownership, Piece, Storage, Volume, VolumeSpace, pool_of};
+use crate::disk::{DiskAction, DiskError, Ownership, Piece, Storage, Volume, VolumeSpace, append_to_file, pool_of};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::compaction::{CompactionError, PieceWriter, Survivors, check_batches};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
@@ -203,8 +203,13 @@ impl SegmentSwap<'_> {
         source: &SurvivorSource<'_>,
     ) -> Result<Survivors, CompactionError> {
         let write = || {
-            self.storage.write_file(path, &[], owner)?;
-            let survivors = source(&mut |piece| self.storage.append(path, piece))?;
+            let mut is_begun = false;
+            let survivors = source(&mut |piece| {
+                if std::mem::replace(&mut is_begun, true) {
+                    return append_to_file(path, piece);
+                }
+                self.storage.write_file(path, piece, owner)
+            })?;
             self.storage.set_mtime(path, mtime_ns)?;
             self.storage.sync_file(path)?;
             Ok(survivors)

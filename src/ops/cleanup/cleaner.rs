@@ -44,7 +44,7 @@ pub(super) fn read_compacted(
         if let Some(facts) = complete.remove(&dir_of(&log.facts)) {
             // The brokers were asked for these two.
             let LogFacts { high_watermark, log_start_offset, .. } = log.facts;
-            log.facts = LogFacts { high_watermark, log_start_offset, ..facts };
+            log.facts = LogFacts { log_start_offset, high_watermark, ..facts };
         }
     }
     sample_kept_shares(host, logs);

@@ -282,7 +282,7 @@ impl Remedy {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
             RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::DeleteRecords { .. } => {
-                change.records += self.freed
+                change.records += self.freed;
             }
             RemedyAction::Move { partition, .. } => {
                 change.files += self.freed;

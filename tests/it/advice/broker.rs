@@ -120,6 +120,12 @@ impl Broker {
         self.write(".krescue-demo", format!("clock.start.ms={now}\n"));
     }
 
+    /// Sets `log.cleaner.enable=false`, with which krescue compacts nothing either.
+    pub(super) fn disable_cleaner(&self) {
+        let config = fs::read_to_string(self.path("server.properties")).unwrap();
+        self.write("server.properties", config + "\nlog.cleaner.enable=false\n");
+    }
+
     /// Shrinks the volume of `data1` until it has `free` bytes left.
     pub(super) fn fill_volume(&self, free: u64) {
         let dir = &self.mounted[0];

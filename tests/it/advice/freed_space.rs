@@ -160,6 +160,8 @@ fn an_undo_on_a_full_volume_names_the_missing_space() {
     let broker = Broker::sole_on_one_volume();
     broker.run(&format!("cleanup --stale-files --quarantine none {APPLY}")).exits(0);
     broker.run(&format!("cleanup --past-retention --quarantine none {APPLY}")).exits(0);
+    // A compaction would make the room.
+    broker.disable_cleaner();
     let before = contents(&broker.partition("plain-0"));
     broker.fill_volume(0);
     let applied = delete_oldest(&broker, APPLY).summary();

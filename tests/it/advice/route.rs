@@ -16,6 +16,8 @@ fn a_full_disk_has_a_route_from_the_cleanup_to_the_start() {
         return;
     }
     let broker = Broker::sole_on_one_volume();
+    // `status` reads no keys, so it has no route past a compaction.
+    broker.disable_cleaner();
     broker.fill_volume(0);
     for summary in [broker.verdict(), broker.result("status")] {
         let tasks = tasks(&summary);

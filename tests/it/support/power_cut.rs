@@ -561,17 +561,6 @@ impl Storage for RecordingStorage {
         self.record(|| RealStorage.write_file(path, bytes, owner), |recording| recording.write(path, bytes))
     }
 
-    fn append(&self, path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-        let end = usize::try_from(RealStorage.stat(path)?.len).unwrap();
-        self.record(
-            || RealStorage.append(path, bytes),
-            |recording| {
-                let id = recording.find(path).unwrap();
-                recording.push(Event::Change(Change::Bytes(id, end, bytes.to_vec())), "append to", path);
-            },
-        )
-    }
-
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         self.record(
             || RealStorage.copy_range(from, position, len, to),

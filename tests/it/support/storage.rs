@@ -66,15 +66,6 @@ impl Storage for StoppingStorage {
         RealStorage.write_file(path, bytes, owner)
     }
 
-    fn append(&self, path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-        let changed = self.change(path);
-        if changed.is_err() && self.tears {
-            RealStorage.append(path, &bytes[..bytes.len() / 2])?;
-        }
-        changed?;
-        RealStorage.append(path, bytes)
-    }
-
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         let changed = self.change(to);
         if changed.is_err() && self.tears {

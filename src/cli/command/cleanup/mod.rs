@@ -71,7 +71,8 @@ fn report(run: &mut PlanRun<'_>, host: &Host, cleanup: &CleanupInspection, made:
         return Ok(());
     }
     write_offer(run, host, &request, cleanup, made)?;
-    if run.live_step.is_none() {
+    // No step can be planned for a time of --now.
+    if run.live_step.is_none() && !depends_on_given_time(run.context, made) {
         let better =
             Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss((&request, &choices), cleanup);
         run.better_step = better.map(|it| it.shown);

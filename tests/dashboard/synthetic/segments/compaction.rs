@@ -72,7 +72,7 @@ fn what_stops_the_cleaner_is_named_instead_of_a_setting() {
         log.facts.open_transaction =
             Some(OpenTransaction { producer_id: ProducerId(7), first_offset: Offset(2500), timestamp });
     };
-    let cases = [
+    let cases = vec![
         (open(|log| log.limits.evidence.cleaner_died = true), "krescue preflight --stop"),
         (open(|log| log.limits.cleaner_gave_up = true), "krescue salvage users-0"),
         (open(|log| log.limits.cleaner_enabled = false), "log.cleaner.enable=true"),
