@@ -63,10 +63,10 @@ impl Random {
     }
 
     /// Returns a compacted topic that gets about `bytes` in a week.
-    fn compacted_topic(&mut self, bytes: f64, has_new_keys: bool, is_steady: bool) -> Topic {
+    fn compacted_topic(&mut self, bytes: f64, event: Event, is_steady: bool) -> Topic {
         let topic = self.topic(bytes, is_steady, &[7.0]);
         let mixed = self.between(0.2, 0.9);
-        let new_share = if has_new_keys { self.pick(&[1.0, mixed]) } else { 0.0 };
+        let new_share = if event == FixedKeys { 0.0 } else { self.pick(&[1.0, mixed]) };
         let reused = bytes / topic.partitions.len() as f64 / self.scale(10.0, 1_000.0);
         Topic { policy: Policy::Compact(Keys { new_share, reused }), ..topic }
     }
@@ -106,7 +106,7 @@ impl Case {
             &[1.0],
         ));
         if COMPACTED_EVENTS.contains(&event) {
-            topics.insert(0, random.compacted_topic(size, event != FixedKeys, is_steady));
+            topics.insert(0, random.compacted_topic(size, event, is_steady));
         }
         let mut host = Host::new(random.between(100.0, 101.0) * DAY, topics);
         host.run_until(host.now + random.between(8.0, 15.0) * DAY, HOUR);
