@@ -121,7 +121,7 @@ fn the_next_step_removes_a_guard_even_after_kafka_has_tried_to_start() {
         for command in ["recover", "verify t-0"] {
             let findings = host.run(&format!("{command} --json")).kind("finding");
             let of_log = findings.iter().filter(|it| it["partition"] == "t-0");
-            assert_eq!(Vec::from_iter(of_log.map(|it| &it["code"])), ["foreign_name"], "{command}");
+            assert_eq!(of_log.map(|it| &it["code"]).collect::<Vec<_>>(), ["foreign_name"], "{command}");
         }
         let copy = contents(&host.dir());
         let salvage = host.run("salvage t-0 --drop-ambiguous --apply --yes-to-all");
@@ -129,7 +129,9 @@ fn the_next_step_removes_a_guard_even_after_kafka_has_tried_to_start() {
         // A copy to a larger volume has other inodes.
         fs::remove_dir_all(host.dir()).unwrap();
         fs::create_dir(host.dir()).unwrap();
-        copy.iter().for_each(|(name, bytes)| fs::write(host.dir().join(name), bytes).unwrap());
+        for (name, bytes) in &copy {
+            fs::write(host.dir().join(name), bytes).unwrap();
+        }
         host.compact();
         assert_partly_compacted(&host.batches(), "after the next step");
         assert_eq!(fs::read_dir(host.tree.path("kept/compaction")).unwrap().count(), 0);

@@ -231,7 +231,7 @@ pub(super) fn decode(files: &BTreeMap<PathBuf, Vec<u8>>) -> Vec<Batch> {
         for entry in files[&path.with_extension("index")].chunks(8) {
             let [offset, position] = [&entry[..4], &entry[4..]].map(|it| u32::from_be_bytes(it.try_into().unwrap()));
             let batch = batches.iter().find(|(at, _)| *at == position as usize);
-            assert_eq!(batch.map(|(_, batch)| batch.last), Some(base + i64::from(offset)), "{path:?}");
+            assert_eq!(batch.map(|(_, batch)| batch.last), Some(base + i64::from(offset)), "{}", path.display());
         }
         all.extend(batches.into_iter().map(|(_, batch)| batch));
     }

@@ -60,7 +60,7 @@ fn a_record_at_or_after_the_high_watermark_replaces_nothing() {
     for (high_watermark, first) in [(7, 4), (8, 6), (12, 10)] {
         host.set_high_watermark(high_watermark);
         host.compact();
-        assert_eq!(host.offsets(), Vec::from_iter(first..12));
+        assert_eq!(host.offsets(), (first..12).collect::<Vec<_>>());
     }
 }
 
@@ -113,7 +113,7 @@ fn the_last_batches_of_a_producer_stay_without_their_records() {
     let left: Vec<_> =
         host.batches().iter().map(|it| (it.base, it.last, it.producer, it.sequence, it.records.len())).collect();
     let empty = (2..7).map(|at| (2 * i64::from(at), 2 * i64::from(at) + 1, 9, 2 * at, 0));
-    assert_eq!(left, Vec::from_iter(empty.chain([(14, 15, -1, -1, 2)])));
+    assert_eq!(left, empty.chain([(14, 15, -1, -1, 2)]).collect::<Vec<_>>());
     host.assert_intact();
 }
 
@@ -126,7 +126,7 @@ fn a_torn_tail_is_left_to_the_recovery_and_replaces_nothing() {
     let before = fs::read(&path).unwrap();
     host.compact();
     assert_eq!(host.offsets(), [4, 5]);
-    assert!(fs::read(&path).unwrap() == before[(before.len() + 100) / 2..]);
+    assert!(fs::read(&path).unwrap() == before[before.len().midpoint(100)..]);
 }
 
 #[test]
