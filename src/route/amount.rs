@@ -29,6 +29,18 @@ pub(crate) struct Amount {
 
 /// Returns the way to gain `needed` bytes that loses the least, with the `allowed` kinds.
 pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> Amount {
+    // A compaction cannot be undone, so a small one is taken only to spare records.
+    let compactions = list.others.ways.iter().filter(|way| way.is_compaction());
+    if (1..list.others.budget.headroom()).contains(&compactions.map(|way| way.freed).sum()) {
+        let without = choose_among(list, needed, size, &allowed.clone().without(Also::Compaction));
+        if without.choices.is_lossless {
+            return without;
+        }
+    }
+    choose_among(list, needed, size, allowed)
+}
+
+fn choose_among(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> Amount {
     let chooser = Chooser { list, needed, allowed, culprit: paying_topic(list, needed, allowed) };
     if size == Size::Exact {
         return chooser.exact();

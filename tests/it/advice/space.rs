@@ -252,6 +252,9 @@ fn no_bystander_pays_for_an_internal_or_a_compacted_topic() {
     }
     for (topic, number) in [("__transaction_state", 1), ("compacted", 0)] {
         let broker = filled_by(&[&format!("{topic}-{number}")]);
+        let step = broker.step(&broker.verdict());
+        assert!(step.as_ref().is_none_or(|step| step.ends_with("--also compaction --lossless")), "{step:?}");
+        broker.disable_cleaner();
         let verdict = broker.verdict();
         assert_eq!(broker.step(&verdict), None);
         let text = verdict["next_text"].as_str().unwrap();

@@ -226,7 +226,10 @@ fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
     let Some(host) = Host::new() else { return };
     host.node.add_commits(8 * MIB);
     let passes = |words| sum(&host.run(words).0.bytes, "/__consumer_offsets-", ".log") / (8 * MIB);
-    assert_eq!(["preflight", "recover", TRUNCATE, FREE].map(passes), [0, 0, 1, 1]);
+    // The second pass reads the keys, for the row of a compaction.
+    assert_eq!(["preflight", "recover", TRUNCATE, FREE].map(passes), [0, 0, 1, 2]);
+    host.node.configure("log.cleaner.enable=false");
+    assert_eq!(passes(FREE), 1);
     host.node.add_records("t1-0", &[2 * MIB]);
     host.node.damage("t1-0");
     assert_eq!(["preflight", "recover", "salvage t1-0"].map(passes), [0, 0, 1]);
@@ -262,6 +265,8 @@ fn damage_among_large_batches_costs_two_more_passes() {
 fn a_cleanup_reads_the_ends_of_only_the_partitions_that_it_chooses_or_lists() {
     let Some(host) = Host::of(&Shape::of("partitions", 600)) else { return };
     fs::remove_dir_all(host.node.dir("mm2-offset-syncs.secondary.internal-0")).unwrap();
+    // A way with less loss would get a plan of its own.
+    host.node.configure("log.cleaner.enable=false");
     let (reads, output) = host.run(&format!("{FREE} --json"));
     let rows = objects(&output, "kind", "freeable");
     let row_of = |name: &str| rows.iter().find(|it| it["dir_name"] == name);
