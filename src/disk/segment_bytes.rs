@@ -5,6 +5,7 @@
 use std::cell::Cell;
 use std::io;
 use std::path::Path;
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use memmap2::MmapMut;
@@ -63,6 +64,15 @@ pub struct ReadOptions<'a> {
     pub keeps_cache: bool,
     /// Counts the bytes read.
     pub counter: &'a AtomicU64,
+}
+
+impl ReadOptions<'static> {
+    /// Returns the options of a read that has no rate limit and shows no progress of its own.
+    pub(crate) fn unlimited(keeps_cache: bool) -> Self {
+        static PACE: LazyLock<ReadRateLimiter> = LazyLock::new(ReadRateLimiter::unlimited);
+        static UNREAD_COUNTER: AtomicU64 = AtomicU64::new(0);
+        Self { pace: &PACE, keeps_cache, counter: &UNREAD_COUNTER }
+    }
 }
 
 /// A windowed reader of one file.

@@ -248,6 +248,7 @@ impl Confirmation {
         // The loss of a config change is estimated from bytes; that of a deletion is an exact offset range.
         let amount = match (&plan.act, Count::total(&loss.entries).number()) {
             (LiveAction::DeleteRecords { .. }, Some(count)) => Some(records(count)),
+            _ if loss.only_compacts_sooner() => None,
             (_, Some(count)) if size > 0 || count == 0 => Some(text::bytes(size)),
             _ => None,
         };

@@ -29,15 +29,19 @@ pub(crate) struct Amount {
 
 /// Returns the way to gain `needed` bytes that loses the least, with the `allowed` kinds.
 pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> Amount {
-    // A compaction cannot be undone, so a small one is taken only to spare records.
-    let compactions = list.others.ways.iter().filter(|way| way.is_compaction());
-    if (1..list.others.budget.headroom()).contains(&compactions.map(|way| way.freed).sum()) {
+    if is_compaction_small(list) {
         let without = choose_among(list, needed, size, &allowed.clone().without(Also::Compaction));
         if without.choices.is_lossless {
             return without;
         }
     }
     choose_among(list, needed, size, allowed)
+}
+
+/// A compaction cannot be undone, so one that frees less than the headroom is taken only to spare records.
+fn is_compaction_small(list: &Candidates<'_>) -> bool {
+    let freed: u64 = list.others.ways.iter().filter(|way| way.is_compaction()).map(|way| way.freed).sum();
+    freed > 0 && freed < list.others.budget.headroom()
 }
 
 fn choose_among(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> Amount {
@@ -90,13 +94,8 @@ impl Chooser<'_> {
         // No backup or replica is given up only for the space that is not needed.
         let (mut selection, mut choices) = self.lossless(self.needed);
         let mut wanted = hour.max(roomy);
-        // Kafka's cleaner needs room for its own copy, so a compaction frees the headroom too.
-        let with_compaction = Choices { also: &choices.also | &[Also::Compaction].into(), ..choices.clone() };
-        if self.allowed.also.contains(&Also::Compaction)
-            && self.needed > 0
-            && self.select(wanted, &with_compaction).gain > self.select(wanted, &choices).gain + budget.least_step()
-        {
-            choices = with_compaction;
+        if self.compaction_adds_headroom(wanted, &choices) {
+            choices.also.insert(Also::Compaction);
         }
         if has_move(&selection) {
             // A move takes the growth with it, so it should leave half of the room at its destination.
@@ -131,6 +130,17 @@ impl Chooser<'_> {
             }
             None => hour.min(roomy),
         })
+    }
+
+    /// Kafka's cleaner needs room for its own copy, so a volume that lacks space is compacted for the `wanted` bytes too.
+    fn compaction_adds_headroom(&self, wanted: u64, choices: &Choices) -> bool {
+        if self.needed == 0 || !self.allowed.also.contains(&Also::Compaction) {
+            return false;
+        }
+        let mut with_compaction = choices.clone();
+        with_compaction.also.insert(Also::Compaction);
+        let added = self.select(wanted, &with_compaction).gain.saturating_sub(self.select(wanted, choices).gain);
+        added > self.list.others.budget.least_step()
     }
 
     /// Moves that do not spare the flooding topic's records would only delay the start by a plan.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 use super::apply_log::ApplyShared;
 use super::log_failure::ApplyFailure;
@@ -13,7 +13,7 @@ use super::meter::SpaceMeter;
 use super::run::ApplyJob;
 use super::segment_swap::{SegmentSwap, staging_room};
 use super::stamps::{StampError, changed};
-use crate::disk::{ReadOptions, ReadRateLimiter, Storage, VolumeSpace, pool_of};
+use crate::disk::{ReadOptions, Storage, VolumeSpace, pool_of};
 use crate::engine::audit::job_audit::PartitionAudit;
 use crate::engine::compaction::{CompactionError, LogReader, ReadBounds, ReadGoal, Survey};
 use crate::engine::{JobEvent, LogState, Phase};
@@ -135,10 +135,10 @@ impl<'a> PartitionCompaction<'a> {
             return Ok(());
         };
         let ApplyShared { storage, context, .. } = job.shared;
-        let (dir, pace, uncounted) = (self.dir.clone(), ReadRateLimiter::unlimited(), AtomicU64::new(0));
-        let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &uncounted };
+        let dir = self.dir.clone();
+        let options = ReadOptions::unlimited(false);
         let reader = LogReader { storage, dir: &dir, options, is_wanted: &|| !context.is_cancelled() };
-        let counter = context.dir(self.dir_index).map_or(&uncounted, |counters| &counters.bytes_done);
+        let counter = context.dir(self.dir_index).map_or(options.counter, |counters| &counters.bytes_done);
         let counting = LogReader { options: ReadOptions { counter, ..options }, ..reader };
         context.enter(Phase::Scanning);
         let survey = Survey::read(&counting, ReadBounds { end, ..ReadBounds::WHOLE_LOG }, ReadGoal::EVERYTHING)?;

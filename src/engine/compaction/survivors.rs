@@ -2,11 +2,10 @@
 
 use std::ops::ControlFlow;
 use std::path::Path;
-use std::sync::atomic::AtomicU64;
 
 use super::batches::{CompactionError, LogFile, LogReader};
 use super::survey::{Survey, SurveyedSegment};
-use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, Storage};
+use crate::disk::{DiskError, ReadOptions, Storage};
 use crate::format::record_batch::BatchHeader;
 use crate::log::compaction::{without_all_records, without_records};
 use crate::log::{IndexBuilder, SegmentLimits};
@@ -138,8 +137,7 @@ pub(in crate::engine) fn check_batches(
     let stat = storage.stat(path)?;
     let file =
         LogFile { path: path.to_owned(), base_offset, next_base: None, len: stat.len, allocated: stat.allocated };
-    let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
-    let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
+    let options = ReadOptions::unlimited(false);
     let reader = LogReader { storage, dir: path.parent().unwrap_or(path), options, is_wanted: &|| true };
     let mut new = NewSegment::new(&file, limits, None);
     let valid_len = reader.walk(&file, 0, |_, batch| {

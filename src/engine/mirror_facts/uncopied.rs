@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use super::batches::segments_in;
-use crate::disk::{ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
+use crate::disk::{ReadOptions, Storage, WindowBuffer};
 use crate::engine::read::log_end::log_end;
 use crate::engine::segments::last_written_time;
 use crate::mirror::{ClusterFacts, DetailRequest, UncopiedFact};
@@ -40,9 +40,7 @@ fn segment_of(storage: &dyn Storage, dir: &Path, offset: Offset) -> Option<(Time
     };
     // The active segment's time index may lack its final entry, so read its last batch too.
     let at_end = || {
-        let pace = ReadRateLimiter::limited(None);
-        let counter = std::sync::atomic::AtomicU64::new(0);
-        let manner = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
+        let manner = ReadOptions::unlimited(true);
         let mut buffer = WindowBuffer::default();
         let end = log_end(storage, &dir.join(name), *base, manner, &mut buffer).ok()?;
         end.newest_timestamp()

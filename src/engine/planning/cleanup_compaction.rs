@@ -1,15 +1,14 @@
 //! Measures the compaction of a partition for a cleanup, and adds it to the plan.
 
-use std::sync::atomic::AtomicU64;
-
 use super::cleanup_job::{CleanupFiles, PartitionOnDisk};
 use super::cleanup_log::{CleanupLog, add, is_regular_file};
+use super::cleanup_ways::deletion;
 use crate::disk::{ReadOptions, ReadRateLimiter, Storage};
 use crate::engine::compaction::{LogReader, ReadBounds, ReadGoal, estimate_compaction};
 use crate::engine::read::file_stamp::stamps_of;
 use crate::format::file_name::PartitionFile;
 use crate::log::SegmentLimits;
-use crate::plan::cleanup::{Compaction, Deletion, DeletionCost, SegmentRewrite, finishing_step, guarded_segment};
+use crate::plan::cleanup::{Compaction, DeletionCost, SegmentRewrite, finishing_step, guarded_segment};
 use crate::plan::{LogConfig, PartitionPlan};
 
 impl PartitionOnDisk<'_> {
@@ -44,8 +43,7 @@ impl CleanupFiles {
         if self.held.holds_segments_of(&dir) {
             return Err("a link, a snapshot or a process keeps its segments in use".to_owned());
         }
-        let counter = AtomicU64::new(0);
-        let options = ReadOptions { pace, keeps_cache: false, counter: &counter };
+        let options = ReadOptions { pace, ..ReadOptions::unlimited(false) };
         let reader = LogReader { storage, dir: &dir, options, is_wanted: &|| !pace.is_stopped() };
         estimate_compaction(&reader, bounds, goal, limits).map_err(|error| error.to_string())
     }
@@ -67,17 +65,5 @@ pub(super) fn add_compaction(plan: &mut PartitionPlan, log: &CleanupLog, compact
     {
         last.next_offset = Some(compaction.end);
     }
-    add(
-        plan,
-        Deletion {
-            cost: DeletionCost::PastRetention,
-            freed: compaction.freed(),
-            lost_bytes: 0,
-            lost_offsets: Some(0),
-            deleted_segments: 0,
-            log_start_before: None,
-            removes_dir: false,
-            groups: Some(Vec::new()),
-        },
-    );
+    add(plan, deletion(DeletionCost::PastRetention, compaction.freed()));
 }

@@ -9,9 +9,8 @@
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::sync::atomic::AtomicU64;
 
-use crate::disk::{Listed, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
+use crate::disk::{Listed, ReadOptions, Storage, WindowBuffer};
 use crate::engine::read::log_end::log_end;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::plan::cleanup::FreeableSegment;
@@ -45,8 +44,7 @@ impl Roll {
     ) -> Self {
         let base_offset = active.base_offset;
         let path = |kind| dir.join(segment_file_name(base_offset, kind));
-        let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
-        let options = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
+        let options = ReadOptions::unlimited(true);
         // The headers also count a batch that a crash left half written, which Kafka would trim.
         let valid = log_end(storage, &path(FileKind::Log), base_offset, options, &mut WindowBuffer::default());
         let end = valid.ok().map(|it| it.next_offset.max(checkpointed.unwrap_or_default()));

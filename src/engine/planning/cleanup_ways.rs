@@ -87,7 +87,8 @@ fn step(file: &str, action: StepAction, reason: &str) -> Step {
     }
 }
 
-fn deletion(cost: DeletionCost, freed: u64) -> Deletion {
+/// Returns a deletion that loses no record.
+pub(super) fn deletion(cost: DeletionCost, freed: u64) -> Deletion {
     Deletion {
         cost,
         freed,

@@ -3,11 +3,10 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::{DirFacts, read_whole};
 use super::log_end::offsets_of_dir;
-use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
+use crate::disk::{DiskError, ReadOptions, Storage, WindowBuffer};
 use crate::engine::planning::discover::same_dirs;
 use crate::format::clean_shutdown::parse_broker_epoch;
 use crate::format::file_name::{
@@ -37,8 +36,7 @@ pub struct ReplicaOnDisk {
 pub fn read_follower_logs(storage: &dyn Storage, log_dirs: &[PathBuf]) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
     let same = same_dirs(log_dirs);
     let mut found = BTreeMap::new();
-    let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
-    let manner = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
+    let manner = ReadOptions::unlimited(true);
     let mut buffer = WindowBuffer::default();
     for (index, path) in log_dirs.iter().enumerate() {
         if same.contains_key(&index) {

@@ -2,11 +2,10 @@
 
 use std::collections::HashMap;
 use std::path::Path;
-use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::read_whole;
 use super::log_end::SegmentTail;
-use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
+use crate::disk::{DiskError, ReadOptions, Storage, WindowBuffer};
 use crate::engine::store::parallel::parallel_map;
 use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
@@ -55,8 +54,7 @@ fn read_batches(
     let segments = log.segments();
     let trusted = if is_recovered { segments.len() } else { segments.len().saturating_sub(log.scanned().len()) };
     let (trusted, scanned) = segments.split_at(trusted);
-    let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
-    let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
+    let options = ReadOptions::unlimited(false);
     let mut buffer = WindowBuffer::default();
     let path_of = |segment: &SegmentFacts| dir.join(segment_file_name(segment.base_offset, FileKind::Log));
     // Returns whether the batches are valid up to the end of the segment.

@@ -9,6 +9,8 @@ use crate::plan::{KeyChange, LiveLoss, share_of};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 const POLICY: &str = "cleanup.policy";
+const DIRTY_RATIO: &str = "min.cleanable.dirty.ratio";
+const MAX_LAG: &str = "max.compaction.lag.ms";
 const TIERED: &str = "remote.storage.enable";
 /// The prefixes of the configs that delete no existing record. The `local.*` limits have no effect without tiered storage,
 /// and with it Kafka deletes a local segment only after it is uploaded.
@@ -43,6 +45,8 @@ pub(crate) struct Loss {
     pub(crate) is_estimated: bool,
     /// Whether the change can also delete records that are not counted.
     pub(crate) is_partial: bool,
+    /// Whether the log cleaner removes sooner what it would remove anyway. Those records are not counted either.
+    pub(crate) compacts_sooner: bool,
     /// Warnings about configs that have no effect or an unexpected one.
     pub(crate) notes: Vec<String>,
 }
@@ -56,6 +60,7 @@ struct Limits {
     size: Option<i64>,
     /// Whether the change has another effect, which cannot be predicted.
     is_partial: bool,
+    compacts_sooner: bool,
 }
 
 /// A topic's settings before a change and after it.
@@ -118,30 +123,39 @@ impl Settings<'_> {
         self.is_changed(key) && number(self.before(key)).zip(new).is_none_or(|(old, new)| old < 0 || new < old)
     }
 
+    /// Checks whether the number `key` may be lower after the change than before it.
+    fn may_fall(&self, key: &str) -> bool {
+        let parse = |text: Option<&str>| text?.trim().parse::<f64>().ok();
+        parse(self.before(key)).zip(parse(self.after(key))).is_none_or(|(old, new)| new < old)
+    }
+
     fn limits(&self) -> Limits {
         let mut limits = Limits::default();
         let (before, after) = self.policies();
         let mut rolls_sooner = false;
-        let mut compacts_sooner = !has(before, "compact");
+        let mut cleans_sooner = false;
+        // Consumers may rely on the old values and the tombstones that the topic has promised to keep.
+        let mut keeps_less = !has(before, "compact");
         for key in self.changes.iter().map(|change| change.key.as_str()) {
             match key {
                 "retention.ms" | "retention.bytes" | POLICY => {}
                 "segment.ms" | "segment.bytes" | "segment.index.bytes" | "internal.segment.bytes" => {
-                    let values = number(self.before(key)).zip(number(self.after(key)));
-                    rolls_sooner |= values.is_none_or(|(old, new)| new < old);
+                    rolls_sooner |= self.may_fall(key);
                 }
                 "segment.jitter.ms" => rolls_sooner = true,
-                "delete.retention.ms"
-                | "min.cleanable.dirty.ratio"
-                | "min.compaction.lag.ms"
-                | "max.compaction.lag.ms" => {
-                    compacts_sooner = true;
+                "delete.retention.ms" | "min.compaction.lag.ms" | DIRTY_RATIO | MAX_LAG => {
+                    keeps_less |= key != DIRTY_RATIO && key != MAX_LAG;
+                    cleans_sooner |= self.may_fall(key);
+                    rolls_sooner |= key == MAX_LAG && has(after, "compact") && self.may_fall(key);
                     limits.is_partial |= self.after(POLICY).is_none();
                 }
                 _ => limits.is_partial |= !HARMLESS.iter().any(|it| key.starts_with(it)),
             }
         }
-        limits.is_partial |= has(after, "compact") && (compacts_sooner || rolls_sooner);
+        if has(after, "compact") {
+            limits.is_partial |= keeps_less;
+            limits.compacts_sooner = !keeps_less && (cleans_sooner || rolls_sooner);
+        }
         if !has(after, "delete") {
             return limits;
         }
@@ -174,14 +188,6 @@ impl Settings<'_> {
                 "cleanup.policy is \"{policy}\": retention.* deletes nothing unless the policy \
                  includes delete"
             ));
-        }
-        let (before, after) = self.policies();
-        if has(before, "compact") && !has(after, "delete") && self.limits().is_partial {
-            notes.push(
-                "the topic is only compacted: Kafka removes overwritten records and tombstones, and each key keeps \
-                 its newest value"
-                    .to_owned(),
-            );
         }
         if self.is_tiered() && is_changed("retention.") {
             notes.push(
@@ -220,10 +226,11 @@ pub(crate) async fn loss_of(
     let settings = Settings { values, changes };
     // A partition without a leader loses an unknown amount once it has a leader again.
     let mut deletions: BTreeMap<_, Option<Deletion>> = metadata.partitions.keys().map(|it| (it, None)).collect();
-    let Limits { time, size, is_partial } = settings.limits();
+    let Limits { time, size, is_partial, compacts_sooner } = settings.limits();
     // ACLs can hide the partitions of a topic whose config they show.
     let is_partial = is_partial || (deletions.is_empty() && time.or(size).is_some());
-    let mut found = Loss { notes: settings.notes(), is_estimated: size.is_some(), is_partial, ..Loss::default() };
+    let mut found =
+        Loss { notes: settings.notes(), is_estimated: size.is_some(), is_partial, compacts_sooner, ..Loss::default() };
     if time.is_some() || size.is_some() {
         // A negative timestamp has another meaning in a request.
         let since = time.map(|ms| now.0.saturating_sub(ms).max(0));
@@ -240,7 +247,8 @@ pub(crate) async fn loss_of(
         deletions.clear();
     }
     // If a part of the effect is unknown, a count of zero is no all-clear.
-    let is_predicted = !is_partial || deletions.values().flatten().any(|it| it.records > 0);
+    let deletes_records = deletions.values().flatten().any(|it| it.records > 0);
+    let is_predicted = !is_partial || deletes_records;
     let heads = deletions.iter().map(|(partition, deletion)| DeletedHead {
         partition: (*partition).clone(),
         range: deletion.map(Deletion::range_with_part).filter(|(first, end)| !is_partial || first < end),
@@ -252,10 +260,12 @@ pub(crate) async fn loss_of(
     if let Some(all) = all.filter(|_| is_predicted) {
         let add = |sum: u64, more: Option<u64>| Some(sum.saturating_add(more?));
         let each = || all.iter().map(|(_, it)| it);
-        found.amount = LiveLoss {
-            bytes: each().map(|it| it.bytes).try_fold(0, add),
-            records: each().map(|it| Some(it.records)).try_fold(0, add),
-        };
+        if deletes_records || !compacts_sooner {
+            found.amount = LiveLoss {
+                bytes: each().map(|it| it.bytes).try_fold(0, add),
+                records: each().map(|it| Some(it.records)).try_fold(0, add),
+            };
+        }
         let ranges = all.iter().map(|(of, it)| ((*of).clone(), it.range(it.records)));
         found.ranges = Some(ranges.collect());
     }
@@ -369,7 +379,8 @@ mod tests {
         settings.limits()
     }
 
-    const SAME: Limits = Limits { time: None, size: None, is_partial: false };
+    const SAME: Limits = Limits { time: None, size: None, is_partial: false, compacts_sooner: false };
+    const COMPACTS: Limits = Limits { compacts_sooner: true, ..SAME };
     const UNKNOWN: Limits = Limits { is_partial: true, ..SAME };
     const TIME: Limits = Limits { time: Some(5), ..SAME };
 
@@ -388,7 +399,7 @@ mod tests {
 
     #[test]
     fn an_earlier_roll_counts_the_limits_in_effect() {
-        for (policy, want) in [("delete", TIME), ("compact", UNKNOWN)] {
+        for (policy, want) in [("delete", TIME), ("compact", COMPACTS)] {
             let topic = values(&[
                 ("cleanup.policy", policy),
                 ("retention.ms", "5"),
@@ -412,6 +423,25 @@ mod tests {
         }
         let kept = limits(&topic, &[("cleanup.policy", Some("delete")), ("retention.ms", Some("-1"))]);
         assert_eq!(kept, SAME);
+    }
+
+    #[test]
+    fn only_a_setting_that_promises_less_has_an_unknown_effect_on_a_compacted_topic() {
+        let settings = [(MAX_LAG, "9"), (DIRTY_RATIO, "0.5"), ("min.compaction.lag.ms", "9"), ("retention.ms", "5")];
+        let topic = |policy| values(&[&settings[..], &[(POLICY, policy), ("retention.bytes", "-1")]].concat());
+        for (policy, key, value, want) in [
+            ("compact", MAX_LAG, "8", COMPACTS),
+            ("compact", MAX_LAG, "10", SAME),
+            ("compact", DIRTY_RATIO, "0.1", COMPACTS),
+            ("compact", DIRTY_RATIO, "0.9", SAME),
+            ("compact", "min.compaction.lag.ms", "1", UNKNOWN),
+            ("compact", "delete.retention.ms", "1", UNKNOWN),
+            // The lag also rolls the active segment, whose records may have expired.
+            ("compact,delete", MAX_LAG, "8", Limits { compacts_sooner: true, ..TIME }),
+            ("delete", MAX_LAG, "8", SAME),
+        ] {
+            assert_eq!(limits(&topic(policy), &[(key, Some(value))]), want, "{policy} {key}={value}");
+        }
     }
 
     #[test]

@@ -34,7 +34,8 @@ pub(super) async fn lower_limit(
     settings: &Settings<'_>,
     deleted: &Loss,
 ) -> Result<Option<(LowerLimit, GroupCommits)>, ClientError> {
-    if !settings.lowers(TIME) && !settings.lowers(SIZE) && !settings.starts_compaction() {
+    let lowers_retention = settings.lowers(TIME) || settings.lowers(SIZE);
+    if !lowers_retention && !settings.starts_compaction() && !deleted.compacts_sooner {
         return Ok(None);
     }
     let mut logs = LeaderLogs::new();
@@ -48,7 +49,7 @@ pub(super) async fn lower_limit(
     let deletes_now = deleted.heads.iter().filter_map(|head| head.range).any(|(first, end)| first < end);
     let start = if deletes_now {
         DeletionStart::NextCheck
-    } else if settings.starts_compaction() {
+    } else if settings.starts_compaction() || !lowers_retention {
         DeletionStart::NextCompaction
     } else if knows_all_logs {
         later_start(settings, &logs).unwrap_or(DeletionStart::Unknown)

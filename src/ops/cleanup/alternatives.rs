@@ -62,6 +62,9 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
         let open = DeletedSegment::open_in(held.pid, std::slice::from_ref(&facts.dir));
         let next = if held.has_segment() || open.iter().any(DeletedSegment::is_served) {
             OpenDeletedFiles::save_first()
+        } else if held.has_renamed_segment() {
+            "Kafka closes the segments that it has deleted after file.delete.delay.ms; restart it only if they stay"
+                .to_owned()
         } else {
             "make that process close its files, or restart it".to_owned()
         };

@@ -5,10 +5,9 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::sync::atomic::AtomicU64;
 
 use super::space::space_needs;
-use crate::disk::{ReadOptions, ReadRateLimiter};
+use crate::disk::ReadOptions;
 use crate::engine::{LogReader, ReadBounds, ReadGoal, estimate_compaction};
 use crate::format::file_name::PartitionFile;
 use crate::host::Host;
@@ -17,10 +16,10 @@ use crate::ops::retention::compaction::sample_kept_shares;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{copy_of, space_for_copy};
+use crate::plan::cleanup::{copy_of, expected_kept, space_for_copy};
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog};
-use crate::plan::volumes::{Pressure, float, whole};
+use crate::plan::volumes::Pressure;
 use crate::present::text::{bytes, plural};
 use crate::terms::{CommandLine, Order as _};
 
@@ -126,9 +125,7 @@ fn kept_bytes(host: &Host, logs: &[RetainedLog], room: u64, mut max_read: u64) -
             max_read -= size;
             removed = removed_by_keys(host, log, &part);
         }
-        let by_history =
-            log.limits.evidence.kept.map(|it| part.clean_bytes + whole(it.lasting * float(part.dirty_bytes)));
-        kept += removed.map(|removed| size.saturating_sub(removed)).or(by_history).unwrap_or(0);
+        kept += removed.map(|removed| size.saturating_sub(removed)).or(expected_kept(log, &part)).unwrap_or(0);
     }
     Some(kept)
 }
@@ -136,8 +133,7 @@ fn kept_bytes(host: &Host, logs: &[RetainedLog], room: u64, mut max_read: u64) -
 /// Returns the bytes that the next run removes from `log`, or `None` if its keys cannot be read.
 fn removed_by_keys(host: &Host, log: &RetainedLog, part: &DirtyPart) -> Option<u64> {
     let dir = log.facts.log_dir.join(&log.facts.dir_name);
-    let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
-    let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
+    let options = ReadOptions::unlimited(false);
     let reader = LogReader { storage: host.disk(), dir: &dir, options, is_wanted: &|| true };
     let bounds = ReadBounds { end: part.first_uncleanable, ..ReadBounds::WHOLE_LOG };
     let compaction = estimate_compaction(&reader, bounds, ReadGoal::EVERYTHING, super::compaction::limits(log)).ok()?;

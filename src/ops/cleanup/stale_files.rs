@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 use crate::cluster::MetadataImage;
-use crate::disk::{LogDirListing, ReadOptions, ReadRateLimiter, RealStorage, Storage as _, WindowBuffer};
+use crate::disk::{LogDirListing, ReadOptions, RealStorage, Storage as _, WindowBuffer};
 use crate::engine::{damaged_partitions, obsolete_strays, offsets_of_dir, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
@@ -153,8 +152,7 @@ impl StaleDirCheck {
         if self.impaired.contains(partition) {
             return missing("the current replica has missing or damaged records, which it may hold");
         }
-        let options =
-            ReadOptions { pace: &ReadRateLimiter::unlimited(), keeps_cache: false, counter: &AtomicU64::new(0) };
+        let options = ReadOptions::unlimited(false);
         let offsets = |dir: &Path| offsets_of_dir(&RealStorage, dir, options, &mut WindowBuffer::default());
         let copies = self.copies.get(partition).into_iter().flatten();
         for copy in copies.filter(|dir| dir.parent() == Some(log_dir) && topic_id(&RealStorage, dir) == topic) {

@@ -67,8 +67,7 @@ impl CleanerRun {
             let deleted = whole(float(part.tombstones.count) * cleaned_record_bytes(log, &dirty).unwrap_or(0.0));
             deleted.saturating_add(tombstones.expired.bytes).min(dirty.clean_bytes)
         };
-        let overwritten = log.limits.evidence.kept.map_or(0.0, |kept| 1.0 - kept.lasting);
-        let freed = |part: Part| freed_of_cleaned(part) + whole(overwritten * float(part.value_bytes()));
+        let freed = |part: Part| freed_of_cleaned(part) + overwritten_of(log, part.value_bytes()).unwrap_or(0);
         let can_run = is_cleaner_running(log) && !dirty.is_passed_over;
         let kept_values = whole(most_kept(log, dirty.clean_bytes, all.bytes) * float(all.value_bytes()));
         Self {
@@ -98,6 +97,16 @@ impl Part {
     fn value_bytes(self) -> u64 {
         self.bytes.saturating_sub(self.tombstones.bytes)
     }
+}
+
+/// Returns how many of `new_bytes` the cleaner is expected to remove. Only its earlier runs show that.
+fn overwritten_of(log: &RetainedLog, new_bytes: u64) -> Option<u64> {
+    log.limits.evidence.kept.map(|kept| whole((1.0 - kept.lasting) * float(new_bytes)))
+}
+
+/// Returns the bytes that the next run is expected to keep. An alarm needs these, and an all-clear the most it may keep.
+pub(crate) fn expected_kept(log: &RetainedLog, part: &DirtyPart) -> Option<u64> {
+    Some(part.clean_bytes + part.dirty_bytes.saturating_sub(overwritten_of(log, part.dirty_bytes)?))
 }
 
 /// Returns the highest share of `new_bytes` that the cleaner may keep.

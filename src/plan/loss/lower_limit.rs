@@ -22,7 +22,7 @@ pub(crate) struct LowerLimit {
 pub(crate) enum DeletionStart {
     /// Some records are past a limit already.
     NextCheck,
-    /// The topic becomes compacted, and the log cleaner has no schedule.
+    /// The topic becomes compacted, or is compacted sooner. The log cleaner has no schedule.
     NextCompaction,
     /// A leader did not report the age or the size of a partition, or a broker did not report a limit.
     Unknown,

@@ -346,6 +346,13 @@ impl LossAccount {
         LossEvidence::of_account(self).claim() == LossClaim::NoLoss
     }
 
+    /// Checks whether the only effect is that the log cleaner removes sooner what it would remove anyway.
+    pub(crate) fn only_compacts_sooner(&self) -> bool {
+        let is_compaction = |limit: &LowerLimit| limit.start == DeletionStart::NextCompaction;
+        let has_other_loss = !self.entries.is_empty() || !self.unchecked.is_empty();
+        !has_other_loss && !self.lower_limits.is_empty() && self.lower_limits.iter().all(is_compaction)
+    }
+
     pub(crate) fn of_cause(&self, cause: Cause) -> impl Iterator<Item = &LossEntry> + Clone {
         self.entries.iter().filter(move |it| it.cause == cause)
     }

@@ -234,6 +234,12 @@ impl OpenDeletedFiles {
     pub(crate) fn has_segment(&self) -> bool {
         PartitionFile::parse(&self.largest.file_name().unwrap_or_default().to_string_lossy()).is_log()
     }
+
+    /// Checks whether the largest file is one that Kafka has deleted itself.
+    pub(crate) fn has_renamed_segment(&self) -> bool {
+        let name = self.largest.file_name().unwrap_or_default().to_string_lossy();
+        PartitionFile::parse(&name) == PartitionFile::Deleted
+    }
 }
 
 /// The measured state of a log dir and its volume.

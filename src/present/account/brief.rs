@@ -1,6 +1,6 @@
 //! The short form of a loss account, for a dialog that has the long form behind a key.
 
-use super::{DELETES_LATER, cause_lines, caveat_lines, copies_lines, count_text, groups_line, offline_lines, weighed};
+use super::{cause_lines, caveat_lines, copies_lines, count_text, groups_line, lower_limit, offline_lines, weighed};
 use crate::plan::loss::{Cause, Copies, Count, LossAccount, LossEntry, RecordState};
 use crate::present::plan_line::{PlanLine, Tone, line};
 
@@ -56,7 +56,7 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
         Some(first) if first.on_all_replicas => format!("All replicas delete {count}."),
         Some(_) if lost.clone().all(|it| it.state == RecordState::Replica) => "Deleted this broker's copy.".to_owned(),
         Some(_) => format!("Deleted {count}."),
-        None if !account.lower_limits.is_empty() => DELETES_LATER.to_owned(),
+        None if !account.lower_limits.is_empty() => lower_limit::result_text(account).to_owned(),
         None if deleted.clone().next().is_none() => "Deleted no record.".to_owned(),
         None if all(RecordState::Expired) => "The deleted records had expired.".to_owned(),
         None => "Kafka refetches the deleted records.".to_owned(),

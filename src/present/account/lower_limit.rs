@@ -10,12 +10,22 @@ use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::text::{bytes, duration, plural};
 use crate::terms::Order;
 
+const COMPACTS_SOONER: &str = "The log cleaner removes overwritten records sooner. Each key keeps its newest value.";
+
+/// Says what an applied plan will delete, if no record is past its limits yet.
+pub(super) fn result_text(account: &LossAccount) -> &'static str {
+    if account.only_compacts_sooner() { COMPACTS_SOONER } else { "Kafka deletes records once they pass the new limit." }
+}
+
 /// Of several topics, the lines name the one that Kafka deletes from first.
 pub(super) fn lines(account: &LossAccount) -> Vec<PlanLine> {
     let limits = &account.lower_limits;
     let Some(first) = limits.iter().min_by_key(|limit| limit.start) else {
         return Vec::new();
     };
+    if account.only_compacts_sooner() {
+        return std::iter::once(line("Removes", Tone::Plain, COMPACTS_SOONER)).chain(groups_line(account)).collect();
+    }
     let is_common = limits.iter().all(|limit| limit.start == first.start);
     let topic = if is_common { String::new() } else { format!(" from {}", first.topic) };
     let when = line("When", Tone::Warn, format!("Kafka can delete{topic} {}.", start_text(first)));

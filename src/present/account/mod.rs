@@ -19,7 +19,6 @@ use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::terms::{CommandLine, Order};
 
-const DELETES_LATER: &str = "Kafka deletes records once they pass the new limit.";
 const NO_HIGH_WATERMARK: &str = "Whether the partitions without a checkpointed high watermark have lost their ends.";
 
 /// Returns a number of records with its certainty: `at least 100 records`.
@@ -421,7 +420,7 @@ fn result_with(account: &LossAccount, if_empty: &str, if_none_deleted: &str) -> 
     }
     let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
     let by_plan = match deleted.as_slice() {
-        [] if !account.lower_limits.is_empty() => DELETES_LATER.to_owned(),
+        [] if !account.lower_limits.is_empty() => lower_limit::result_text(account).to_owned(),
         [] => if_none_deleted.to_owned(),
         // The brokers may delete the segments only at their next retention check.
         entries if entries.iter().all(|it| it.on_all_replicas) => {

@@ -118,8 +118,8 @@ pub(crate) fn deletion_notes(plan: &LivePlan) -> Vec<String> {
     let is_delayed = matches!(&plan.act, LiveAction::TopicConfigs { changes, .. }
         if !plan.deletes_nothing_now() && changes.iter().all(|it| it.key != "file.delete.delay.ms"));
     let delay = is_delayed.then_some(
-        "Kafka removes the files 60 s after its retention check, by default. To skip the wait, also set \
-         file.delete.delay.ms=0.",
+        "Kafka removes the files 60 s after its retention check or compaction, by default. To skip the wait, also \
+         set file.delete.delay.ms=0.",
     );
     whole_segments.into_iter().chain(delay).map(str::to_owned).collect()
 }

@@ -108,6 +108,7 @@ pub(crate) fn readable_value(key: &str, value: &str) -> Option<String> {
         return (name == "retention").then(|| "unlimited".to_owned());
     };
     match unit {
+        _ if number == i64::MAX.unsigned_abs() => Some("unlimited".to_owned()),
         "ms" if number > 0 && number.is_multiple_of(86_400_000) => Some(plural(number / 86_400_000, "day", "days")),
         "ms" if number >= 1000 => Some(duration(number / 1000)),
         "bytes" if number >= 1024 => Some(bytes(number)),

@@ -62,6 +62,7 @@ pub(crate) fn nothing_text(plan: &AdminPlan) -> Option<&'static str> {
 pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
     let claim = LossEvidence::of_admin(plan).claim();
     let special = match Layout::of(plan) {
+        _ if plan.loss.only_compacts_sooner() => None,
         Layout::Live(live) => admin::risk_label(live),
         Layout::Cluster(cluster) => leaders::risk_label(cluster),
         Layout::Topics(all) => all.parts.iter().max_by_key(|it| it.class()).and_then(admin::risk_label),

@@ -12,12 +12,14 @@ import java.util.Properties;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -192,36 +194,15 @@ public final class AdminShell {
             }
             // table TOPIC: the number of keys that have a value in partition 0
             case "table" -> {
-                List<TopicPartition> partition = List.of(new TopicPartition(words[1], 0));
-                Map<String, Object> properties = Map.of("bootstrap.servers", bootstrap, "fetch.max.wait.ms", "50");
-                ByteArrayDeserializer bytes = new ByteArrayDeserializer();
-                try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(properties, bytes, bytes)) {
-                    consumer.assign(partition);
-                    consumer.seekToBeginning(partition);
-                    long end = consumer.endOffsets(partition).get(partition.get(0));
-                    Map<String, byte[]> table = new HashMap<>();
-                    while (consumer.position(partition.get(0)) < end) {
-                        consumer.poll(Duration.ofMillis(200))
-                            .forEach(record -> table.compute(new String(record.key()), (key, old) -> record.value()));
-                    }
-                    return "" + table.size();
-                }
+                Map<String, byte[]> table = new HashMap<>();
+                consume(words[1], record -> table.compute(new String(record.key()), (key, old) -> record.value()));
+                return "" + table.size();
             }
             // stored TOPIC: the offsets that a consumer reads from partition 0
             case "stored" -> {
-                List<TopicPartition> partition = List.of(new TopicPartition(words[1], 0));
-                Map<String, Object> properties = Map.of("bootstrap.servers", bootstrap, "fetch.max.wait.ms", "50");
-                ByteArrayDeserializer bytes = new ByteArrayDeserializer();
-                try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(properties, bytes, bytes)) {
-                    consumer.assign(partition);
-                    consumer.seekToBeginning(partition);
-                    long end = consumer.endOffsets(partition).get(partition.get(0));
-                    List<String> read = new ArrayList<>();
-                    while (consumer.position(partition.get(0)) < end) {
-                        consumer.poll(Duration.ofMillis(200)).forEach(record -> read.add("" + record.offset()));
-                    }
-                    return String.join(",", read);
-                }
+                List<String> read = new ArrayList<>();
+                consume(words[1], record -> read.add("" + record.offset()));
+                return String.join(",", read);
             }
             // offset TOPIC PARTITION earliest|latest|MS: the first record at or behind a time
             case "offset" -> {
@@ -408,5 +389,20 @@ public final class AdminShell {
 
     private static ConfigResource resource(String[] words) {
         return new ConfigResource(ConfigResource.Type.valueOf(words[1].toUpperCase()), words[2].equals("-") ? "" : words[2]);
+    }
+
+    /** Passes every record of partition 0 to {@code take}. */
+    private void consume(String topic, Consumer<ConsumerRecord<byte[], byte[]>> take) {
+        List<TopicPartition> partition = List.of(new TopicPartition(topic, 0));
+        Map<String, Object> properties = Map.of("bootstrap.servers", bootstrap, "fetch.max.wait.ms", "50");
+        ByteArrayDeserializer bytes = new ByteArrayDeserializer();
+        try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(properties, bytes, bytes)) {
+            consumer.assign(partition);
+            consumer.seekToBeginning(partition);
+            long end = consumer.endOffsets(partition).get(partition.get(0));
+            while (consumer.position(partition.get(0)) < end) {
+                consumer.poll(Duration.ofMillis(200)).forEach(take);
+            }
+        }
     }
 }

@@ -13,11 +13,16 @@ const PARTITION: &str = "compacted-0";
 
 /// Gives [`PARTITION`] the records of `log` in place of its own.
 fn install(broker: &Broker, log: &TestLog) {
-    shell(broker, &format!("rm data2/{PARTITION}/0*"));
-    log.write(&broker.partition(PARTITION));
-    broker.write(&format!("data2/{PARTITION}/leader-epoch-checkpoint"), "0\n1\n0 0\n");
+    install_as(broker, "compacted", log);
+}
+
+fn install_as(broker: &Broker, topic: &str, log: &TestLog) {
+    let dir = broker.partition(&format!("{topic}-0"));
+    shell(broker, &format!("rm data?/{topic}-0/0*"));
+    log.write(&dir);
+    fs::write(dir.join("leader-epoch-checkpoint"), "0\n1\n0 0\n").unwrap();
     for (file, offset) in [(HIGH_WATERMARKS, log.end()), (RECOVERY_POINTS, 0), ("cleaner-offset-checkpoint", 0)] {
-        shell(broker, &format!("sed -i 's/^compacted 0 .*/compacted 0 {offset}/' data2/{file}"));
+        shell(broker, &format!("sed -i 's/^{topic} 0 .*/{topic} 0 {offset}/' data?/{file}"));
     }
 }
 
@@ -48,6 +53,28 @@ fn the_next_step_compacts_and_deletes_no_valid_record() {
     assert!(data_offsets(&read(&broker.partition(PARTITION))).ends_with(&[3996, 3997, 3998, 3999]));
     assert!(contents(&broker.partition("plain-0")) == bystander);
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+}
+
+#[test]
+fn a_small_compaction_is_taken_only_to_spare_records() {
+    if !inside() {
+        return;
+    }
+    let step_with = |stale_bytes: usize| {
+        let broker = Broker::sole_on_one_volume();
+        // Compactions free about 1 MiB of a volume of 24 MiB or more.
+        install(&broker, &TestLog::overwritten("abcd", 2, 18));
+        let mut valid = TestLog::new();
+        valid.timestamp = broker.read("now").parse::<i64>().unwrap() - 86_400_000;
+        (0..40).for_each(|_| _ = valid.plain(&"_".repeat(100)).roll());
+        install_as(&broker, "plain", &valid);
+        fs::write(broker.file("plain-0", 0, "log.deleted"), vec![7; stale_bytes]).unwrap();
+        broker.fill_volume(0);
+        broker.step(&broker.verdict()).unwrap()
+    };
+    let (without, with) = (step_with(6 << 20), step_with(0));
+    assert!(without.contains("--lossless") && !without.contains("compaction"), "{without}");
+    assert!(with.contains("--also compaction --lossless"), "{with}");
 }
 
 #[test]

@@ -36,7 +36,7 @@ pub(crate) struct TestLog {
     segments: Vec<(i64, Vec<Batch>)>,
     end: i64,
     sequences: BTreeMap<i64, i32>,
-    pub(super) timestamp: i64,
+    pub(crate) timestamp: i64,
     pub(super) value_len: usize,
 }
 

@@ -50,6 +50,20 @@ fn every_lower_limit_says_when_kafka_deletes_and_who_is_behind() {
 }
 
 #[test]
+fn a_setting_that_only_hastens_the_cleaner_loses_no_valid_record() {
+    for change in ["max.compaction.lag.ms=300000", "segment.ms=300000", "min.cleanable.dirty.ratio=0.1"] {
+        let planned = plan(&young_topic("compact"), &format!("retention t --set {change}"));
+        let account = &planned["loss_account"];
+        assert_eq!(planned["class"], "B", "{change}");
+        assert_eq!((&account["entries"], &account["unchecked"]), (&json!([]), &json!([])), "{change}");
+        assert_eq!(account["lower_limits"][0]["begins"], "next_compaction", "{change}");
+        assert_eq!(account["lower_limits"][0]["groups_behind"][0]["group"], "slow", "{change}");
+    }
+    let planned = plan(&young_topic("compact"), "retention t --set min.compaction.lag.ms=0");
+    assert_eq!(only_entry(&planned)["count"], "unknown");
+}
+
+#[test]
 fn a_restore_to_a_lower_limit_keeps_its_risk_when_it_is_stored() {
     let cluster = young_topic("delete");
     cluster.script().retention = Some("1800000");

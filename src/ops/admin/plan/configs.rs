@@ -65,7 +65,7 @@ async fn plan(
     let inherited = changes.iter().filter(|it| it.removes_own_value());
     let inherited = inherited.filter_map(|it| Some(inherited_text(&it.key, values.get(&it.key)?.weaker.as_ref()?)));
     let notes = inherited.chain(deleted.notes).collect();
-    let complete = deleted.ranges.as_ref().filter(|_| !deleted.is_partial);
+    let complete = deleted.ranges.as_ref().filter(|_| !deleted.is_partial && !deleted.compacts_sooner);
     let mirrors = mirrors_below(client, topic, complete).await?;
     let mut groups = groups_below(client, deleted.ranges.as_ref(), commits).await?;
     if deleted.is_partial && deleted.ranges.is_some() {
