@@ -11,6 +11,7 @@ use super::report::{BrokerState, Stage, StartRisk};
 use crate::check::last_stop::LastStop;
 use crate::log::Finding;
 use crate::plan::RecoveryPlan;
+use crate::plan::cleanup::CleanerNeed;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{CheckSources, Problem};
 use crate::plan::saved_scan::SavedScanUse;
@@ -44,6 +45,8 @@ pub(crate) struct CheckFacts {
     pub(crate) last_stop: Option<LastStop>,
     pub(crate) diagnoses: Vec<Diagnosis>,
     pub(crate) pressure: Vec<Pressure>,
+    /// What each volume must gain, so that the log cleaner has room for its copies right after the start.
+    pub(crate) cleaner_needs: Vec<CleanerNeed>,
     pub(crate) start_risk: Option<StartRisk>,
     pub(crate) recovered_dirs: Vec<PathBuf>,
     pub(crate) saved_scan: SavedScanUse,

@@ -27,6 +27,7 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
         skipped: if facts.stage == Stage::Rules { Vec::new() } else { facts.sources.missing(START_SOURCES) },
         diagnoses: facts.diagnoses.clone(),
         pressure: facts.pressure.clone(),
+        cleaner_needs: facts.cleaner_needs.clone(),
         loss: facts.loss.clone(),
         start_risk: facts.start_risk,
         last_stop: facts.last_stop.clone(),

@@ -11,6 +11,7 @@ use crate::check::outline::Outline;
 use crate::check::step::NextStep;
 use crate::check::verdict::{Assessment, Impact, StartVerdict};
 use crate::log::{FindingCode, Severity};
+use crate::plan::cleanup::CleanerNeed;
 use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::saved_scan::SavedScanUse;
@@ -61,6 +62,8 @@ pub(crate) struct HostReport {
     pub(crate) diagnoses: Vec<Diagnosis>,
     /// The state of each volume, worst first. It is empty before the scan has ended, and during a startup.
     pub(crate) pressure: Vec<Pressure>,
+    /// What each volume must gain, so that the log cleaner has room for its copies right after the start.
+    pub(crate) cleaner_needs: Vec<CleanerNeed>,
     /// What is lost if the broker starts now.
     pub(crate) loss: LossAccount,
     /// Set only during a long scan.

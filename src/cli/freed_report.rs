@@ -12,7 +12,7 @@ use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::{BrokerResult, DeletionTimes, NothingFreed};
 use crate::present::admin::freed::remark;
-use crate::present::admin::next_check_countdown;
+use crate::present::admin::wait_text;
 use crate::present::text::{bytes, count, sentence};
 use crate::terms::Timestamp;
 
@@ -84,7 +84,7 @@ impl FreedReport<'_> {
 
     fn write_sample(&self, freed: &FreedSample, out: &mut dyn Write) -> Result<(), OpError> {
         if !self.json {
-            return write_table(freed, out);
+            return write_table(freed, self.watch.waits_for_cleaner, out);
         }
         for broker in &freed.brokers {
             JsonReport::new(out).line(&Line::Freed(FreedLine {
@@ -104,7 +104,7 @@ impl FreedReport<'_> {
     }
 }
 
-fn write_table(sample: &FreedSample, out: &mut dyn Write) -> Result<(), OpError> {
+fn write_table(sample: &FreedSample, waits_for_cleaner: bool, out: &mut dyn Write) -> Result<(), OpError> {
     let freed = &sample.so_far;
     let expected = freed
         .promised
@@ -132,6 +132,6 @@ fn write_table(sample: &FreedSample, out: &mut dyn Write) -> Result<(), OpError>
             output::paragraph(out, 2, format!("Broker {}: {remark}.", broker.broker))?;
         }
     }
-    let next_check = next_check_countdown(freed.since, freed.every_ms, clock::now());
+    let next_check = wait_text(freed, waits_for_cleaner, clock::now());
     Ok(output::paragraph(out, 2, sentence(&next_check))?)
 }

@@ -150,6 +150,12 @@ impl<'a> Cursor<'a> {
             self.position += 1;
             return Ok(u32::from(*byte));
         }
+        // The length of a record or of a value often has two.
+        if let [low, high @ ..0x80, rest @ ..] = self.bytes {
+            self.bytes = rest;
+            self.position += 2;
+            return Ok(u32::from(low & 0x7f) | u32::from(*high) << 7);
+        }
         self.longer_varint()
     }
 

@@ -184,6 +184,7 @@ impl<'a> Iterator for Records<'a> {
     }
 }
 
+#[inline]
 fn decode<'a>(cursor: &mut Cursor<'a>, batch: &BatchHeader, index: i32) -> Result<Record<'a>, RecordError> {
     let length = cursor.varint().map_err(|error| match error {
         FormatError::InvalidVarint { .. } => RecordError::EndlessLength { index },
@@ -215,6 +216,7 @@ impl From<FormatError> for BodyError {
     }
 }
 
+#[inline]
 fn decode_body<'a>(body: &mut Cursor<'a>, batch: &BatchHeader) -> Result<Record<'a>, BodyError> {
     let attributes = body.i8()?;
     let timestamp_delta = body.varlong()?;

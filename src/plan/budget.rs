@@ -42,6 +42,8 @@ pub(crate) struct VolumeBudget {
     pub(crate) doubtful: Option<DoubtfulCatchUp>,
     /// The bytes that the repairs before the start lack.
     pub(crate) repairs: u64,
+    /// The bytes that the startup and the log cleaner's first copies lack together. No record is deleted for them.
+    pub(crate) cleaner: u64,
     /// The bytes that moves and catch-ups are known to write still.
     pub(crate) incoming: u64,
     /// The rate at which the producers write to the volume.

@@ -38,6 +38,13 @@ pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &C
     choose_among(list, needed, size, allowed)
 }
 
+/// Returns the choices with which stale files, expired segments and compactions free `bytes`, if they can.
+pub(super) fn choose_in_place(list: &Candidates<'_>, bytes: u64) -> Option<Choices> {
+    let allowed = &Choices { also: [Also::Compaction].into(), ..Choices::default() };
+    let (selection, choices) = Chooser { list, needed: bytes, allowed, culprit: None }.lossless(bytes);
+    (selection.plan.missing == 0).then_some(choices)
+}
+
 /// A compaction cannot be undone, so one that frees less than the headroom is taken only to spare records.
 fn is_compaction_small(list: &Candidates<'_>) -> bool {
     let freed: u64 = list.others.ways.iter().filter(|way| way.is_compaction()).map(|way| way.freed).sum();
@@ -93,7 +100,7 @@ impl Chooser<'_> {
         let hour = budget.wanted().max(self.needed);
         // No backup or replica is given up only for the space that is not needed.
         let (mut selection, mut choices) = self.lossless(self.needed);
-        let mut wanted = hour.max(roomy);
+        let mut wanted = hour.max(roomy).max(budget.cleaner);
         if self.compaction_adds_headroom(wanted, &choices) {
             choices.also.insert(Also::Compaction);
         }

@@ -147,13 +147,42 @@ pub(super) fn add_steps(space: Space<'_>, goals: &[VolumeGoal], size: Size, step
 
 /// Works like [`add_steps`] for a broker that could start, but would run out of space before a new limit acts.
 pub(super) fn add_steps_to_run(space: Space<'_>, goals: &[VolumeGoal], steps: &mut Vec<Step>) -> Stage {
-    let has_failed = space.attempts.contains_key(&Attempt::Cleanup) || space.attempts.contains_key(&Attempt::Listing);
     // The producers can be stopped in place of the cleanup. Nothing stops the writes of an idle broker.
     let holds_idle_broker = space.budgets.iter().all(VolumeBudget::holds_idle_broker);
-    if has_failed && holds_idle_broker {
+    if has_cleanup_failed(space) && holds_idle_broker {
         return ControlFlow::Continue(());
     }
     add_steps(space, goals, Size::WithHeadroom, steps)
+}
+
+/// Adds the cleanup for a volume that lacks only the room for the log cleaner's copies, if that loses no valid record.
+pub(super) fn add_step_for_cleaner(space: Space<'_>, goal: &VolumeGoal, steps: &mut Vec<Step>) -> Stage {
+    if has_cleanup_failed(space) {
+        return ControlFlow::Continue(());
+    }
+    let cleanups = need(space.cleanups, || Unread::Cleanups(vec![goal.clone()]))?;
+    if let Some(volume) = cleanups.volumes.iter().find(|volume| volume.part.log_dirs.contains(&goal.dir)) {
+        let list = cleanups.candidates.on(&volume.part, &[]);
+        if let Some(choices) = amount::choose_in_place(&list.list(), goal.bytes) {
+            steps.push(Step::Cleanup(vec![VolumeCleanup::new(&goal.dir, &list.list(), goal.bytes, choices)]));
+        }
+    }
+    ControlFlow::Continue(())
+}
+
+/// Returns the bytes that `steps` free on the volume of `dir`.
+pub(super) fn gain_of(space: Space<'_>, steps: &[Step], dir: &Path) -> u64 {
+    let is_there = |other: &Path| space.budgets.iter().any(|budget| budget.holds(dir) && budget.holds(other));
+    let gain = |step: &Step| match step {
+        Step::Cleanup(volumes) => volumes.iter().filter(|it| is_there(&it.dir)).map(|it| it.selection.gain).sum(),
+        Step::AskAboutFiles { dir, files, .. } if is_there(dir) => files.gain(),
+        _ => 0,
+    };
+    steps.iter().map(gain).sum()
+}
+
+fn has_cleanup_failed(space: Space<'_>) -> bool {
+    space.attempts.contains_key(&Attempt::Cleanup) || space.attempts.contains_key(&Attempt::Listing)
 }
 
 /// Returns the volumes that one plan can free. The others get a plan of their own after it.

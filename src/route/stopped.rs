@@ -13,7 +13,7 @@ use crate::check::report::{HostReport, Stage as ReportStage};
 use crate::check::step::{HostStep, NextStep, StepKind};
 use crate::check::verdict::{StartVerdict, is_unreadable};
 use crate::log::FindingCode;
-use crate::plan::cleanup::VolumeGoal;
+use crate::plan::cleanup::{CleanerNeed, VolumeGoal};
 use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
 
@@ -149,6 +149,9 @@ fn make_room(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         room::add_steps(space, &goals, size_of_cleanup(facts), steps)?;
     } else if !goals.is_empty() {
         room::add_steps_to_run(space, &goals, steps)?;
+    } else if let Some(need) = report.cleaner_needs.first() {
+        let goal = VolumeGoal { dir: need.dir.clone(), bytes: need.wanted, topic: None };
+        room::add_step_for_cleaner(space, &goal, steps)?;
     }
     if report.lack_of_inodes().is_some() {
         try_plan(facts, steps, Repair::FreeInodes)?;
@@ -228,25 +231,37 @@ fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
     if report.of_kind(ProblemKind::TxnIndexesUnread).is_some() {
         try_plan(facts, steps, Repair::VerifyTransactionIndexes)?;
     }
-    ControlFlow::Continue(risk_of_start(report).unwrap_or_else(|| StepKind::Start(start).into()))
+    ControlFlow::Continue(risk_of_start(facts, steps).unwrap_or_else(|| StepKind::Start(start).into()))
 }
 
 /// Returns the step for a start that is allowed, but may cost records.
-fn risk_of_start(report: &HostReport) -> Option<NextStep> {
+fn risk_of_start(facts: Facts<'_>, steps: &[Step]) -> Option<NextStep> {
+    let report = facts.report;
     if let Some(step) = find_lost_records(report) {
         return Some(step);
     }
     if let Some(job) = report.of_kind(ProblemKind::UnfinishedJob) {
         return Some(follow_advice(job).about(job.finding.code));
     }
-    if let Some(problem) = report.of_kind(ProblemKind::CleanerCopy) {
-        return Some(NextStep::fix(problem).with_code(problem.kind().name()));
+    if let Some(problem) = report.cleaner_needs.iter().find_map(|need| cleaner_warning(facts, need, steps)) {
+        return Some(NextStep::fix(&problem).with_code(problem.kind().name()));
     }
     if let Some(problem) = report.of_kind(ProblemKind::FirstLeader) {
         return Some(NextStep::fix(problem));
     }
     let problem = report.of_kind(ProblemKind::LastCopy).or_else(|| report.unsafe_first_start())?;
     Some(follow_advice(problem).with_code(problem.kind().name()))
+}
+
+/// Returns the warning that will remain after `steps`, if they leave the log cleaner too little room.
+fn cleaner_warning(facts: Facts<'_>, need: &CleanerNeed, steps: &[Step]) -> Option<Problem> {
+    let gained = room::gain_of(facts.space, steps, &need.dir);
+    if gained == 0 {
+        let is_about_it = |it: &&Problem| it.kind() == ProblemKind::CleanerCopy && it.dir.as_ref() == Some(&need.dir);
+        return facts.report.problems.iter().find(is_about_it).cloned();
+    }
+    let text = "After the cleanup, Kafka's log cleaner still lacks the room for its copy.";
+    (gained < need.least).then(|| need.warning(text.to_owned(), gained))
 }
 
 /// Returns what the operator should try about a replica that lacks records.

@@ -73,6 +73,9 @@ fn countdown(state: &State) -> Option<String> {
         let so_far = &freeing.so_far;
         let every_ms = so_far.every_ms.filter(|_| freeing.stays.is_none())?;
         return match left(every_ms) {
+            Some(time) if change.plan.act.cleaner_wait_ms().is_some() => {
+                Some(format!("The log cleaner begins within {time}."))
+            }
             Some(time) => Some(format!("Kafka checks retention within {time}.")),
             None => left(every_ms + so_far.delay_ms?).map(|time| format!("Kafka deletes the files within {time}.")),
         };

@@ -10,10 +10,11 @@ use crate::engine::read::file_stamp::stamps_of;
 use crate::log::SegmentLimits;
 use crate::plan::FileStamp;
 use crate::plan::cleanup::{Compaction, SegmentRewrite};
-use crate::terms::Timestamp;
+use crate::terms::{Offset, Timestamp};
 
-/// The last result for each partition dir. One check asks for it several times, and the dashboard repeats its checks.
-static MEASURED: Mutex<BTreeMap<PathBuf, Measured>> = Mutex::new(BTreeMap::new());
+/// The last result for each partition dir and end offset. One check asks for it several times, and the dashboard repeats
+/// its checks.
+static MEASURED: Mutex<BTreeMap<(PathBuf, Offset), Measured>> = Mutex::new(BTreeMap::new());
 
 #[derive(Clone)]
 struct Measured {
@@ -45,7 +46,8 @@ pub(crate) fn estimate_compaction(
 ) -> Result<Compaction, CompactionError> {
     let cache = || MEASURED.lock().unwrap_or_else(PoisonError::into_inner);
     let stamps = stamps_of(&reader.storage.list(reader.dir)?);
-    if let Some(known) = cache().get(reader.dir)
+    let key = (reader.dir.to_owned(), bounds.end);
+    if let Some(known) = cache().get(&key)
         && known.answers(&stamps, bounds, goal)
     {
         return Ok(Compaction { limits, ..known.compaction.clone() });
@@ -62,7 +64,7 @@ pub(crate) fn estimate_compaction(
         }
         let is_cut_short = survey.is_cut_short;
         let measured = Measured { stamps, bounds, goal, is_cut_short, compaction: compaction.clone() };
-        cache().insert(reader.dir.to_owned(), measured);
+        cache().insert(key, measured);
         return Ok(compaction);
     }
 }

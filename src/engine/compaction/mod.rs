@@ -8,6 +8,7 @@
 
 mod batches;
 mod estimate;
+mod key_queue;
 mod survey;
 mod survivors;
 mod usage;

@@ -6,6 +6,7 @@
 use std::ops::{ControlFlow, Range};
 
 use super::batches::{CompactionError, LogFile, LogReader};
+use super::key_queue::KeyQueue;
 use crate::format::record_batch::{Batch, BatchHeader};
 use crate::log::compaction::{NewestKeys, ProducerHistory, RecordSet, for_each_record};
 use crate::terms::{Offset, Timestamp};
@@ -105,7 +106,7 @@ impl Survey {
             end: Offset::ZERO,
             records: 0,
             history: ProducerHistory::default(),
-            decisions: Decisions { keys, removed: RecordSet::default(), first: 0, last_batch: None },
+            decisions: Decisions { keys: KeyQueue::new(keys), first: 0, last_batch: None },
             undecided: Place::default(),
         };
         let mut bytes_read = 0;
@@ -130,8 +131,9 @@ impl Survey {
         }
         surveyor.history.finish();
         let horizon = surveyor.horizon();
-        let Surveyor { segments, end, history, decisions, .. } = surveyor;
-        Ok(Self { segments, end, horizon, history, removed: decisions.removed, is_cut_short })
+        let removed = std::mem::take(&mut surveyor.decisions.keys.table().removed);
+        let Surveyor { segments, end, history, .. } = surveyor;
+        Ok(Self { segments, end, horizon, history, removed, is_cut_short })
     }
 
     /// Counts the records that are removed from `segment`.
@@ -163,8 +165,7 @@ struct Surveyor<'a> {
 }
 
 struct Decisions {
-    keys: NewestKeys,
-    removed: RecordSet,
+    keys: KeyQueue,
     /// The record at which this pass begins.
     first: u32,
     /// The base offset of the last batch before the horizon.
@@ -189,16 +190,14 @@ impl Decisions {
             return Ok(after);
         }
         if history.is_aborted(header) {
-            numbers.for_each(|number| self.removed.insert(number));
+            self.keys.add_aborted(numbers);
             return Ok(after);
         }
         let added = for_each_record(batch, numbers.start, |number, record, _| {
-            // An earlier pass has found a later record for each key that it has removed.
             if let Some(key) = record.key
                 && number >= self.first
-                && !self.removed.contains(number)
             {
-                self.keys.add(key, number, &mut self.removed);
+                self.keys.add(key, number);
             }
         });
         added.map_err(|error| file.undecodable(place.position, &error))?;
@@ -212,8 +211,9 @@ impl Surveyor<'_> {
     }
 
     /// Estimates how many of the bytes that were `read` are removed, as if all records had the same size.
-    fn removable_of(&self, read: u64) -> u64 {
-        let share = u128::from(read) * u128::from(self.decisions.removed.len()) / u128::from(self.records.max(1));
+    fn removable_of(&mut self, read: u64) -> u64 {
+        let removed = self.decisions.keys.table().removed.len();
+        let share = u128::from(read) * u128::from(removed) / u128::from(self.records.max(1));
         u64::try_from(share).unwrap_or(read)
     }
 
@@ -273,20 +273,21 @@ impl Surveyor<'_> {
             }
             self.undecided = Place { segment: self.undecided.segment + 1, position: 0, ..self.undecided };
         }
-        self.decisions.keys.flush(&mut self.decisions.removed);
         Ok(())
     }
 
     /// Repeats the pass from the first record whose key did not fit, until all have.
     fn decide_skipped_keys(&mut self) -> Result<(), CompactionError> {
-        while let Some(first) = self.decisions.keys.end_pass(&mut self.decisions.removed) {
+        loop {
+            let Some(first) = self.decisions.keys.table().end_pass() else {
+                return Ok(());
+            };
             let segment = self.segments.partition_point(|segment| segment.records.end <= first);
             let record = self.segments.get(segment).map_or(first, |segment| segment.records.start);
             self.decisions.first = first;
             self.undecided = Place { segment, position: 0, record };
             self.decide_until_horizon()?;
         }
-        Ok(())
     }
 }
 

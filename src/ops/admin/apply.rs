@@ -308,7 +308,7 @@ async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Res
     if let Some((resource, changes)) = config_changes_of(act) {
         client.alter_configs(&resource, &changes, Alter::Commit).await?;
         let mut lines = read_back(client, &[(resource, changes)]).await;
-        if let LiveAction::TopicConfigs { .. } = act {
+        if matches!(act, LiveAction::TopicConfigs { .. }) && act.cleaner_wait_ms().is_none() {
             lines.push(admin::next_check_text(retention_check_interval(client).await));
         }
         return Ok(ApplyResult::all(lines));

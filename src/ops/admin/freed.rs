@@ -65,6 +65,7 @@ pub(crate) struct FreedWatch {
     before: Vec<ReplicaSize>,
     every_ms: Option<u64>,
     delay_ms: Option<u64>,
+    pub(crate) waits_for_cleaner: bool,
 }
 
 impl FreedWatch {
@@ -81,13 +82,15 @@ impl FreedWatch {
         client.metadata(Some(&[])).await?;
         let delay = topic_values(client, topic).await?;
         let delay = delay.get(DELAY).and_then(|entry| entry.value.as_ref());
+        let cleaner_wait = change.plan.act.cleaner_wait_ms();
         Ok(Some(Self {
             topic: topic.to_owned(),
             partition,
             promised: change.plan.loss.bytes,
             since: change.at,
             before: change.before.clone(),
-            every_ms: retention_check_interval(client).await,
+            every_ms: if cleaner_wait.is_some() { cleaner_wait } else { retention_check_interval(client).await },
+            waits_for_cleaner: cleaner_wait.is_some(),
             delay_ms: delay.and_then(|value| value.parse().ok()),
         }))
     }

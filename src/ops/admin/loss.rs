@@ -189,6 +189,11 @@ impl Settings<'_> {
                  includes delete"
             ));
         }
+        if self.limits().compacts_sooner {
+            notes.push(
+                "on every replica, the log cleaner needs free space for a copy of the records that stay".to_owned(),
+            );
+        }
         if self.is_tiered() && is_changed("retention.") {
             notes.push(
                 "tiered topic: retention.* also counts remote storage, whose size brokers do not \

@@ -14,7 +14,7 @@ use crate::host::encoding::hidden_settings;
 use crate::host::permissions::add_denials;
 use crate::host::{Host, Presence};
 use crate::log::{FindingCode, Severity};
-use crate::ops::cleanup::{cleaner_copy_problems, refill_problems};
+use crate::ops::cleanup::{cleaner_shortages, refill_problems};
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::deleted::copy_back::copy_back;
 use crate::ops::leaders::startup::{Leadership, last_copies};
@@ -107,7 +107,9 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     }
 
     let missing = MissingRecords::for_verdict(context, host, &startup, Some(plan), facts.last_stop.as_ref());
-    let mut refills = cleaner_copy_problems(host, &startup, &facts.pressure, scan.reading != Reading::Structure);
+    let shortages = cleaner_shortages(host, &startup, &facts.pressure, scan.reading != Reading::Structure);
+    facts.cleaner_needs = shortages.iter().map(|shortage| shortage.need.clone()).collect();
+    let mut refills: Vec<_> = shortages.into_iter().filter_map(|shortage| shortage.warning).collect();
     refills.extend(refill_problems(host, &startup, &facts.pressure));
     facts.compared = [last_copies(context, Some(plan), &loss), leadership.problems, refills, missing.problems].concat();
     facts.compared.extend(indexes.problems);

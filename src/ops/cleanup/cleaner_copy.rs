@@ -11,36 +11,42 @@ use crate::disk::ReadOptions;
 use crate::engine::{LogReader, ReadBounds, ReadGoal, estimate_compaction};
 use crate::format::file_name::PartitionFile;
 use crate::host::Host;
-use crate::log::{FindingCode, Severity};
 use crate::ops::retention::compaction::sample_kept_shares;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{copy_of, expected_kept, space_for_copy};
-use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, ProblemKind, StartupEffect, StartupFacts};
+use crate::plan::cleanup::{CleanerNeed, copy_of, expected_kept, space_for_copy};
+use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog};
 use crate::plan::volumes::Pressure;
 use crate::present::text::{bytes, plural};
-use crate::terms::{CommandLine, Order as _};
+use crate::terms::Order as _;
 
 /// The keys of at most this many bytes are read on a volume. The other partitions are judged by their cleaned part.
 const MAX_READ: u64 = 4 << 30;
 
-/// Returns a warning for each such volume. Without `reads_keys`, a partition that was never cleaned does not count.
-pub(crate) fn cleaner_copy_problems(
+/// A volume that lacks the room for the cleaner's copies.
+pub(crate) struct CleanerShortage {
+    pub(crate) need: CleanerNeed,
+    /// A volume that is too full for the startup has a problem of its own.
+    pub(crate) warning: Option<Problem>,
+}
+
+/// Returns each such volume. Without `reads_keys`, a partition that was never cleaned does not count.
+pub(crate) fn cleaner_shortages(
     host: &Host,
     facts: &StartupFacts,
     volumes: &[Pressure],
     reads_keys: bool,
-) -> Vec<Problem> {
+) -> Vec<CleanerShortage> {
     if !host.presence.is_down() {
         return Vec::new();
     }
     let max_read = if reads_keys && !host.skips_batches() { MAX_READ } else { 0 };
-    volumes.iter().filter_map(|volume| problem(host, facts, volume, max_read)).collect()
+    volumes.iter().filter_map(|volume| shortage(host, facts, volume, max_read)).collect()
 }
 
-fn problem(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) -> Option<Problem> {
+fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) -> Option<CleanerShortage> {
     let dirs = facts.dirs.iter().filter(|dir| volume.holds(&dir.path));
     let listed: Vec<&PartitionFacts> = dirs.flat_map(LogDirFacts::logs).collect();
     let settings = host.topics().lookup();
@@ -52,9 +58,6 @@ fn problem(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) 
         return None;
     }
     let needs = space_needs(host, facts);
-    if needs.iter().filter_map(|need| need.problem(facts)?.dir).any(|dir| volume.holds(&dir)) {
-        return None;
-    }
     let budget = VolumeBudget::before_start(volume, &needs);
     let stale: u64 = listed.iter().map(|log| stale_bytes(log)).sum();
     let room = budget.free.saturating_add(stale).saturating_sub(budget.startup);
@@ -75,6 +78,11 @@ fn problem(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) 
     if copy <= room {
         return None;
     }
+    // A cleanup counts the stale files among what it frees.
+    let missing = |bytes: u64| budget.startup.saturating_add(bytes).saturating_sub(budget.free);
+    let dir = volume.dirs.first()?.clone();
+    let need = CleanerNeed { dir, least: missing(copy), wanted: missing(space_for_copy(largest, kept)) };
+    let is_start_blocked = needs.iter().filter_map(|need| need.problem(facts)?.dir).any(|dir| volume.holds(&dir));
     let more = match others.len() as u64 {
         0 => String::new(),
         count => format!(" and {}", plural(count, "other partition", "other partitions")),
@@ -86,16 +94,8 @@ fn problem(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) 
         largest.facts.topic_partition,
         bytes(room)
     );
-    let (dir, missing) = (volume.dirs.first()?, space_for_copy(largest, kept).saturating_sub(room));
-    let cleanup = CommandLine::cleanup().free(missing).on(dir).also("compaction").lossless().build();
-    let next = format!(
-        "Make {} of room for the log cleaner, or start with log.cleaner.enable=false until it has that. Enlarge the \
-         volume, or see what {cleanup} can free.",
-        bytes(missing)
-    );
-    let problem =
-        Problem::new(FindingCode::SpaceStillMissing, StartupEffect::FailsLater, text).severity(Severity::Warning);
-    Some(Problem { rule: ProblemKind::CleanerCopy.name(), ..problem.dir(dir).next(next) })
+    let warning = (!is_start_blocked).then(|| need.warning(text, stale));
+    Some(CleanerShortage { need, warning })
 }
 
 /// Returns the size of the files that Kafka deletes at startup.

@@ -23,7 +23,7 @@ pub(crate) mod split_transactions;
 mod stale_files;
 mod ways;
 
-pub(crate) use cleaner_copy::cleaner_copy_problems;
+pub(crate) use cleaner_copy::cleaner_shortages;
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
 pub(crate) use live::{files_request, is_served, live_ways, remedies, spares_broker, way_command, ways_for};
 #[cfg(feature = "tui")]

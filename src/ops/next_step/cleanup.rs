@@ -58,7 +58,9 @@ impl Advisor<'_> {
         if goals.is_empty() {
             return Err(Box::new(NextStep::NOTHING));
         }
-        let least = goals.iter().map(|goal| goal.bytes).max().unwrap_or(0);
+        let budget_of = |dir: &Path| budgets.iter().find(|budget| budget.holds(dir));
+        let cleaner_need = |dir: &Path| budget_of(dir).map_or(0, |budget| budget.cleaner);
+        let least = goals.iter().map(|goal| goal.bytes.max(cleaner_need(&goal.dir))).max().unwrap_or(0);
         let dir = goals.remove(0).dir;
         let reopened = self.beside_broker(&dir)?;
         let host = reopened.as_ref().unwrap_or(self.host);
@@ -79,7 +81,8 @@ impl Advisor<'_> {
         let mut volumes = Vec::new();
         for part in &inspection.parts {
             let mut part = part.clone();
-            part.others.budget.repairs = budgets.iter().find(|it| it.holds(&part.goal.dir)).map_or(0, |it| it.repairs);
+            part.others.budget.repairs = budget_of(&part.goal.dir).map_or(0, |budget| budget.repairs);
+            part.others.budget.cleaner = cleaner_need(&part.goal.dir);
             part.others.budget.doubtful = inspection.doubtful_catch_up(&part.log_dirs);
             let unknown_topics = match inspection.parts.len() {
                 _ if inspection.unnamed.is_empty() => BTreeMap::new(),

@@ -127,7 +127,11 @@ impl Advisor<'_> {
         let startup = self.host.startup();
         let is_scanned = self.scan.is_some();
         // A startup may have to be stopped at once, so its step waits for no sample of the volumes.
-        let budgets = if report.broker == BrokerState::Starting { Vec::new() } else { budgets(self.host, &startup) };
+        let mut budgets =
+            if report.broker == BrokerState::Starting { Vec::new() } else { budgets(self.host, &startup) };
+        for budget in &mut budgets {
+            budget.cleaner = report.cleaner_needs.iter().find(|need| budget.holds(&need.dir)).map_or(0, |it| it.wanted);
+        }
         let choose =
             |space: Space<'_>, has_repair_needs| route::choose(Facts { report, is_scanned, has_repair_needs, space });
         let found = Situation { facts: &startup, report };

@@ -1,18 +1,19 @@
 //! Reads the facts that explain the size of a compacted partition.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage, Storage as _};
+use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace, pool_of};
 use crate::engine::{CompactionError, LogReader, read_kept_share, read_key_usage};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::host::Host;
 use crate::ops::Context;
+use crate::plan::cleanup::most_missing_for_copy;
 use crate::plan::retention::compacted_size::KeyBytes;
-use crate::plan::retention::{LogFacts, RetainedLog};
+use crate::plan::retention::{HostRetention, LogFacts, RetainedLog};
 use crate::present::text;
 use crate::terms::Order;
 
@@ -23,14 +24,30 @@ const MIN_PASSES: u64 = 2;
 /// How often a partition is read if Kafka keeps replacing its segments.
 const MAX_READS: u32 = 3;
 
-/// Notes in the largest compacted partitions how much of their cleaned part the log cleaner has kept.
-pub(crate) fn add_kept_shares(host: &Host, logs: &mut [RetainedLog]) {
+/// Notes in the compacted partitions what the log cleaner has kept so far, and whether it has room for another run.
+pub(crate) fn add_cleaner_facts(host: &Host, retention: &mut HostRetention) {
     if !host.skips_batches() {
-        sample_kept_shares(host, logs);
+        sample_kept_shares(host, &mut retention.logs);
+    }
+    let mut topics: BTreeMap<_, Vec<&mut RetainedLog>> = BTreeMap::new();
+    let mut pools = BTreeMap::new();
+    for log in retention.logs.iter_mut().filter(|log| log.limits.policy.compacts()) {
+        let pool = *pools.entry(log.facts.log_dir.clone()).or_insert_with_key(|dir| pool_of(dir));
+        topics.entry((pool, log.facts.topic_partition.topic.clone())).or_default().push(log);
+    }
+    for logs in topics.into_values() {
+        let Some(space) = logs.first().and_then(|log| VolumeSpace::of(&log.facts.log_dir).ok()) else {
+            continue;
+        };
+        let shared: Vec<&RetainedLog> = logs.iter().map(|log| &**log).collect();
+        let missing = most_missing_for_copy(&shared, space.free_user, retention.now);
+        for log in logs {
+            log.limits.evidence.missing_for_copy = missing;
+        }
     }
 }
 
-/// Works like [`add_kept_shares`], also for a check that scans no segment.
+/// Notes in the largest compacted partitions how much of their cleaned part the log cleaner has kept.
 pub(crate) fn sample_kept_shares(host: &Host, logs: &mut [RetainedLog]) {
     let is_cleaned = |log: &&mut RetainedLog| log.limits.policy.compacts() && log.facts.cleaner_offset.is_some();
     let mut cleaned: Vec<_> = logs.iter_mut().filter(is_cleaned).collect();

@@ -215,6 +215,7 @@ impl<'a> Sources<'a> {
             late_write: None,
             cleaner_died: log.limits.evidence.cleaner_died,
             kept: None,
+            missing_for_copy: 0,
             from_other_brokers: self.is_live() && self.config.is_from_other_brokers(),
         }
     }

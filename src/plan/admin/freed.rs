@@ -123,6 +123,25 @@ impl LivePlan {
     }
 }
 
+impl LiveAction {
+    /// Returns the longest time until the log cleaner acts, if the action sets only `max.compaction.lag.ms`. The
+    /// retention check has no part in that.
+    pub(crate) fn cleaner_wait_ms(&self) -> Option<u64> {
+        let Self::TopicConfigs { changes, .. } = self else {
+            return None;
+        };
+        let [change] = changes.as_slice() else {
+            return None;
+        };
+        if change.key != "max.compaction.lag.ms" {
+            return None;
+        }
+        let wait = crate::plan::cleanup::cleaner_wait_ms(change.value.as_ref()?.trim().parse().ok()?);
+        // A longer lag is a lasting setting, whose effect is not worth waiting for.
+        (wait <= FALLBACK_TIMEOUT_MS).then_some(wait)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

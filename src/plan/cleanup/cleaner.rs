@@ -1,13 +1,20 @@
 //! Estimates what Kafka's log cleaner would free of a partition if it ran now, and the space that it needs for that.
 
+use std::path::PathBuf;
+
 use super::remedy::ROLL_MS;
+use crate::format::quantity::size_text;
+use crate::log::{FindingCode, Severity};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::retention::kept_share::KeptShare;
-use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, is_internal};
+use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, StaleSegmentKind, is_internal};
 use crate::plan::volumes::{CleanerSettings, float, is_proved_by, whole};
 use crate::terms::Timestamp;
 
 /// The copy is an estimate, and the producers keep writing. So the cleaner needs this many times its size.
 const COPY_MARGIN: f64 = 1.25;
+/// An idle cleaner looks for work this often by default, in ms.
+const BACKOFF_MS: u64 = 15_000;
 
 /// An estimate of the tombstones in some segments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -36,6 +43,30 @@ pub(crate) enum CleanerObstacle {
     NotRunning { topic: String },
     /// Most of its records are newer than `min.compaction.lag.ms`.
     MinLag { topic: String },
+}
+
+/// The bytes that a stopped broker's volume must gain for the startup and for the cleaner's first copies.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CleanerNeed {
+    pub(crate) dir: PathBuf,
+    /// With less, the log dir goes offline.
+    pub(crate) least: u64,
+    /// These bytes include a margin.
+    pub(crate) wanted: u64,
+}
+
+impl CleanerNeed {
+    /// Returns the warning for the volume once it has `gained` some bytes. `text` describes the copy.
+    pub(crate) fn warning(&self, text: String, gained: u64) -> Problem {
+        let next = format!(
+            "Make {} of room for the log cleaner: enlarge the volume, or free space. Until then, the broker can run \
+             with log.cleaner.enable=false.",
+            size_text(self.wanted.saturating_sub(gained))
+        );
+        let problem =
+            Problem::new(FindingCode::SpaceStillMissing, StartupEffect::FailsLater, text).severity(Severity::Warning);
+        Problem { rule: ProblemKind::CleanerCopy.name(), ..problem.dir(&self.dir).next(next) }
+    }
 }
 
 /// What a run of the cleaner would do to one log.
@@ -150,8 +181,27 @@ pub(super) fn short_lag_ms(log: &RetainedLog) -> i64 {
     log.limits.min_compaction_lag_ms.max(ROLL_MS)
 }
 
+/// Returns the longest time until the cleaner begins with the closed segments of a log with this `max.compaction.lag.ms`.
+pub(crate) fn cleaner_wait_ms(lag_ms: u64) -> u64 {
+    lag_ms.saturating_add(BACKOFF_MS)
+}
+
 pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
     log.limits.max_compaction_lag_ms <= short_lag_ms(log)
+}
+
+/// Returns the bytes that a volume with `free` bytes lacks, if the cleaner copies `kept` bytes of one topic's `logs`.
+pub(super) fn missing_for_copy(logs: &[&RetainedLog], kept: u64, free: u64) -> u64 {
+    let needed = logs.iter().map(|log| space_for_copy(log, kept)).max().unwrap_or(0);
+    // A run that is under way has written some of its copy.
+    let copies = logs.iter().flat_map(|log| &log.facts.leftovers).filter(|it| it.kind != StaleSegmentKind::Deleted);
+    needed.saturating_sub(free).saturating_sub(copies.map(|it| it.allocated).sum())
+}
+
+/// Works like [`missing_for_copy`] for the most that the cleaner may keep of `logs`, whose tombstones are unknown.
+pub(crate) fn most_missing_for_copy(logs: &[&RetainedLog], free: u64, now: Timestamp) -> u64 {
+    let kept = logs.iter().map(|log| CleanerRun::of(log, Tombstones::default(), now).kept).sum();
+    missing_for_copy(logs, kept, free)
 }
 
 /// Returns the free space that the cleaner needs to copy `kept` bytes of the topic of `log`.

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::cleaner::{
-    CleanerRun, has_new_keys, has_short_lag, is_cleaner_running, is_mostly_too_new, short_lag_ms, space_for_copy,
+    CleanerRun, cleaner_wait_ms, has_new_keys, has_short_lag, is_cleaner_running, is_mostly_too_new, missing_for_copy,
+    short_lag_ms,
 };
 use super::remedy::ROLL_MS;
 use super::{
@@ -22,8 +23,6 @@ const MAX_MOVES: usize = 3;
 const MAX_TOPICS: usize = 10;
 /// Kafka has forgotten a renamed file that is still there this long after its delay.
 const OVERDUE_MS: u64 = 600_000;
-/// An idle cleaner looks for work this often by default, in ms.
-const CLEANER_BACKOFF_MS: u64 = 15_000;
 /// The list says why a compacted topic has no row if it fills the volume, or takes one part in this many of it.
 const LARGE_DIVISOR: u64 = 10;
 const MIB: u64 = 1 << 20;
@@ -160,7 +159,7 @@ impl ServedVolume<'_> {
             let freed: u64 = topic.logs.iter().map(|log| self.cleaner_run(log).freed_now).sum();
             if freed > 0 && self.missing_for_copy(topic.name) == 0 {
                 bytes += freed;
-                wait_ms = wait_ms.max(cleaner_wait(log));
+                wait_ms = wait_ms.max(cleaner_wait_ms(short_lag_ms(log).unsigned_abs()));
             }
         }
         (bytes, wait_ms)
@@ -178,12 +177,8 @@ impl ServedVolume<'_> {
     fn missing_for_copy(&self, topic: &str) -> u64 {
         let logs: Vec<_> = self.logs(LogRole::Current).filter(|log| log.facts.topic_partition.topic == topic).collect();
         let missing = |volume: &Pressure| {
-            let here = logs.iter().filter(|log| volume.holds(&log.facts.log_dir));
-            let kept = here.clone().map(|log| self.cleaner_run(log).kept).sum();
-            let needed = here.clone().map(|log| space_for_copy(log, kept)).max().unwrap_or(0);
-            // A run that is under way has written some of its copy.
-            let copies = here.flat_map(|log| &log.facts.leftovers).filter(|it| it.kind != StaleSegmentKind::Deleted);
-            needed.saturating_sub(volume.space.free).saturating_sub(copies.map(|it| it.allocated).sum())
+            let here: Vec<_> = logs.iter().copied().filter(|log| volume.holds(&log.facts.log_dir)).collect();
+            missing_for_copy(&here, here.iter().map(|log| self.cleaner_run(log).kept).sum(), volume.space.free)
         };
         self.volumes.iter().map(missing).max().unwrap_or(0)
     }
@@ -200,9 +195,11 @@ impl ServedVolume<'_> {
         if freed < least {
             return None;
         }
-        let action = RemedyAction::CompactionLag { topic: of.name.to_owned(), lag_ms: short_lag_ms(first) };
+        let lag_ms = short_lag_ms(first);
+        let wait = cleaner_wait_ms(lag_ms.unsigned_abs());
+        let action = RemedyAction::CompactionLag { topic: of.name.to_owned(), lag_ms };
         Some(Remedy {
-            within_ms: if needs_write { None } else { Some(cleaner_wait(first).saturating_add(delete_delay(first))) },
+            within_ms: if needs_write { None } else { Some(wait.saturating_add(delete_delay(first))) },
             brokers: (self.holders)(of.name, None),
             ..Remedy::new(action, freed)
         })
@@ -441,11 +438,6 @@ fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
 fn is_past_segment_size(log: &RetainedLog) -> bool {
     let size = u64::try_from(log.config.segment_bytes.value).ok();
     log.facts.segments.last().zip(size).is_some_and(|(active, size)| active.bytes > size)
-}
-
-/// Returns the longest time until the cleaner begins with a log that has a short `max.compaction.lag.ms`.
-fn cleaner_wait(log: &RetainedLog) -> u64 {
-    short_lag_ms(log).unsigned_abs().saturating_add(CLEANER_BACKOFF_MS)
 }
 
 fn delete_delay(log: &RetainedLog) -> u64 {

@@ -36,6 +36,8 @@ pub struct RetentionEvidence {
     pub(crate) cleaner_died: bool,
     /// What the log cleaner has kept of the cleaned part, if that was sampled.
     pub(crate) kept: Option<KeptShare>,
+    /// The bytes that the log's volume is known to lack for the largest copy that the cleaner may make of the topic.
+    pub(crate) missing_for_copy: u64,
 }
 
 /// How the cleanup policy of a log is known.
@@ -63,6 +65,7 @@ impl RetentionEvidence {
         late_write: None,
         cleaner_died: false,
         kept: None,
+        missing_for_copy: 0,
     };
 
     /// Checks whether the time limit may delete segments.

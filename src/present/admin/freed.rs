@@ -3,7 +3,7 @@
 use jiff::tz::TimeZone;
 
 use super::freeing::Freeing;
-use super::next_check_countdown;
+use super::wait_text;
 use crate::plan::{BrokerResult, NothingFreed};
 use crate::present::text::{bytes, clock, plural};
 use crate::present::volumes::known;
@@ -57,7 +57,7 @@ pub(crate) fn summary(freeing: &Freeing, brokers: &[BrokerResult], now: Timestam
         (Some((broker, remark)), _) => format!("On broker {broker}, {remark}"),
         (None, Some(_)) => "Deletion has finished".to_owned(),
         (None, None) => {
-            let wait = next_check_countdown(so_far.since, so_far.every_ms, now);
+            let wait = wait_text(so_far, freeing.plan.act.cleaner_wait_ms().is_some(), now);
             format!("Waiting: {wait}")
         }
     };

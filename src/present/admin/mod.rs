@@ -8,6 +8,7 @@ pub(crate) mod quotas;
 pub(crate) mod report;
 pub(crate) mod review;
 
+pub(crate) use next_check::wait_text;
 pub use next_check::{next_check_countdown, next_check_text};
 
 use jiff::tz::TimeZone;
@@ -314,7 +315,7 @@ pub(crate) fn result_lines(
     if let Some((freeing, brokers)) = freeing {
         let so_far = &freeing.so_far;
         if freeing.stays.is_none() {
-            let text = next_check_countdown(so_far.since, so_far.every_ms, now);
+            let text = wait_text(so_far, plan.act.cleaner_wait_ms().is_some(), now);
             lines.push((OutcomeKind::Freed, "Waiting", text));
         }
         let freed = brokers.iter().map(freed::line);

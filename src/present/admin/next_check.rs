@@ -1,5 +1,6 @@
 //! Writes and recognizes the line about the brokers' next retention check. The result of an apply holds it only as text.
 
+use crate::plan::FreeingProgress;
 use crate::present::text::duration;
 use crate::terms::Timestamp;
 
@@ -17,11 +18,26 @@ pub fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now: Timest
     let Some(every) = every_ms else {
         return format!("{NEXT_CHECK} runs at an unknown time");
     };
-    let elapsed = u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0);
-    match every.saturating_sub(elapsed) {
-        0 => "every broker has checked retention since the change".to_owned(),
-        left => format!("{NEXT_CHECK} runs within {}", duration(left.div_ceil(1000))),
+    match time_left(since, every, now) {
+        Some(left) => format!("{NEXT_CHECK} runs within {left}"),
+        None => "every broker has checked retention since the change".to_owned(),
     }
+}
+
+/// Works like [`next_check_countdown`], also for a change that waits for the log cleaner.
+pub(crate) fn wait_text(so_far: &FreeingProgress, waits_for_cleaner: bool, now: Timestamp) -> String {
+    let Some(wait_ms) = so_far.every_ms.filter(|_| waits_for_cleaner) else {
+        return next_check_countdown(so_far.since, so_far.every_ms, now);
+    };
+    match time_left(so_far.since, wait_ms, now) {
+        Some(left) => format!("the log cleaner begins within {left}"),
+        None => "the closed segments are due for the log cleaner".to_owned(),
+    }
+}
+
+fn time_left(since: Timestamp, wait_ms: u64, now: Timestamp) -> Option<String> {
+    let elapsed = u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0);
+    (elapsed < wait_ms).then(|| duration((wait_ms - elapsed).div_ceil(1000)))
 }
 
 /// Checks whether `line` is from [`next_check_text`].

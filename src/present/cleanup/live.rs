@@ -117,8 +117,9 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
             )
         }
         CleanerObstacle::NoRoom { topic, missing } => format!(
-            "The log cleaner could shrink topic {topic}, but may need {} more free space for its copy. Free that much \
-             first, or enlarge the volume.",
+            "To compact topic {topic}, the log cleaner may need {} more free space for its copy. Free that much first, \
+             or enlarge the volume. That is the worst case: if segments --keys (K) shows far fewer live bytes than \
+             each broker has free, set max.compaction.lag.ms=300000.",
             text::bytes(*missing)
         ),
         CleanerObstacle::MinLag { topic } => format!(

@@ -6,10 +6,12 @@ use super::compaction::CompactedLog;
 use super::limit_text::time_limit_text;
 use super::{day, roll_time, span};
 use crate::cluster::SettingsTable;
+use crate::plan::cleanup::CleanerObstacle;
 use crate::plan::retention::compacted_size::{CompactedSize, advised_compaction_lag};
 use crate::plan::retention::surprise::{LateWrite, Surprise};
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog};
 use crate::plan::{AdminRequest, RecordsTo};
+use crate::present::cleanup::live::cleaner_obstacle_text;
 use crate::present::text;
 use crate::terms::{CommandLine, GlobalOptions, Offset, Timestamp, shell};
 
@@ -94,7 +96,7 @@ impl Advice {
             }
             Surprise::ActiveSegment => {
                 let (cause, roll) = active_segment(log, judged, now);
-                (cause, [roll, None])
+                (cause, [with_room_for_copy(log, Vec::from_iter(roll)).into_iter().next(), None])
             }
         };
         Some(Self {
@@ -218,12 +220,26 @@ pub(super) fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Time
     (cause, Some(smaller_lag(log, "A new record then rolls a segment that")))
 }
 
+/// Returns `steps` that make the cleaner run, or a warning in their place if its copy may fill the volume.
+pub(super) fn with_room_for_copy(log: &RetainedLog, steps: Vec<Step>) -> Vec<Step> {
+    let missing = log.limits.evidence.missing_for_copy;
+    if missing == 0 || !steps.iter().any(|step| matches!(step.change, Change::Setting { .. })) {
+        return steps;
+    }
+    let topic = log.facts.topic_partition.topic.clone();
+    vec![Step::manual(cleaner_obstacle_text(&CleanerObstacle::NoRoom { topic, missing }))]
+}
+
 /// Returns the step that lowers `max.compaction.lag.ms`. `effect` begins a sentence that ends with "is older than" and the lag.
 pub(super) fn smaller_lag(log: &RetainedLog, effect: &str) -> Step {
     let lag = advised_compaction_lag(&log.limits);
     let assignment = format!("max.compaction.lag.ms={lag}");
     Step {
-        text: format!("To compact sooner, set {assignment}. {effect} is older than {}.", time_limit_text(lag)),
+        text: format!(
+            "To compact sooner, set {assignment}. {effect} is older than {}. Each replica needs room for a copy of its \
+             live records.",
+            time_limit_text(lag)
+        ),
         change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment },
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::advice::{Advice, Change, Step, active_segment, smaller_lag};
+use super::advice::{Advice, Change, Step, active_segment, smaller_lag, with_room_for_copy};
 use super::limit_text::{size_limit_text, time_limit_text};
 use super::policy;
 use crate::cluster::SettingsTable;
@@ -115,7 +115,10 @@ impl CompactedLog<'_> {
             SizeCause::OpenTransaction => self.open_transaction(&size),
             SizeCause::CleanerOff => (
                 format!("The log cleaner is disabled, so {size} is not compacted."),
-                vec![Step::manual("Set log.cleaner.enable=true in server.properties, and restart the broker.")],
+                vec![Step::manual(
+                    "Stop the broker, and set log.cleaner.enable=true in server.properties. Before the start, preflight \
+                     checks the room for the cleaner's copy.",
+                )],
             ),
             SizeCause::CleanerDied => (
                 format!("A log cleaner thread has died, so {size} may never be compacted."),
@@ -140,7 +143,7 @@ impl CompactedLog<'_> {
             bytes: Some(share.bytes),
             is_routine: share.cause.is_routine() && !share.has_small_records(),
             cause,
-            steps,
+            steps: with_room_for_copy(self.log, steps),
         }
     }
 

@@ -103,6 +103,56 @@ fn the_start_waits_for_room_for_the_records_that_the_cleaner_will_copy() {
 }
 
 #[test]
+fn one_compaction_also_makes_the_room_for_the_cleaner() {
+    if !inside() {
+        return;
+    }
+    // A quarter of the records stay, so the cleaner copies 5 MB.
+    let log = TestLog::overwritten("aaa_", 20, 50);
+    for free in [0, 3 << 20] {
+        let broker = Broker::sole_on_one_volume();
+        install(&broker, &log);
+        broker.fill_volume(free);
+        let verdict = broker.verdict();
+        assert!(broker.step(&verdict).unwrap().contains("--also compaction --lossless"), "{verdict}");
+        broker.follow(&verdict);
+        assert!(free_bytes(&broker.path("data1")) > 5_000_000, "{free}");
+        let verdict = broker.verdict();
+        assert!(!verdict.to_string().contains("log cleaner"), "{verdict}");
+    }
+}
+
+#[test]
+fn the_route_shows_the_room_that_its_cleanup_cannot_make_for_the_cleaner() {
+    if !inside() {
+        return;
+    }
+    // The cleaner has filled the volume with a part of its copy, which needs 15 MB.
+    let broker = Broker::sole_on_one_volume();
+    install(&broker, &TestLog::overwritten("____", 4, 250));
+    fs::write(broker.file(PARTITION, 0, "log.cleaned"), vec![7; 8 << 20]).unwrap();
+    broker.fill_volume(0);
+    let verdict = broker.verdict();
+    assert!(broker.step(&verdict).unwrap().contains("--lossless"), "{verdict}");
+    assert!(verdict["route"].to_string().contains("room for the log cleaner"), "{verdict}");
+}
+
+#[test]
+fn no_setting_is_advised_whose_copy_may_fill_the_volume() {
+    if !inside() {
+        return;
+    }
+    for (free, is_advised) in [(30 << 20, true), (5 << 20, false)] {
+        let broker = Broker::sole_on_one_volume();
+        install(&broker, &TestLog::overwritten("____", 1, 1000));
+        broker.fill_volume(free);
+        let text = broker.run_exactly(&Broker::options(), &format!("segments {PARTITION}")).out;
+        assert_eq!(text.contains("--add-config"), is_advised, "{text}");
+        assert_eq!(text.contains("worst case"), !is_advised, "{text}");
+    }
+}
+
+#[test]
 fn a_cleanup_that_would_delete_records_names_the_compaction_as_the_better_step() {
     if !inside() {
         return;

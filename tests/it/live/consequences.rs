@@ -64,6 +64,13 @@ fn a_setting_that_only_hastens_the_cleaner_loses_no_valid_record() {
 }
 
 #[test]
+fn a_lower_compaction_lag_waits_for_the_cleaner_and_not_for_the_retention_check() {
+    let line = "--state-dir kept retention t --set max.compaction.lag.ms=300000 --apply --yes-to-all";
+    let applied = young_topic("compact").run(line).exits(0);
+    assert!(!applied.out.contains("next retention check"), "{}", applied.out);
+}
+
+#[test]
 fn a_restore_to_a_lower_limit_keeps_its_risk_when_it_is_stored() {
     let cluster = young_topic("delete");
     cluster.script().retention = Some("1800000");

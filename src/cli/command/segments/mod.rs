@@ -23,7 +23,7 @@ use crate::host::{Host, HostAccess, has_problems};
 use crate::log::{Finding, FindingCode};
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
-use crate::ops::retention::compaction::add_kept_shares;
+use crate::ops::retention::compaction::add_cleaner_facts;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, Exit, OpError, clock};
@@ -44,7 +44,7 @@ pub(in crate::cli) fn segments(
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
     let mut read = read_logs_with_cluster(context, &host, selection)?;
     check_selection(args, &host, &read)?;
-    add_kept_shares(&host, &mut read.host.logs);
+    add_cleaner_facts(&host, &mut read.host);
     let keys = if reads_keys { KeyCounts::read(context, &host, &mut read)? } else { KeyCounts::default() };
     let what_if = args.what_if.unwrap_or_default();
     for log in &mut read.host.logs {

@@ -14,7 +14,7 @@ use crate::ops::cleanup::backup_place;
 use crate::ops::clock::now;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::retention::HostLogs;
-use crate::ops::retention::compaction::add_kept_shares;
+use crate::ops::retention::compaction::add_cleaner_facts;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::ops::{Context, OpError};
@@ -43,7 +43,7 @@ pub(crate) fn read_retention(
         AppEvent::Retention(
             read.map(|mut read| {
                 read.sources.silence = failure;
-                add_kept_shares(&host, &mut read.host.logs);
+                add_cleaner_facts(&host, &mut read.host);
                 Arc::new(facts(&context, read))
             })
             .map_err(|error| error.to_string()),
