@@ -53,6 +53,7 @@ pub(crate) struct Loss {
 
 /// The limits by which a change makes Kafka delete records that it would have kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Limits {
     /// The value of `retention.ms`.
     time: Option<i64>,
