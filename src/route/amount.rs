@@ -38,11 +38,11 @@ pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &C
     choose_among(list, needed, size, allowed)
 }
 
-/// Returns the choices with which stale files, expired segments and compactions free `bytes`, if they can.
-pub(super) fn choose_in_place(list: &Candidates<'_>, bytes: u64) -> Option<Choices> {
+/// Returns as many of `bytes` as stale files, expired segments and compactions can free.
+pub(super) fn choose_in_place(list: &Candidates<'_>, bytes: u64) -> Amount {
     let allowed = &Choices { also: [Also::Compaction].into(), ..Choices::default() };
     let (selection, choices) = Chooser { list, needed: bytes, allowed, culprit: None }.lossless(bytes);
-    (selection.plan.missing == 0).then_some(choices)
+    Amount { target: selection.gain.min(bytes), choices, files: Vec::new() }
 }
 
 /// A compaction cannot be undone, so one that frees less than the headroom is taken only to spare records.

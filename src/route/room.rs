@@ -12,7 +12,8 @@ use crate::check::step::{RestartCause, SpaceStep};
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
-    Also, Candidates, Choices, CleanupChoice, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal, VolumeList,
+    Also, Candidates, Choices, CleanerNeed, CleanupChoice, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal,
+    VolumeList,
 };
 use crate::terms::{Order, Timestamp};
 
@@ -156,15 +157,18 @@ pub(super) fn add_steps_to_run(space: Space<'_>, goals: &[VolumeGoal], steps: &m
 }
 
 /// Adds the cleanup for a volume that lacks only the room for the log cleaner's copies, if that loses no valid record.
-pub(super) fn add_step_for_cleaner(space: Space<'_>, goal: &VolumeGoal, steps: &mut Vec<Step>) -> Stage {
+pub(super) fn add_step_for_cleaner(space: Space<'_>, cleaner: &CleanerNeed, steps: &mut Vec<Step>) -> Stage {
     if has_cleanup_failed(space) {
         return ControlFlow::Continue(());
     }
-    let cleanups = need(space.cleanups, || Unread::Cleanups(vec![goal.clone()]))?;
-    if let Some(volume) = cleanups.volumes.iter().find(|volume| volume.part.log_dirs.contains(&goal.dir)) {
+    let CleanerNeed { dir, least, wanted } = cleaner;
+    let goal = VolumeGoal { dir: dir.clone(), bytes: *wanted, topic: None };
+    let cleanups = need(space.cleanups, || Unread::Cleanups(vec![goal]))?;
+    if let Some(volume) = cleanups.volumes.iter().find(|volume| volume.part.log_dirs.contains(dir)) {
         let list = cleanups.candidates.on(&volume.part, &[]);
-        if let Some(choices) = amount::choose_in_place(&list.list(), goal.bytes) {
-            steps.push(Step::Cleanup(vec![VolumeCleanup::new(&goal.dir, &list.list(), goal.bytes, choices)]));
+        let amount = amount::choose_in_place(&list.list(), *wanted);
+        if amount.target >= *least {
+            steps.push(Step::Cleanup(vec![VolumeCleanup::new(dir, &list.list(), amount.target, amount.choices)]));
         }
     }
     ControlFlow::Continue(())

@@ -150,8 +150,7 @@ fn make_room(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     } else if !goals.is_empty() {
         room::add_steps_to_run(space, &goals, steps)?;
     } else if let Some(need) = report.cleaner_needs.first() {
-        let goal = VolumeGoal { dir: need.dir.clone(), bytes: need.wanted, topic: None };
-        room::add_step_for_cleaner(space, &goal, steps)?;
+        room::add_step_for_cleaner(space, need, steps)?;
     }
     if report.lack_of_inodes().is_some() {
         try_plan(facts, steps, Repair::FreeInodes)?;

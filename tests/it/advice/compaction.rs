@@ -123,6 +123,22 @@ fn one_compaction_also_makes_the_room_for_the_cleaner() {
 }
 
 #[test]
+fn a_compaction_that_leaves_the_cleaner_less_than_its_margin_is_still_the_next_step() {
+    if !inside() {
+        return;
+    }
+    // The cleaner copies 15 MB, and a compaction frees 5 MB.
+    let broker = Broker::sole_on_one_volume();
+    install(&broker, &TestLog::overwritten("a___", 21, 50));
+    broker.fill_volume(12 << 20);
+    let verdict = broker.verdict();
+    assert_ne!(verdict["verdict"], "safe_to_start");
+    assert!(broker.step(&verdict).is_some_and(|step| step.contains("--also compaction")), "{verdict}");
+    broker.follow(&verdict);
+    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+}
+
+#[test]
 fn the_route_shows_the_room_that_its_cleanup_cannot_make_for_the_cleaner() {
     if !inside() {
         return;
