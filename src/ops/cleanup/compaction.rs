@@ -45,6 +45,8 @@ pub(crate) enum KeyReading {
     ForRequest,
     /// An amount that is chosen later, from what the volume lacks. It is at least this many bytes.
     ForProposal(u64),
+    /// Nothing, because only the other rows of the list are of interest. No key is read.
+    Skipped,
 }
 
 /// How much compactions should free on a volume, after its stale files and its expired segments.
@@ -71,11 +73,17 @@ impl CompactionGoal {
         let given_up = all.on(part, &[]).list().select(u64::MAX, &lossless, &Marks::default()).gain;
         let budget = &others.budget;
         let least_step = budget.least_step();
-        let KeyReading::ForProposal(least) = reading else {
-            let needed = part.goal.bytes.saturating_sub(given_up);
-            let is_for_list = !choices.also.contains(&Also::Compaction);
-            let least_total = if is_for_list { needed.min(least_step) } else { 0 };
-            return Self { needed, wanted: needed, least_step, least_total, is_for_list };
+        let least = match reading {
+            KeyReading::ForProposal(least) => least,
+            KeyReading::ForRequest => {
+                let needed = part.goal.bytes.saturating_sub(given_up);
+                let is_for_list = !choices.also.contains(&Also::Compaction);
+                let least_total = if is_for_list { needed.min(least_step) } else { 0 };
+                return Self { needed, wanted: needed, least_step, least_total, is_for_list };
+            }
+            KeyReading::Skipped => {
+                return Self { needed: 0, wanted: 0, least_step, least_total: 0, is_for_list: false };
+            }
         };
         let with_room =
             |room: u64| budget.missing().saturating_add(room.min(MAX_HEADROOM)).max(least).saturating_sub(given_up);

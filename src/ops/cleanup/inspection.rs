@@ -132,15 +132,15 @@ impl CleanupInspection {
         Ok(Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, KeyReading::ForRequest))?.0)
     }
 
-    /// Works like [`Self::read`] for a list from which the amount is chosen later. It is at least `least` bytes.
+    /// Works like [`Self::read`] for a list from which the amount is chosen later.
     pub(crate) fn read_for_proposal(
         context: &Context,
         host: &Host,
         asked: (&CleanupRequest, &Choices),
         beside_broker: bool,
-        least: u64,
+        keys: KeyReading,
     ) -> Result<Self, OpError> {
-        Ok(Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, KeyReading::ForProposal(least)))?.0)
+        Ok(Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, keys))?.0)
     }
 
     /// Works like [`Self::read`], and also returns what the loss account would otherwise read again. The result is

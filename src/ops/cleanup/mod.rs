@@ -24,6 +24,7 @@ mod stale_files;
 mod ways;
 
 pub(crate) use cleaner_copy::cleaner_shortages;
+pub(crate) use compaction::KeyReading;
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
 pub(crate) use live::{files_request, is_served, live_ways, remedies, spares_broker, way_command, ways_for};
 #[cfg(feature = "tui")]

@@ -10,7 +10,7 @@ use crate::check::step::{CleanupObstacle, NextStep, RestartCause, SpaceStep, Ste
 use crate::engine::StoredPlan;
 use crate::host::{Host, HostAccess};
 use crate::log::FindingCode;
-use crate::ops::cleanup::CleanupInspection;
+use crate::ops::cleanup::{CleanupInspection, KeyReading};
 use crate::ops::offline::gate::{Refusal, check_dirs_offline};
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{location_options, resume_command};
@@ -61,6 +61,9 @@ impl Advisor<'_> {
         let budget_of = |dir: &Path| budgets.iter().find(|budget| budget.holds(dir));
         let cleaner_need = |dir: &Path| budget_of(dir).map_or(0, |budget| budget.cleaner);
         let least = goals.iter().map(|goal| goal.bytes.max(cleaner_need(&goal.dir))).max().unwrap_or(0);
+        let lacks_space = goals.iter().filter_map(|goal| budget_of(&goal.dir)).any(|budget| budget.missing() > 0);
+        // A volume that lacks nothing is listed only for the files that are not Kafka's.
+        let keys = if least > 0 || lacks_space { KeyReading::ForProposal(least) } else { KeyReading::Skipped };
         let dir = goals.remove(0).dir;
         let reopened = self.beside_broker(&dir)?;
         let host = reopened.as_ref().unwrap_or(self.host);
@@ -76,7 +79,7 @@ impl Advisor<'_> {
         let choices = Choices { volumes: others, ..Choices::default() };
         let asked = (&request(&dir, 0), &choices);
         let inspection =
-            CleanupInspection::read_for_proposal(&self.context, host, asked, host.presence.is_running(), least)
+            CleanupInspection::read_for_proposal(&self.context, host, asked, host.presence.is_running(), keys)
                 .map_err(refusal)?;
         let mut volumes = Vec::new();
         for part in &inspection.parts {

@@ -11,7 +11,7 @@ use super::request::is_beside_broker;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::free_space::state::FreeFacts;
 use crate::host::{Host, HostAccess};
-use crate::ops::cleanup::{CleanupInspection, backup_place, dirs_of_volume, is_served, live_ways};
+use crate::ops::cleanup::{CleanupInspection, KeyReading, backup_place, dirs_of_volume, is_served, live_ways};
 use crate::ops::clock::now;
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::Choices;
@@ -62,9 +62,9 @@ fn send_offer(
 
     let host = &host;
     let beside_broker = is_beside_broker(host, &request);
-    let least = if amount.is_given { amount.bytes } else { 0 };
+    let keys = KeyReading::ForProposal(if amount.is_given { amount.bytes } else { 0 });
     let mut cleanup =
-        CleanupInspection::read_for_proposal(context, host, (&request, &Choices::default()), beside_broker, least)?;
+        CleanupInspection::read_for_proposal(context, host, (&request, &Choices::default()), beside_broker, keys)?;
     cleanup.read_groups_for_proposal(context, host);
     let made = cleanup.preview()?;
     let mut offer = cleanup.offer(context, host, &made, dir);
