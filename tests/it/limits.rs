@@ -180,6 +180,8 @@ fn memory_does_not_grow_with_the_text_of_a_batch() {
             let ran = test_host::command("sh", home.path())
                 .args(["-c", &format!("ulimit -c 0; ulimit -d 48000; exec \"$0\" {command}")])
                 .arg(BINARY)
+                // The limit counts each thread's whole stack, and the number of threads depends on timing.
+                .env("RUST_MIN_STACK", "1048576")
                 .stdout(fs::File::create(&out).unwrap())
                 .output()
                 .unwrap();

@@ -169,7 +169,9 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
 
     terminal.type_keys("1");
     let free = |screen: &str| screen.split_once(" MiB free")?.0.rsplit(' ').next()?.parse::<f64>().ok();
-    let before = free(&terminal.wait_for("no expired segment", |it| free(it).is_some() && !it.contains("delete now")));
+    terminal.wait_for("no expired segment", |it| free(it).is_some() && !it.contains("delete now"));
+    // The pane may still show the free space from before the refetch.
+    let before = command(&temp, "volumes --json").kind("volume")[0]["free"].as_f64().unwrap() / f64::from(1 << 20);
     terminal.type_keys("3/orders\r");
     terminal.see("› orders");
     terminal.type_keys("W");
@@ -181,7 +183,7 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
     terminal
         .wait_for("the rest of orders", |it| it.lines().any(|row| row.contains(" 55.8 KiB") && row.contains("1 day")));
     terminal.type_keys("1");
-    terminal.wait_for("more free space", |it| free(it) > before.map(|mib| mib + 0.4));
+    terminal.wait_for("more free space", |it| free(it) > Some(before + 0.4));
 
     stop(&mut terminal);
     command(&temp, "verify").exits(0);
