@@ -192,7 +192,9 @@ impl Settings<'_> {
         }
         if self.limits().compacts_sooner {
             notes.push(
-                "on every replica, the log cleaner needs free space for a copy of the records that stay".to_owned(),
+                "on every replica, the log cleaner needs free space for up to two copies of the records that stay, or \
+                 for two segments with file.delete.delay.ms=0"
+                    .to_owned(),
             );
         }
         if self.is_tiered() && is_changed("retention.") {

@@ -1,7 +1,7 @@
 //! Finds the volumes of a stopped broker that Kafka's log cleaner would fill right after the start.
 //!
 //! The cleaner copies the records that stay in each partition that is due, and the old files remain for a while. So the
-//! copies of all those partitions need room at the same time. No producer has a part in that.
+//! copies of all those partitions need room at the same time. The first write can cause a second copy.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use crate::ops::retention::compaction::sample_kept_shares;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{CleanerNeed, copy_of, expected_kept, space_for_copy};
+use crate::plan::cleanup::{CleanerCopies, CleanerNeed, DeleteDelay, expected_kept, is_due_after_write};
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog};
 use crate::plan::volumes::Pressure;
@@ -61,7 +61,7 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
     let budget = VolumeBudget::before_start(volume, &needs);
     let stale: u64 = listed.iter().map(|log| stale_bytes(log)).sum();
     let room = budget.free.saturating_add(stale).saturating_sub(budget.startup);
-    if most <= room {
+    if most.saturating_mul(2) <= room {
         return None;
     }
     let selection: BTreeSet<_> =
@@ -73,23 +73,24 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
     sample_kept_shares(host, &mut logs);
 
     let (largest, others) = logs.split_first()?;
-    let kept = kept_bytes(host, &logs, room, max_read)?;
-    let copy = copy_of(largest, kept);
+    let copies = known_copies(host, &logs, room, max_read)?;
+    let copy = copies.peak(largest, DeleteDelay::AsSet);
     if copy <= room {
         return None;
     }
     // A cleanup counts the stale files among what it frees.
     let missing = |bytes: u64| budget.startup.saturating_add(bytes).saturating_sub(budget.free);
     let dir = volume.dirs.first()?.clone();
-    let need = CleanerNeed { dir, least: missing(copy), wanted: missing(space_for_copy(largest, kept)) };
+    let need = CleanerNeed { dir, least: missing(copy), wanted: missing(copies.space(largest, DeleteDelay::AsSet)) };
     let is_start_blocked = needs.iter().filter_map(|need| need.problem(facts)?.dir).any(|dir| volume.holds(&dir));
     let more = match others.len() as u64 {
         0 => String::new(),
         count => format!(" and {}", plural(count, "other partition", "other partitions")),
     };
+    let twice = if copies.before_roll > 0 { " That includes a second run after the first write." } else { "" };
     let text = format!(
-        "Right after the start, Kafka's log cleaner will copy about {} of {}{more}, but has room for only {}. The log dir \
-         would go offline.",
+        "Right after the start, Kafka's log cleaner will copy about {} of {}{more}, but has room for only {}.{twice} The \
+         log dir would go offline.",
         bytes(copy),
         largest.facts.topic_partition,
         bytes(room)
@@ -109,25 +110,32 @@ fn due_part(host: &Host, log: &RetainedLog) -> Option<DirtyPart> {
     (log.limits.cleaner_enabled && log.limits.policy.compacts() && dirty.is_due).then_some(dirty)
 }
 
-/// Returns the bytes that the cleaner is known to keep of `logs`, or `None` as soon as they are sure to fit into `room`.
-fn kept_bytes(host: &Host, logs: &[RetainedLog], room: u64, mut max_read: u64) -> Option<u64> {
+/// Returns what the cleaner is known to copy of `logs`, or `None` as soon as that is sure to fit into `room`.
+fn known_copies(host: &Host, logs: &[RetainedLog], room: u64, mut max_read: u64) -> Option<CleanerCopies> {
+    let copies_of = |log: &RetainedLog, kept: u64| {
+        let before_roll = if is_due_after_write(log, host.context().now) { kept } else { 0 };
+        CleanerCopies { before_roll, last: kept }
+    };
+    let total = |copies: CleanerCopies| copies.before_roll + copies.last;
+    let size = |part: &DirtyPart| part.clean_bytes + part.dirty_bytes;
     let parts: Vec<_> = logs.iter().filter_map(|log| Some((log, due_part(host, log)?))).collect();
-    let mut unjudged: u64 = parts.iter().map(|(_, part)| part.clean_bytes + part.dirty_bytes).sum();
-    let mut kept = 0;
+    let mut unjudged: u64 = parts.iter().map(|(log, part)| total(copies_of(log, size(part)))).sum();
+    let mut copies = CleanerCopies::default();
     for (log, part) in parts {
-        if kept + unjudged <= room {
+        if total(copies) + unjudged <= room {
             return None;
         }
-        let size = part.clean_bytes + part.dirty_bytes;
-        unjudged -= size;
+        let size = size(&part);
+        unjudged -= total(copies_of(log, size));
         let mut removed = None;
         if size <= max_read {
             max_read -= size;
             removed = removed_by_keys(host, log, &part);
         }
-        kept += removed.map(|removed| size.saturating_sub(removed)).or(expected_kept(log, &part)).unwrap_or(0);
+        let kept = removed.map(|removed| size.saturating_sub(removed)).or(expected_kept(log, &part)).unwrap_or(0);
+        copies = copies.and(copies_of(log, kept));
     }
-    Some(kept)
+    Some(copies)
 }
 
 /// Returns the bytes that the next run removes from `log`, or `None` if its keys cannot be read.

@@ -69,14 +69,53 @@ impl CleanerNeed {
     }
 }
 
+/// The bytes that the cleaner copies.
+///
+/// A write that rolls the active segment can make it copy a log again, while the old files of its first run remain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct CleanerCopies {
+    /// This is 0 if there is only one run.
+    pub(crate) before_roll: u64,
+    pub(crate) last: u64,
+}
+
+impl CleanerCopies {
+    pub(crate) fn and(self, other: Self) -> Self {
+        Self { before_roll: self.before_roll + other.before_roll, last: self.last + other.last }
+    }
+
+    /// Returns how many of these bytes are on the volume twice at the same time. `log` has the settings.
+    pub(crate) fn peak(self, log: &RetainedLog, delay: DeleteDelay) -> u64 {
+        let largest = log.facts.segments.iter().map(|segment| segment.bytes).max().unwrap_or(0);
+        let segment_bytes = u64::try_from(log.config.segment_bytes.value).unwrap_or(0).max(largest);
+        let settings = match delay {
+            DeleteDelay::AsSet => CleanerSettings::of(&log.config),
+            DeleteDelay::Zero => CleanerSettings { delete_delay_ms: 0, ..CleanerSettings::of(&log.config) },
+        };
+        whole(settings.second_copy_bytes(float(self.before_roll), float(self.last), segment_bytes))
+    }
+
+    /// Returns the free space that the cleaner needs for them.
+    pub(crate) fn space(self, log: &RetainedLog, delay: DeleteDelay) -> u64 {
+        whole(COPY_MARGIN * float(self.peak(log, delay)))
+    }
+}
+
+/// The `file.delete.delay.ms` with which the cleaner runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DeleteDelay {
+    AsSet,
+    Zero,
+}
+
 /// What a run of the cleaner would do to one log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct CleanerRun {
     /// The bytes that it frees without a further write, and those that it frees once the active segment has rolled.
     pub(super) freed_now: u64,
     pub(super) freed_after_roll: u64,
-    /// The most that it copies.
-    pub(super) kept: u64,
+    /// The most that it copies. A tombstone does not lower that, because its key may have no value.
+    pub(super) copies: CleanerCopies,
     /// Whether Kafka will run it without any change.
     pub(super) is_due: bool,
 }
@@ -100,11 +139,15 @@ impl CleanerRun {
         };
         let freed = |part: Part| freed_of_cleaned(part) + overwritten_of(log, part.value_bytes()).unwrap_or(0);
         let can_run = is_cleaner_running(log) && !dirty.is_passed_over;
-        let kept_values = whole(most_kept(log, dirty.clean_bytes, all.bytes) * float(all.value_bytes()));
+        let share = most_kept(log, dirty.clean_bytes, all.bytes);
+        let kept = |part: Part| {
+            dirty.clean_bytes + (part.bytes - part.value_bytes()) + whole(share * float(part.value_bytes()))
+        };
+        let runs_twice = closed.bytes > 0 && active > 0;
         Self {
             freed_now: if can_run && closed.bytes > 0 { freed(closed) } else { 0 },
             freed_after_roll: if can_run { freed(all) } else { 0 },
-            kept: dirty.clean_bytes - freed_of_cleaned(all) + (all.bytes - all.value_bytes()) + kept_values,
+            copies: CleanerCopies { before_roll: if runs_twice { kept(closed) } else { 0 }, last: kept(all) },
             is_due: dirty.is_due,
         }
     }
@@ -190,28 +233,28 @@ pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
     log.limits.max_compaction_lag_ms <= short_lag_ms(log)
 }
 
-/// Returns the bytes that a volume with `free` bytes lacks, if the cleaner copies `kept` bytes of one topic's `logs`.
-pub(super) fn missing_for_copy(logs: &[&RetainedLog], kept: u64, free: u64) -> u64 {
-    let needed = logs.iter().map(|log| space_for_copy(log, kept)).max().unwrap_or(0);
+/// Checks whether the next write rolls the active segment of `log` and makes it due, by `max.compaction.lag.ms`.
+pub(crate) fn is_due_after_write(log: &RetainedLog, now: Timestamp) -> bool {
+    let Some(active) = log.facts.segments.last().filter(|active| active.bytes > 0) else { return false };
+    let oldest = log.facts.active_since.unwrap_or(active.largest_timestamp);
+    now.0.saturating_sub(oldest.0) > log.limits.max_compaction_lag_ms
+}
+
+/// Returns the bytes that a volume with `free` bytes lacks, if the cleaner makes these `runs` on one topic's `logs`.
+pub(super) fn missing_for_copy(
+    logs: &[&RetainedLog],
+    runs: &dyn Fn(&RetainedLog) -> CleanerRun,
+    delay: DeleteDelay,
+    free: u64,
+) -> u64 {
+    let copies = logs.iter().map(|log| runs(log).copies).fold(CleanerCopies::default(), CleanerCopies::and);
+    let needed = logs.iter().map(|log| copies.space(log, delay)).max().unwrap_or(0);
     // A run that is under way has written some of its copy.
-    let copies = logs.iter().flat_map(|log| &log.facts.leftovers).filter(|it| it.kind != StaleSegmentKind::Deleted);
-    needed.saturating_sub(free).saturating_sub(copies.map(|it| it.allocated).sum())
+    let written = logs.iter().flat_map(|log| &log.facts.leftovers).filter(|it| it.kind != StaleSegmentKind::Deleted);
+    needed.saturating_sub(free).saturating_sub(written.map(|it| it.allocated).sum())
 }
 
-/// Works like [`missing_for_copy`] for the most that the cleaner may keep of `logs`, whose tombstones are unknown.
+/// Works like [`missing_for_copy`] for `logs` whose tombstones are unknown.
 pub(crate) fn most_missing_for_copy(logs: &[&RetainedLog], free: u64, now: Timestamp) -> u64 {
-    let kept = logs.iter().map(|log| CleanerRun::of(log, Tombstones::default(), now).kept).sum();
-    missing_for_copy(logs, kept, free)
-}
-
-/// Returns the free space that the cleaner needs to copy `kept` bytes of the topic of `log`.
-pub(crate) fn space_for_copy(log: &RetainedLog, kept: u64) -> u64 {
-    whole(COPY_MARGIN * float(copy_of(log, kept)))
-}
-
-/// Returns how many of those bytes are on the volume twice at the same time.
-pub(crate) fn copy_of(log: &RetainedLog, kept: u64) -> u64 {
-    let largest = log.facts.segments.iter().map(|segment| segment.bytes).max().unwrap_or(0);
-    let segment_bytes = u64::try_from(log.config.segment_bytes.value).unwrap_or(0).max(largest);
-    whole(CleanerSettings::of(&log.config).copy_bytes(float(kept), segment_bytes))
+    missing_for_copy(logs, &|log| CleanerRun::of(log, Tombstones::default(), now), DeleteDelay::AsSet, free)
 }

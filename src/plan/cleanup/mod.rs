@@ -42,8 +42,8 @@ pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub(crate) use cleaner::{
-    CleanerNeed, CleanerObstacle, TombstoneAmount, Tombstones, cleaned_record_bytes, cleaner_wait_ms, copy_of,
-    expected_kept, most_missing_for_copy, space_for_copy,
+    CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, TombstoneAmount, Tombstones, cleaned_record_bytes,
+    cleaner_wait_ms, expected_kept, is_due_after_write, most_missing_for_copy,
 };
 pub(crate) use compaction::{
     Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment, unfinished_compaction,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::DeleteDelay;
 use super::{Compaction, MoveDestination};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
@@ -116,6 +117,8 @@ pub(crate) enum RemedyAction {
     CompactionLag {
         topic: String,
         lag_ms: i64,
+        /// It also sets `file.delete.delay.ms=0`, if the cleaner's copies fit only then.
+        delay: DeleteDelay,
     },
     /// Shortens `retention.ms` of the large topics by the same share.
     Fit(Fit),
@@ -258,8 +261,12 @@ impl Remedy {
             RemedyAction::LocalRetention { topic, bytes } => {
                 configs(topic, "local.retention.bytes", bytes.to_string(), None)
             }
-            RemedyAction::CompactionLag { topic, lag_ms } => {
-                configs(topic, "max.compaction.lag.ms", lag_ms.to_string(), None)
+            RemedyAction::CompactionLag { topic, lag_ms, delay } => {
+                let mut set = vec![("max.compaction.lag.ms".to_owned(), lag_ms.to_string())];
+                if *delay == DeleteDelay::Zero {
+                    set.push(("file.delete.delay.ms".to_owned(), "0".to_owned()));
+                }
+                AdminRequest::Configs { topic: topic.clone(), set, reset: Vec::new() }
             }
             RemedyAction::Roll { topic, segment_bytes, .. } => {
                 configs(topic, "segment.ms", ROLL_MS.to_string(), *segment_bytes)

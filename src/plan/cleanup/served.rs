@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::cleaner::{
-    CleanerRun, cleaner_wait_ms, has_new_keys, has_short_lag, is_cleaner_running, is_mostly_too_new, missing_for_copy,
-    short_lag_ms,
+    CleanerRun, DeleteDelay, cleaner_wait_ms, has_new_keys, has_short_lag, is_cleaner_running, is_mostly_too_new,
+    missing_for_copy, short_lag_ms,
 };
 use super::remedy::ROLL_MS;
 use super::{
@@ -84,12 +84,11 @@ impl ServedVolume<'_> {
         let least = budget.least_step().min(amount).max(MIB);
         let mut hastening = rows(&|it| self.roll(it, least, budget.topic() == Some(it.name)));
         hastening.extend(rows(&|it| self.compaction_lag(it, least)));
-        let obstacle = |topic: &TopicLogs<'_>| {
-            let has_row = hastening.iter().any(|row| row.topic() == Some(topic.name));
-            self.cleaner_obstacle(topic, has_row)
-        };
-        let cleaner_obstacle = topics.iter().find_map(obstacle);
-        ways.extend(hastening.into_iter().filter(|row| row.topic().is_some_and(|it| self.missing_for_copy(it) == 0)));
+        let (with_room, without_room): (Vec<_>, Vec<_>) = hastening.into_iter().partition(|row| self.has_room_for(row));
+        let has_row = |rows: &[Remedy], topic: &str| rows.iter().any(|row| row.topic() == Some(topic));
+        let mut unserved = topics.iter().filter(|topic| !has_row(&with_room, topic.name));
+        let cleaner_obstacle = unserved.find_map(|it| self.cleaner_obstacle(it, has_row(&without_room, it.name)));
+        ways.extend(with_room);
         let has_culprit = source.is_some_and(|it| !choices.spares(it));
         if !has_culprit {
             ways.extend(self.fit(choices, asked));
@@ -108,7 +107,8 @@ impl ServedVolume<'_> {
                 let run = if has_short_lag(log) { self.cleaner_run(log) } else { CleanerRun::default() };
                 freed_by_roll(log, true).unwrap_or(run.freed_after_roll.saturating_sub(run.freed_now))
             };
-            logs.map(|it| freed(it)).sum::<u64>() >= worth.max(MIB) && self.missing_for_copy(of.name) == 0
+            logs.map(|it| freed(it)).sum::<u64>() >= worth.max(MIB)
+                && self.missing_for_copy(of.name, DeleteDelay::AsSet) == 0
         });
         RemedyList {
             rolling: rolling.map(|it| it.name.to_owned()),
@@ -157,7 +157,7 @@ impl ServedVolume<'_> {
         for topic in by_topic(staying, None) {
             let Some(log) = topic.logs.first().filter(|log| has_short_lag(log)) else { continue };
             let freed: u64 = topic.logs.iter().map(|log| self.cleaner_run(log).freed_now).sum();
-            if freed > 0 && self.missing_for_copy(topic.name) == 0 {
+            if freed > 0 && self.missing_for_copy(topic.name, DeleteDelay::AsSet) == 0 {
                 bytes += freed;
                 wait_ms = wait_ms.max(cleaner_wait_ms(short_lag_ms(log).unsigned_abs()));
             }
@@ -174,13 +174,22 @@ impl ServedVolume<'_> {
     }
 
     /// Returns the bytes that the cleaner lacks to compact `topic`. A setting applies to all volumes, so each counts.
-    fn missing_for_copy(&self, topic: &str) -> u64 {
+    fn missing_for_copy(&self, topic: &str, delay: DeleteDelay) -> u64 {
         let logs: Vec<_> = self.logs(LogRole::Current).filter(|log| log.facts.topic_partition.topic == topic).collect();
         let missing = |volume: &Pressure| {
             let here: Vec<_> = logs.iter().copied().filter(|log| volume.holds(&log.facts.log_dir)).collect();
-            missing_for_copy(&here, here.iter().map(|log| self.cleaner_run(log).kept).sum(), volume.space.free)
+            missing_for_copy(&here, &|log| self.cleaner_run(log), delay, volume.space.free)
         };
         self.volumes.iter().map(missing).max().unwrap_or(0)
+    }
+
+    /// Checks whether the cleaner has room for the copies that the settings of `row` cause.
+    fn has_room_for(&self, row: &Remedy) -> bool {
+        let delay = match row.action {
+            RemedyAction::CompactionLag { delay, .. } => delay,
+            _ => DeleteDelay::AsSet,
+        };
+        row.topic().is_some_and(|topic| self.missing_for_copy(topic, delay) == 0)
     }
 
     /// Returns the row that makes the cleaner compact the partitions that it would leave alone, and that no roll covers.
@@ -197,9 +206,13 @@ impl ServedVolume<'_> {
         }
         let lag_ms = short_lag_ms(first);
         let wait = cleaner_wait_ms(lag_ms.unsigned_abs());
-        let action = RemedyAction::CompactionLag { topic: of.name.to_owned(), lag_ms };
+        let (delay, delay_ms) = match self.missing_for_copy(of.name, DeleteDelay::AsSet) {
+            0 => (DeleteDelay::AsSet, delete_delay(first)),
+            _ => (DeleteDelay::Zero, 0),
+        };
+        let action = RemedyAction::CompactionLag { topic: of.name.to_owned(), lag_ms, delay };
         Some(Remedy {
-            within_ms: if needs_write { None } else { Some(wait.saturating_add(delete_delay(first))) },
+            within_ms: if needs_write { None } else { Some(wait.saturating_add(delay_ms)) },
             brokers: (self.holders)(of.name, None),
             ..Remedy::new(action, freed)
         })
@@ -221,7 +234,7 @@ impl ServedVolume<'_> {
             (run.is_due || has_short_lag(log)) && run.freed_after_roll >= MIB
         });
         if has_row || is_under_way {
-            let missing = self.missing_for_copy(of.name);
+            let missing = self.missing_for_copy(of.name, DeleteDelay::AsSet);
             return (missing > 0).then_some(CleanerObstacle::NoRoom { topic, missing });
         }
         if is_most(&|log| !is_cleaner_running(log)) {

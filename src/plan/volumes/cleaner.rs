@@ -9,6 +9,8 @@ use crate::terms::Offset;
 
 /// The cleaner is assumed to write this many bytes a second.
 const CLEANER_RATE: f64 = 200e6;
+/// Kafka deletes an old file in another thread, so even without a delay the file may stay this long.
+const DELETION_MS: u64 = 100;
 /// Segments differ in size by a batch or so. A dirty part within this share of its limit may or may not reach it.
 const TIE: f64 = 0.01;
 /// The copy has indexes too, and its size is an estimate.
@@ -47,7 +49,18 @@ impl CleanerSettings {
     ///
     /// The cleaner copies the whole log, one segment's worth at a time. The old files stay for `file.delete.delay.ms`.
     pub(crate) fn copy_bytes(self, kept: f64, segment_bytes: u64) -> f64 {
-        kept.min(float(segment_bytes) + CLEANER_RATE * float(self.delete_delay_ms) / 1000.0)
+        kept.min(float(segment_bytes) + self.undeleted_bytes(segment_bytes))
+    }
+
+    /// Works like [`Self::copy_bytes`] for a run that follows one which has kept `kept_before` bytes.
+    pub(crate) fn second_copy_bytes(self, kept_before: f64, kept: f64, segment_bytes: u64) -> f64 {
+        self.copy_bytes(kept + kept_before.min(self.undeleted_bytes(segment_bytes)), segment_bytes)
+    }
+
+    /// Returns how much of its finished copies can be on the volume beside their old files.
+    fn undeleted_bytes(self, segment_bytes: u64) -> f64 {
+        let written_in = |ms: u64| CLEANER_RATE * float(ms) / 1000.0;
+        written_in(self.delete_delay_ms).max(written_in(DELETION_MS).min(float(segment_bytes)))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::list::Row;
 use crate::plan::Class;
-use crate::plan::cleanup::{CleanerObstacle, Remedy, RemedyAction};
+use crate::plan::cleanup::{CleanerObstacle, DeleteDelay, Remedy, RemedyAction};
 use crate::plan::retention::is_internal;
 use crate::plan::volumes::{Fit, FitTopic, Protection, SizeLimit};
 use crate::present::pressure::rough_duration;
@@ -31,8 +31,9 @@ pub(crate) fn what(way: &Remedy) -> String {
         RemedyAction::LocalRetention { topic, bytes } => {
             format!("limit {topic} to {} on disk per partition", text::bytes(*bytes))
         }
-        RemedyAction::CompactionLag { topic, lag_ms } => {
-            format!("make the log cleaner compact {topic} (max.compaction.lag.ms={lag_ms})")
+        RemedyAction::CompactionLag { topic, lag_ms, delay } => {
+            let also = if *delay == DeleteDelay::Zero { ", file.delete.delay.ms=0" } else { "" };
+            format!("make the log cleaner compact {topic} (max.compaction.lag.ms={lag_ms}{also})")
         }
         RemedyAction::Roll { topic, segment_bytes, .. } => {
             let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
@@ -104,8 +105,8 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
     match obstacle {
         CleanerObstacle::NewKeys { topic, deletes } => {
             let cause = format!(
-                "Compaction cannot shrink topic {topic}: the log cleaner has kept most of its records, because their \
-                 keys are new."
+                "Compaction is unlikely to shrink topic {topic}: the log cleaner has kept most of its records, because \
+                 their keys are new. To be sure, count them with segments --keys (K)."
             );
             if is_internal(topic) {
                 return format!("{cause} It needs a larger volume, or clients that reuse their ids.");
@@ -117,9 +118,9 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
             )
         }
         CleanerObstacle::NoRoom { topic, missing } => format!(
-            "To compact topic {topic}, the log cleaner may need {} more free space for its copy. Free that much first, \
-             or enlarge the volume. That is the worst case: if segments --keys (K) shows far fewer live bytes than \
-             each broker has free, set max.compaction.lag.ms=300000.",
+            "To compact topic {topic}, the log cleaner may need {} more free space for its copy, in the worst case. \
+             Free that much first, or enlarge the volume. With file.delete.delay.ms=0, it needs room for at most two \
+             segments.",
             text::bytes(*missing)
         ),
         CleanerObstacle::MinLag { topic } => format!(

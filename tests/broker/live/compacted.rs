@@ -31,6 +31,16 @@ fn one_setting_frees_what_tombstones_have_deleted_4_4_0() {
 }
 
 #[test]
+fn the_broker_survives_the_setting_and_the_next_write_3_9_1() {
+    with_host("two-runs", "3.9.1", two_runs);
+}
+
+#[test]
+fn the_broker_survives_the_setting_and_the_next_write_4_4_0() {
+    with_host("two-runs", "4.4.0", two_runs);
+}
+
+#[test]
 fn only_new_keys_raise_the_alarm_3_9_1() {
     with_host("new-keys", "3.9.1", new_keys);
 }
@@ -150,8 +160,8 @@ fn tombstones(host: &mut Host) {
     host.await_cleaner("table");
     host.admin.run(&format!("produce-keys table {at} 10 150000 150000 -1"));
 
-    // The copy of the tombstones does not fit.
-    host.leave_free(3 * MIB);
+    // Not even the copies of two segments fit.
+    host.leave_free(2 * MIB);
     assert!(host.list().contains("free space for its copy"), "{}", host.list());
     assert_eq!(host.ways("table"), [] as [Value; 0]);
 
@@ -173,6 +183,32 @@ fn tombstones(host: &mut Host) {
     // The last tombstones free more than the average cleaned record, which is now mostly a tombstone itself.
     assert!((75..200).contains(&host.freed_percent(&ways[0]["command"], &ways[0]["allocated"])));
     assert_eq!(host.admin.run("table table"), "10");
+}
+
+/// The tombstones delete nothing, so the cleaner copies all 40 MB. The next write makes it copy them again.
+fn two_runs(host: &mut Host) {
+    let at = now_ms() - HOUR_MS;
+    host.admin.run("create table 1 segment.bytes=1048576");
+    host.admin.run(&format!("produce-keys table {at} 0 40000 40000 1000"));
+    host.admin.run("set topic table cleanup.policy compact");
+    host.await_cleaner("table");
+    host.admin.run(&format!("produce-keys table {at} 100000 150000 150000 -1"));
+    host.admin.run("set topic table file.delete.delay.ms 60000");
+    host.admin.wait_for("config topic table file.delete.delay.ms", "DYNAMIC_TOPIC_CONFIG 60000");
+
+    let command_with = |host: &Host, free: u64| {
+        host.leave_free(free);
+        eventually(|| host.ways("table"), |ways| !ways.is_empty())[0]["command"].clone()
+    };
+    for (free, skips_delay) in [(150 * MIB, false), (65 * MIB, true), (4 * MIB, true)] {
+        let command = command_with(host, free).to_string();
+        assert_eq!(command.contains("file.delete.delay.ms=0"), skips_delay, "{free}: {command}");
+    }
+    host.apply(&command_with(host, 4 * MIB));
+    host.await_cleaner("table");
+    host.admin.run(&format!("produce-keys table {} 0 1 1 1000", now_ms()));
+    host.await_cleaner("table");
+    assert_eq!(host.admin.run("table table"), "40000");
 }
 
 /// Two topics get the same writes, one after the other. The first has 100 keys, and the second only new ones.

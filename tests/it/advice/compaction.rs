@@ -103,6 +103,25 @@ fn the_start_waits_for_room_for_the_records_that_the_cleaner_will_copy() {
 }
 
 #[test]
+fn the_start_waits_for_room_for_a_second_copy_if_the_first_write_causes_one() {
+    if !inside() {
+        return;
+    }
+    let lag = "log.cleaner.max.compaction.lag.ms=3600000";
+    let without_delay = format!("{lag}\nlog.segment.delete.delay.ms=0");
+    // One copy has 15 MB, and a segment has 5 MB.
+    for (free, settings, warns) in [(24 << 20, lag, true), (34 << 20, lag, false), (24 << 20, &without_delay, false)] {
+        let broker = Broker::sole_on_one_volume();
+        install(&broker, &TestLog::overwritten("____", 4, 250));
+        let config = fs::read_to_string(broker.path("server.properties")).unwrap();
+        broker.write("server.properties", format!("{config}\n{settings}\n"));
+        broker.fill_volume(free);
+        let verdict = broker.verdict().to_string();
+        assert_eq!(verdict.contains("room for the log cleaner"), warns, "{free} {settings}: {verdict}");
+    }
+}
+
+#[test]
 fn one_compaction_also_makes_the_room_for_the_cleaner() {
     if !inside() {
         return;
