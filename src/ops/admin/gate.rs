@@ -1,9 +1,10 @@
-//! Every precondition of a change to the running cluster: the host's policy, the cluster's identity, and the values
-//! that the plan was made for.
+//! Every precondition of a change to the running cluster: the host's policy, the cluster's identity, the values
+//! that the plan was made for, and the room for the log cleaner.
 //!
 //! Both front ends ask the gate before they ask for a confirmation, and the apply asks it again.
 
 use super::apply::FROM_DASHBOARD;
+use super::cleaner_room::check_cleaner_room;
 use super::facts::{own_value, producer_quotas, topic_values};
 use super::groups::first_difference;
 use super::plan::{is_recreated, topic_id};
@@ -32,7 +33,11 @@ impl Gate<'_> {
         if let Some(why) = self.policy_refusal(confirmed) {
             return Err(OpError::refused(why).code(ErrorCode::ReadOnly));
         }
-        self.check_unchanged().await
+        self.check_unchanged().await?;
+        for part in self.plan.parts() {
+            check_cleaner_room(self.context, self.client, part).await?;
+        }
+        Ok(())
     }
 
     /// Like [`Self::check`], for an attempt to apply the plan. A refusal by policy is recorded in the audit log.

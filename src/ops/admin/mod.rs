@@ -4,6 +4,7 @@ pub(crate) mod abort;
 pub(crate) mod account;
 pub(crate) mod apply;
 pub(crate) mod balance;
+mod cleaner_room;
 pub(crate) mod facts;
 pub(crate) mod freed;
 pub(crate) mod gate;

@@ -1,7 +1,7 @@
 //! Finds the volumes of a stopped broker that Kafka's log cleaner would fill right after the start.
 //!
 //! The cleaner copies the records that stay in each partition that is due, and the old files remain for a while. So the
-//! copies of all those partitions need room at the same time. The first write can cause a second copy.
+//! copies of all those partitions need room at the same time. The first write can roll an active segment and cause a copy too.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -15,9 +15,9 @@ use crate::ops::retention::compaction::sample_kept_shares;
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{CleanerCopies, CleanerNeed, DeleteDelay, expected_kept, is_due_after_write};
+use crate::plan::cleanup::{CleanerCopies, CleanerNeed, DeleteDelay, FirstRuns, expected_kept};
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
-use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog};
+use crate::plan::retention::{DirtyPart, RetainedLog};
 use crate::plan::volumes::Pressure;
 use crate::present::text::{bytes, plural};
 use crate::terms::Order as _;
@@ -51,8 +51,7 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
     let listed: Vec<&PartitionFacts> = dirs.flat_map(LogDirFacts::logs).collect();
     let settings = host.topics().lookup();
     let is_compacted = |log: &&&PartitionFacts| log.parsed.partition().is_some_and(|it| settings(&it.topic).compact);
-    let closed_bytes = |log: &&PartitionFacts| log.segments().iter().rev().skip(1).map(|it| it.bytes).sum::<u64>();
-    let most: u64 = listed.iter().filter(is_compacted).map(closed_bytes).sum();
+    let most: u64 = listed.iter().filter(is_compacted).flat_map(|log| log.segments()).map(|it| it.bytes).sum();
     // A volume that a small copy would fill is almost full, which has a warning of its own.
     if most < VolumeBudget::of(volume).least_step() || most <= volume.space.free / 2 {
         return None;
@@ -68,7 +67,7 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
         listed.iter().filter(is_compacted).filter_map(|log| log.parsed.partition().cloned()).collect();
     let read = read_logs(host.context(), host, (Some(selection), None), Extent::Everything, &|| true).ok()?;
     let mut logs = read.host.logs;
-    logs.retain(|log| volume.holds(&log.facts.log_dir) && due_part(host, log).is_some());
+    logs.retain(|log| volume.holds(&log.facts.log_dir) && FirstRuns::of(log, host.context().now).is_some());
     logs.order_by_cached_key(|log| Reverse(log.facts.bytes()));
     sample_kept_shares(host, &mut logs);
 
@@ -87,10 +86,10 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
         0 => String::new(),
         count => format!(" and {}", plural(count, "other partition", "other partitions")),
     };
-    let twice = if copies.before_roll > 0 { " That includes a second run after the first write." } else { "" };
+    let twice = if copies.before_roll > 0 { " That includes a second run." } else { "" };
     let text = format!(
-        "Right after the start, Kafka's log cleaner will copy about {} of {}{more}, but has room for only {}.{twice} The \
-         log dir would go offline.",
+        "Right after the start or the first write, Kafka's log cleaner will copy about {} of {}{more}, but has room for \
+         only {}.{twice} The log dir would go offline.",
         bytes(copy),
         largest.facts.topic_partition,
         bytes(room)
@@ -105,35 +104,26 @@ fn stale_bytes(log: &PartitionFacts) -> u64 {
     log.entries.iter().filter(|entry| is_stale(&entry.name)).map(|entry| entry.len).sum()
 }
 
-fn due_part(host: &Host, log: &RetainedLog) -> Option<DirtyPart> {
-    let dirty = CompactionFacts { log: &log.facts, limits: &log.limits, now: host.context().now }.dirty_part()?;
-    (log.limits.cleaner_enabled && log.limits.policy.compacts() && dirty.is_due).then_some(dirty)
-}
-
 /// Returns what the cleaner is known to copy of `logs`, or `None` as soon as that is sure to fit into `room`.
 fn known_copies(host: &Host, logs: &[RetainedLog], room: u64, mut max_read: u64) -> Option<CleanerCopies> {
-    let copies_of = |log: &RetainedLog, kept: u64| {
-        let before_roll = if is_due_after_write(log, host.context().now) { kept } else { 0 };
-        CleanerCopies { before_roll, last: kept }
-    };
-    let total = |copies: CleanerCopies| copies.before_roll + copies.last;
-    let size = |part: &DirtyPart| part.clean_bytes + part.dirty_bytes;
-    let parts: Vec<_> = logs.iter().filter_map(|log| Some((log, due_part(host, log)?))).collect();
-    let mut unjudged: u64 = parts.iter().map(|(log, part)| total(copies_of(log, size(part)))).sum();
+    let all: Vec<_> = logs.iter().filter_map(|log| FirstRuns::of(log, host.context().now)).collect();
+    let mut unjudged: u64 = all.iter().map(FirstRuns::most_copied).sum();
     let mut copies = CleanerCopies::default();
-    for (log, part) in parts {
-        if total(copies) + unjudged <= room {
+    for runs in all {
+        if copies.before_roll + copies.last + unjudged <= room {
             return None;
         }
-        let size = size(&part);
-        unjudged -= total(copies_of(log, size));
-        let mut removed = None;
-        if size <= max_read {
-            max_read -= size;
-            removed = removed_by_keys(host, log, &part);
-        }
-        let kept = removed.map(|removed| size.saturating_sub(removed)).or(expected_kept(log, &part)).unwrap_or(0);
-        copies = copies.and(copies_of(log, kept));
+        unjudged -= runs.most_copied();
+        let kept = |part: &DirtyPart| {
+            let size = part.clean_bytes + part.dirty_bytes;
+            let mut removed = None;
+            if size <= max_read {
+                max_read -= size;
+                removed = removed_by_keys(host, runs.log, part);
+            }
+            removed.map(|removed| size.saturating_sub(removed)).or(expected_kept(runs.log, part)).unwrap_or(0)
+        };
+        copies = copies.and(runs.copies(kept));
     }
     Some(copies)
 }

@@ -11,7 +11,7 @@ use crate::engine::{CompactionError, LogReader, read_kept_share, read_key_usage}
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::host::Host;
 use crate::ops::Context;
-use crate::plan::cleanup::most_missing_for_copy;
+use crate::plan::cleanup::{DeleteDelay, most_missing_for_copy};
 use crate::plan::retention::compacted_size::KeyBytes;
 use crate::plan::retention::{HostRetention, LogFacts, RetainedLog};
 use crate::present::text;
@@ -40,9 +40,11 @@ pub(crate) fn add_cleaner_facts(host: &Host, retention: &mut HostRetention) {
             continue;
         };
         let shared: Vec<&RetainedLog> = logs.iter().map(|log| &**log).collect();
-        let missing = most_missing_for_copy(&shared, space.free_user, retention.now);
+        let missing = |delay| most_missing_for_copy(&shared, delay, space.free_user, retention.now);
+        let (as_set, without_delay) = (missing(DeleteDelay::AsSet), missing(DeleteDelay::Zero));
         for log in logs {
-            log.limits.evidence.missing_for_copy = missing;
+            log.limits.evidence.missing_for_copy = as_set;
+            log.limits.evidence.missing_without_delay = without_delay;
         }
     }
 }

@@ -216,6 +216,7 @@ impl<'a> Sources<'a> {
             cleaner_died: log.limits.evidence.cleaner_died,
             kept: None,
             missing_for_copy: 0,
+            missing_without_delay: 0,
             from_other_brokers: self.is_live() && self.config.is_from_other_brokers(),
         }
     }

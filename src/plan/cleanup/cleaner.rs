@@ -9,10 +9,12 @@ use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::retention::kept_share::KeptShare;
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, StaleSegmentKind, is_internal};
 use crate::plan::volumes::{CleanerSettings, float, is_proved_by, whole};
-use crate::terms::Timestamp;
+use crate::terms::{Offset, Timestamp};
 
 /// The copy is an estimate, and the producers keep writing. So the cleaner needs this many times its size.
 const COPY_MARGIN: f64 = 1.25;
+/// An active segment with this share of `segment.bytes` rolls at one of the next writes.
+const FULL_SHARE: f64 = 0.99;
 /// An idle cleaner looks for work this often by default, in ms.
 const BACKOFF_MS: u64 = 15_000;
 
@@ -37,8 +39,8 @@ pub(crate) struct Tombstones {
 pub(crate) enum CleanerObstacle {
     /// Most of its records have new keys. `deletes` says whether its policy includes `delete`.
     NewKeys { topic: String, deletes: bool },
-    /// A volume lacks these bytes for the cleaner's copy.
-    NoRoom { topic: String, missing: u64 },
+    /// A volume lacks these bytes for the cleaner's copy, with this `delay`.
+    NoRoom { topic: String, missing: u64, delay: DeleteDelay },
     /// The cleaner is disabled, has died, or has marked a partition as uncleanable.
     NotRunning { topic: String },
     /// Most of its records are newer than `min.compaction.lag.ms`.
@@ -87,7 +89,7 @@ impl CleanerCopies {
     /// Returns how many of these bytes are on the volume twice at the same time. `log` has the settings.
     pub(crate) fn peak(self, log: &RetainedLog, delay: DeleteDelay) -> u64 {
         let largest = log.facts.segments.iter().map(|segment| segment.bytes).max().unwrap_or(0);
-        let segment_bytes = u64::try_from(log.config.segment_bytes.value).unwrap_or(0).max(largest);
+        let segment_bytes = segment_bytes(log).max(largest);
         let settings = match delay {
             DeleteDelay::AsSet => CleanerSettings::of(&log.config),
             DeleteDelay::Zero => CleanerSettings { delete_delay_ms: 0, ..CleanerSettings::of(&log.config) },
@@ -233,11 +235,72 @@ pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
     log.limits.max_compaction_lag_ms <= short_lag_ms(log)
 }
 
-/// Checks whether the next write rolls the active segment of `log` and makes it due, by `max.compaction.lag.ms`.
-pub(crate) fn is_due_after_write(log: &RetainedLog, now: Timestamp) -> bool {
-    let Some(active) = log.facts.segments.last().filter(|active| active.bytes > 0) else { return false };
-    let oldest = log.facts.active_since.unwrap_or(active.largest_timestamp);
-    now.0.saturating_sub(oldest.0) > log.limits.max_compaction_lag_ms
+/// The runs that the cleaner of a stopped broker makes on one log: at the start, and after the first write.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FirstRuns<'a> {
+    pub(crate) log: &'a RetainedLog,
+    at_start: Option<DirtyPart>,
+    /// It includes the active segment, which that write rolls.
+    after_write: Option<DirtyPart>,
+    /// Whether the active segment is older than `max.compaction.lag.ms`.
+    is_overdue: bool,
+}
+
+impl<'a> FirstRuns<'a> {
+    /// Returns `None` if the cleaner leaves `log` alone.
+    pub(crate) fn of(log: &'a RetainedLog, now: Timestamp) -> Option<Self> {
+        let limits = &log.limits;
+        if !limits.cleaner_enabled || !limits.policy.compacts() {
+            return None;
+        }
+        let part = CompactionFacts { log: &log.facts, limits, now }.dirty_part()?;
+        let active = log.facts.segments.last()?;
+        let age = |since: Timestamp| now.0.saturating_sub(since.0);
+        let first_age = age(log.facts.active_since.unwrap_or(active.largest_timestamp));
+        let is_full = float(active.bytes) >= FULL_SHARE * float(segment_bytes(log));
+        let rolls = active.bytes > 0 && (is_full || first_age > limits.segment_ms - limits.max_jitter_ms());
+        let is_cleanable = part.limited_by == RetentionReason::Active
+            && log.facts.open_transaction.is_none()
+            && age(active.largest_timestamp).max(0) >= limits.min_compaction_lag_ms;
+        let rolled =
+            DirtyPart { dirty_bytes: part.dirty_bytes + active.bytes, first_uncleanable: Offset(i64::MAX), ..part };
+        let runs = Self {
+            log,
+            at_start: part.is_due.then_some(part),
+            after_write: (rolls && is_cleanable).then_some(rolled),
+            is_overdue: first_age > limits.max_compaction_lag_ms,
+        };
+        (part.is_due || runs.due_after_write(0).is_some()).then_some(runs)
+    }
+
+    /// Returns the run after the first write, if the run at the start has `kept` these bytes.
+    fn due_after_write(&self, kept: u64) -> Option<DirtyPart> {
+        let part = self.after_write?;
+        let (clean, dirty) = match self.at_start {
+            Some(first) => (kept, part.dirty_bytes - first.dirty_bytes),
+            None => (part.clean_bytes, part.dirty_bytes),
+        };
+        let is_dirty = float(dirty) > self.log.limits.min_cleanable_dirty_ratio * float(clean + dirty);
+        (self.is_overdue || is_dirty).then_some(part)
+    }
+
+    /// Returns the most that the runs may copy.
+    pub(crate) fn most_copied(&self) -> u64 {
+        self.at_start.iter().chain(&self.after_write).map(|part| part.clean_bytes + part.dirty_bytes).sum()
+    }
+
+    /// Returns the copies. `kept` returns the bytes that stay of a part.
+    pub(crate) fn copies(&self, mut kept: impl FnMut(&DirtyPart) -> u64) -> CleanerCopies {
+        let first = self.at_start.as_ref().map_or(0, &mut kept);
+        match self.due_after_write(first) {
+            Some(part) => CleanerCopies { before_roll: first, last: kept(&part) },
+            None => CleanerCopies { before_roll: 0, last: first },
+        }
+    }
+}
+
+fn segment_bytes(log: &RetainedLog) -> u64 {
+    u64::try_from(log.config.segment_bytes.value).unwrap_or(0)
 }
 
 /// Returns the bytes that a volume with `free` bytes lacks, if the cleaner makes these `runs` on one topic's `logs`.
@@ -255,6 +318,23 @@ pub(super) fn missing_for_copy(
 }
 
 /// Works like [`missing_for_copy`] for `logs` whose tombstones are unknown.
-pub(crate) fn most_missing_for_copy(logs: &[&RetainedLog], free: u64, now: Timestamp) -> u64 {
-    missing_for_copy(logs, &|log| CleanerRun::of(log, Tombstones::default(), now), DeleteDelay::AsSet, free)
+pub(crate) fn most_missing_for_copy(logs: &[&RetainedLog], delay: DeleteDelay, free: u64, now: Timestamp) -> u64 {
+    missing_for_copy(logs, &|log| CleanerRun::of(log, Tombstones::default(), now), delay, free)
+}
+
+/// Works like [`missing_for_copy`] for the runs that may have begun. A later change of the lag does not end those.
+pub(crate) fn missing_for_begun_runs(logs: &[&RetainedLog], free: u64, now: Timestamp) -> u64 {
+    let may_have_begun = |log: &&RetainedLog| {
+        let part = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part();
+        // The cleaner reads all dirty keys before it writes its first file.
+        let is_due = part.is_some_and(|part| part.is_due || has_short_lag(log) && part.dirty_bytes > 0);
+        let is_copying = log.facts.leftovers.iter().any(|file| file.kind != StaleSegmentKind::Deleted);
+        log.limits.policy.compacts() && is_cleaner_running(log) && (is_due || is_copying)
+    };
+    let begun: Vec<_> = logs.iter().copied().filter(may_have_begun).collect();
+    let one_run = |log: &RetainedLog| {
+        let run = CleanerRun::of(log, Tombstones::default(), now);
+        CleanerRun { copies: CleanerCopies { before_roll: 0, ..run.copies }, ..run }
+    };
+    missing_for_copy(&begun, &one_run, DeleteDelay::AsSet, free)
 }

@@ -42,8 +42,8 @@ pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub(crate) use cleaner::{
-    CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, TombstoneAmount, Tombstones, cleaned_record_bytes,
-    cleaner_wait_ms, expected_kept, is_due_after_write, most_missing_for_copy,
+    CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, FirstRuns, TombstoneAmount, Tombstones,
+    cleaned_record_bytes, cleaner_wait_ms, expected_kept, missing_for_begun_runs, most_missing_for_copy,
 };
 pub(crate) use compaction::{
     Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment, unfinished_compaction,

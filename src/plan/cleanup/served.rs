@@ -85,9 +85,12 @@ impl ServedVolume<'_> {
         let mut hastening = rows(&|it| self.roll(it, least, budget.topic() == Some(it.name)));
         hastening.extend(rows(&|it| self.compaction_lag(it, least)));
         let (with_room, without_room): (Vec<_>, Vec<_>) = hastening.into_iter().partition(|row| self.has_room_for(row));
-        let has_row = |rows: &[Remedy], topic: &str| rows.iter().any(|row| row.topic() == Some(topic));
-        let mut unserved = topics.iter().filter(|topic| !has_row(&with_room, topic.name));
-        let cleaner_obstacle = unserved.find_map(|it| self.cleaner_obstacle(it, has_row(&without_room, it.name)));
+        let row_of = |rows: &[Remedy], topic: &str| {
+            let rows = rows.iter().filter(|row| row.topic() == Some(topic));
+            rows.map(delay_of).min_by_key(|delay| self.missing_for_copy(topic, *delay))
+        };
+        let mut unserved = topics.iter().filter(|topic| row_of(&with_room, topic.name).is_none());
+        let cleaner_obstacle = unserved.find_map(|it| self.cleaner_obstacle(it, row_of(&without_room, it.name)));
         ways.extend(with_room);
         let has_culprit = source.is_some_and(|it| !choices.spares(it));
         if !has_culprit {
@@ -185,11 +188,7 @@ impl ServedVolume<'_> {
 
     /// Checks whether the cleaner has room for the copies that the settings of `row` cause.
     fn has_room_for(&self, row: &Remedy) -> bool {
-        let delay = match row.action {
-            RemedyAction::CompactionLag { delay, .. } => delay,
-            _ => DeleteDelay::AsSet,
-        };
-        row.topic().is_some_and(|topic| self.missing_for_copy(topic, delay) == 0)
+        row.topic().is_some_and(|topic| self.missing_for_copy(topic, delay_of(row)) == 0)
     }
 
     /// Returns the row that makes the cleaner compact the partitions that it would leave alone, and that no roll covers.
@@ -218,8 +217,9 @@ impl ServedVolume<'_> {
         })
     }
 
-    /// Returns why the cleaner cannot shrink a topic. `has_row` says whether a setting would help if there were room.
-    fn cleaner_obstacle(&self, of: &TopicLogs<'_>, has_row: bool) -> Option<CleanerObstacle> {
+    /// Returns why the cleaner cannot shrink a topic. `row_delay` is that of a row which lacks only the room.
+    fn cleaner_obstacle(&self, of: &TopicLogs<'_>, row_delay: Option<DeleteDelay>) -> Option<CleanerObstacle> {
+        let has_row = row_delay.is_some();
         let is_large = of.bytes() >= self.pressure.space.total / LARGE_DIVISOR;
         let fills = self.pressure.fastest().is_some_and(|share| share.cause.topic() == Some(of.name));
         if !of.compacts() || !(has_row || is_large || fills) {
@@ -234,8 +234,9 @@ impl ServedVolume<'_> {
             (run.is_due || has_short_lag(log)) && run.freed_after_roll >= MIB
         });
         if has_row || is_under_way {
-            let missing = self.missing_for_copy(of.name, DeleteDelay::AsSet);
-            return (missing > 0).then_some(CleanerObstacle::NoRoom { topic, missing });
+            let delay = row_delay.unwrap_or(DeleteDelay::AsSet);
+            let missing = self.missing_for_copy(of.name, delay);
+            return (missing > 0).then_some(CleanerObstacle::NoRoom { topic, missing, delay });
         }
         if is_most(&|log| !is_cleaner_running(log)) {
             return Some(CleanerObstacle::NotRunning { topic });
@@ -451,6 +452,14 @@ fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
 fn is_past_segment_size(log: &RetainedLog) -> bool {
     let size = u64::try_from(log.config.segment_bytes.value).ok();
     log.facts.segments.last().zip(size).is_some_and(|(active, size)| active.bytes > size)
+}
+
+/// Returns the delay with which the cleaner runs once `row` is applied.
+fn delay_of(row: &Remedy) -> DeleteDelay {
+    match row.action {
+        RemedyAction::CompactionLag { delay, .. } => delay,
+        _ => DeleteDelay::AsSet,
+    }
 }
 
 fn delete_delay(log: &RetainedLog) -> u64 {

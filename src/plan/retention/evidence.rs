@@ -38,6 +38,8 @@ pub struct RetentionEvidence {
     pub(crate) kept: Option<KeptShare>,
     /// The bytes that the log's volume is known to lack for the largest copy that the cleaner may make of the topic.
     pub(crate) missing_for_copy: u64,
+    /// The same with `file.delete.delay.ms=0`.
+    pub(crate) missing_without_delay: u64,
 }
 
 /// How the cleanup policy of a log is known.
@@ -66,6 +68,7 @@ impl RetentionEvidence {
         cleaner_died: false,
         kept: None,
         missing_for_copy: 0,
+        missing_without_delay: 0,
     };
 
     /// Checks whether the time limit may delete segments.

@@ -106,7 +106,8 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
         CleanerObstacle::NewKeys { topic, deletes } => {
             let cause = format!(
                 "Compaction is unlikely to shrink topic {topic}: the log cleaner has kept most of its records, because \
-                 their keys are new. To be sure, count them with segments --keys (K)."
+                 their keys are new. To be sure, count them with segments --keys (K), which also names the setting \
+                 that removes overwritten records."
             );
             if is_internal(topic) {
                 return format!("{cause} It needs a larger volume, or clients that reuse their ids.");
@@ -117,11 +118,14 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
                  keys with their only values."
             )
         }
-        CleanerObstacle::NoRoom { topic, missing } => format!(
+        CleanerObstacle::NoRoom { topic, missing, delay } => format!(
             "To compact topic {topic}, the log cleaner may need {} more free space for its copy, in the worst case. \
-             Free that much first, or enlarge the volume. With file.delete.delay.ms=0, it needs room for at most two \
-             segments.",
-            text::bytes(*missing)
+             Free that much first, or enlarge the volume.{}",
+            text::bytes(*missing),
+            match delay {
+                DeleteDelay::AsSet => " With file.delete.delay.ms=0, it needs room for at most two segments.",
+                DeleteDelay::Zero => "",
+            }
         ),
         CleanerObstacle::MinLag { topic } => format!(
             "Most records of topic {topic} are too new to be compacted. If no consumer needs every value for so long, \

@@ -6,7 +6,7 @@ use super::compaction::CompactedLog;
 use super::limit_text::time_limit_text;
 use super::{day, roll_time, span};
 use crate::cluster::SettingsTable;
-use crate::plan::cleanup::CleanerObstacle;
+use crate::plan::cleanup::{CleanerObstacle, DeleteDelay};
 use crate::plan::retention::compacted_size::{CompactedSize, advised_compaction_lag};
 use crate::plan::retention::surprise::{LateWrite, Surprise};
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog};
@@ -220,14 +220,26 @@ pub(super) fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Time
     (cause, Some(smaller_lag(log, "A new record then rolls a segment that")))
 }
 
-/// Returns `steps` that make the cleaner run, or a warning in their place if its copy may fill the volume.
+/// Returns `steps` that make the cleaner run, after the setting that its copy needs. Without room, it returns a warning.
 pub(super) fn with_room_for_copy(log: &RetainedLog, steps: Vec<Step>) -> Vec<Step> {
-    let missing = log.limits.evidence.missing_for_copy;
-    if missing == 0 || !steps.iter().any(|step| matches!(step.change, Change::Setting { .. })) {
+    if log.limits.evidence.missing_for_copy == 0
+        || !steps.iter().any(|step| matches!(step.change, Change::Setting { .. }))
+    {
         return steps;
     }
     let topic = log.facts.topic_partition.topic.clone();
-    vec![Step::manual(cleaner_obstacle_text(&CleanerObstacle::NoRoom { topic, missing }))]
+    let missing = log.limits.evidence.missing_without_delay;
+    if missing > 0 {
+        let obstacle = CleanerObstacle::NoRoom { topic, missing, delay: DeleteDelay::Zero };
+        return vec![Step::manual(cleaner_obstacle_text(&obstacle))];
+    }
+    let first = Step {
+        text: "First set file.delete.delay.ms=0, or the log cleaner's copy may fill the volume. Keep it until the cleaner \
+               has finished."
+            .to_owned(),
+        change: Change::Setting { topic, assignment: "file.delete.delay.ms=0".to_owned() },
+    };
+    [first].into_iter().chain(steps).collect()
 }
 
 /// Returns the step that lowers `max.compaction.lag.ms`. `effect` begins a sentence that ends with "is older than" and the lag.

@@ -41,6 +41,11 @@ fn the_broker_survives_the_setting_and_the_next_write_4_4_0() {
 }
 
 #[test]
+fn the_restore_waits_for_the_cleaner_4_4_0() {
+    with_host("early-restore", "4.4.0", early_restore);
+}
+
+#[test]
 fn only_new_keys_raise_the_alarm_3_9_1() {
     with_host("new-keys", "3.9.1", new_keys);
 }
@@ -208,6 +213,30 @@ fn two_runs(host: &mut Host) {
     host.await_cleaner("table");
     host.admin.run(&format!("produce-keys table {} 0 1 1 1000", now_ms()));
     host.await_cleaner("table");
+    assert_eq!(host.admin.run("table table"), "40000");
+}
+
+/// The cleaner is slowed down, so that the restore arrives during a run whose whole copy does not fit.
+fn early_restore(host: &mut Host) {
+    const RATE: &str = "log.cleaner.io.max.bytes.per.second";
+    const RESTORE: &str = "retention table --restore --apply --yes-to-all";
+    let at = now_ms() - HOUR_MS;
+    host.admin.run("create table 1 segment.bytes=1048576 file.delete.delay.ms=60000");
+    host.admin.run(&format!("produce-keys table {at} 0 40000 40000 1000"));
+    host.admin.run(&format!("set broker 1 {RATE} 100000"));
+    host.admin.wait_for(&format!("config broker 1 {RATE}"), "DYNAMIC_BROKER_CONFIG 100000.0");
+    host.leave_free(10 * MIB);
+    host.krescue("retention table --set file.delete.delay.ms=0 --apply --yes-to-all").exits(0);
+    host.admin.run("set topic table cleanup.policy compact");
+
+    let refused = host.krescue(RESTORE).exits(4);
+    assert!(refused.err.contains("has not finished topic table"), "{}", refused.err);
+    assert_eq!(host.admin.run("config topic table file.delete.delay.ms"), "DYNAMIC_TOPIC_CONFIG 0");
+
+    host.admin.run(&format!("set broker 1 {RATE} 1000000000"));
+    host.await_cleaner("table");
+    host.krescue(RESTORE).exits(0);
+    host.admin.wait_for("config topic table file.delete.delay.ms", "DYNAMIC_TOPIC_CONFIG 60000");
     assert_eq!(host.admin.run("table table"), "40000");
 }
 

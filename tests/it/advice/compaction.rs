@@ -26,6 +26,12 @@ fn install_as(broker: &Broker, topic: &str, log: &TestLog) {
     }
 }
 
+/// Returns `log` with an active segment that is too small to make the partition due again.
+fn rolled(mut log: TestLog) -> TestLog {
+    log.roll().plain("_");
+    log
+}
+
 /// Returns a broker whose volume 20 MB of overwritten records have filled.
 fn filled() -> Broker {
     let broker = Broker::sole_on_one_volume();
@@ -91,7 +97,7 @@ fn the_start_waits_for_room_for_the_records_that_the_cleaner_will_copy() {
         (verdict["next_text"].to_string(), verdict["verdict"] == "safe_to_start")
     };
     // Records without a key all stay, as those with keys of their own do. The closed segments have 15 MB.
-    let (kept, overwritten) = (TestLog::overwritten("____", 4, 250), TestLog::overwritten("abcd", 4, 250));
+    let (kept, overwritten) = (rolled(TestLog::overwritten("____", 3, 250)), TestLog::overwritten("abcd", 4, 250));
     let (step, is_safe) = step_with(&kept, 8 << 20, "");
     assert!(step.contains("room for the log cleaner") && !is_safe, "{step}");
     for (log, free, setting) in
@@ -109,8 +115,8 @@ fn the_start_waits_for_room_for_a_second_copy_if_the_first_write_causes_one() {
     }
     let lag = "log.cleaner.max.compaction.lag.ms=3600000";
     let without_delay = format!("{lag}\nlog.segment.delete.delay.ms=0");
-    // One copy has 15 MB, and a segment has 5 MB.
-    for (free, settings, warns) in [(24 << 20, lag, true), (34 << 20, lag, false), (24 << 20, &without_delay, false)] {
+    // The copies have 15 MB and 20 MB, and a segment has 5 MB.
+    for (free, settings, warns) in [(24 << 20, lag, true), (39 << 20, lag, false), (24 << 20, &without_delay, false)] {
         let broker = Broker::sole_on_one_volume();
         install(&broker, &TestLog::overwritten("____", 4, 250));
         let config = fs::read_to_string(broker.path("server.properties")).unwrap();
@@ -118,6 +124,32 @@ fn the_start_waits_for_room_for_a_second_copy_if_the_first_write_causes_one() {
         broker.fill_volume(free);
         let verdict = broker.verdict().to_string();
         assert_eq!(verdict.contains("room for the log cleaner"), warns, "{free} {settings}: {verdict}");
+    }
+}
+
+#[test]
+fn the_start_waits_for_room_for_the_active_segment_if_the_first_write_rolls_it() {
+    if !inside() {
+        return;
+    }
+    // The only segment has 20 MB.
+    for (keys, age_days, setting, warns) in [
+        ("____", 8, "segment.ms=604800000", true),
+        ("____", 6, "segment.ms=604800000", false),
+        ("abcd", 8, "segment.ms=604800000", false),
+        ("____", 8, "min.compaction.lag.ms=864000000", false),
+        ("____", 6, "internal.segment.bytes=20100000", true),
+    ] {
+        let broker = Broker::sole_on_one_volume();
+        let mut log = TestLog::new();
+        log.timestamp = broker.read("now").parse::<i64>().unwrap() - age_days * 86_400_000;
+        (0..1000).for_each(|_| _ = log.plain(keys));
+        install(&broker, &log);
+        let size = if setting.contains("segment.bytes") { "" } else { "internal.segment.bytes=1073741824," };
+        fs::write(broker.home().join("topics"), format!("compacted cleanup.policy=compact,{size}{setting}\n")).unwrap();
+        broker.fill_volume(12 << 20);
+        let verdict = broker.result("--topic-config topics preflight").to_string();
+        assert_eq!(verdict.contains("room for the log cleaner"), warns, "{keys} {age_days} {setting}: {verdict}");
     }
 }
 
@@ -148,13 +180,14 @@ fn a_compaction_that_leaves_the_cleaner_less_than_its_margin_is_still_the_next_s
     }
     // The cleaner copies 15 MB, and a compaction frees 5 MB.
     let broker = Broker::sole_on_one_volume();
-    install(&broker, &TestLog::overwritten("a___", 21, 50));
+    install(&broker, &rolled(TestLog::overwritten("a___", 20, 50)));
     broker.fill_volume(12 << 20);
     let verdict = broker.verdict();
     assert_ne!(verdict["verdict"], "safe_to_start");
     assert!(broker.step(&verdict).is_some_and(|step| step.contains("--also compaction")), "{verdict}");
     broker.follow(&verdict);
-    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+    let verdict = broker.verdict();
+    assert_eq!(verdict["verdict"], "safe_to_start", "{verdict}");
 }
 
 #[test]
@@ -185,6 +218,20 @@ fn no_setting_is_advised_whose_copy_may_fill_the_volume() {
         assert_eq!(text.contains("--add-config"), is_advised, "{text}");
         assert_eq!(text.contains("worst case"), !is_advised, "{text}");
     }
+}
+
+#[test]
+fn the_delay_is_removed_first_if_the_copy_fits_only_then() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    // Two segments have 10 MB, and the two copies 35 MB.
+    install(&broker, &TestLog::overwritten("____", 4, 250));
+    broker.fill_volume(15 << 20);
+    let text = broker.run_exactly(&Broker::options(), &format!("segments {PARTITION}")).out;
+    let position = |setting: &str| text.find(&format!("--add-config {setting}")).unwrap_or_else(|| panic!("{text}"));
+    assert!(position("file.delete.delay.ms=0") < position("segment.bytes"), "{text}");
 }
 
 #[test]
