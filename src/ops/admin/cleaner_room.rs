@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::facts::topic_values;
 use super::loss::Settings;
 use crate::client::Client;
+use crate::cluster::ConfigKey;
 use crate::disk::{VolumeSpace, pool_of};
 use crate::host::{Host, HostAccess, find_candidates};
 use crate::ops::offline::planning_options;
@@ -20,7 +21,7 @@ use crate::plan::{KeyChange, LiveAction, LivePlan};
 use crate::present::text::bytes;
 use crate::terms::{CommandLine, TopicPartition};
 
-const DELAY: &str = "file.delete.delay.ms";
+const DELAY: &str = ConfigKey::FILE_DELETE_DELAY_MS.topic;
 
 /// Refuses if `plan` restores the delay of a topic whose cleaner would then fill a volume of this host.
 pub(super) async fn check_cleaner_room(context: &Context, client: &Client, plan: &LivePlan) -> Result<(), OpError> {
@@ -46,12 +47,11 @@ pub(super) async fn check_cleaner_room(context: &Context, client: &Client, plan:
     }
     let segments = CommandLine::segments().partition(topic).with(&planning_options(context));
     let text = format!(
-        "the log cleaner has not finished topic {topic}, and with the previous {DELAY} it may lack {} for its copy",
+        "the log cleaner has not finished topic {topic}. With the previous {DELAY}, it may need {} more free space",
         bytes(missing)
     );
-    Err(OpError::refused(text)
-        .code(ErrorCode::NotEnoughSpace)
-        .hint(format!("Nothing was changed. Free that much, or try again once this shows no dirty part: {segments}")))
+    let hint = format!("Nothing was changed. Free that much, or wait until the topic has no dirty part: {segments}");
+    Err(OpError::refused(text).code(ErrorCode::NotEnoughSpace).hint(hint))
 }
 
 /// Returns the most that a volume lacks. It judges the running brokers of this cluster whose files it can read.

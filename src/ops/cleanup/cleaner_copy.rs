@@ -86,7 +86,7 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
         0 => String::new(),
         count => format!(" and {}", plural(count, "other partition", "other partitions")),
     };
-    let twice = if copies.before_roll > 0 { " That includes a second run." } else { "" };
+    let twice = if copies.before_roll > 0 { " That is the sum of two runs." } else { "" };
     let text = format!(
         "Right after the start or the first write, Kafka's log cleaner will copy about {} of {}{more}, but has room for \
          only {}.{twice} The log dir would go offline.",

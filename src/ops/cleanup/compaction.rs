@@ -45,7 +45,7 @@ pub(crate) enum KeyReading {
     ForRequest,
     /// An amount that is chosen later, from what the volume lacks. It is at least this many bytes.
     ForProposal(u64),
-    /// Nothing, because only the other rows of the list are of interest. No key is read.
+    /// No key is read, because the caller needs only the other rows of the list.
     Skipped,
 }
 

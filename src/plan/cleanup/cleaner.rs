@@ -9,12 +9,10 @@ use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::retention::kept_share::KeptShare;
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, StaleSegmentKind, is_internal};
 use crate::plan::volumes::{CleanerSettings, float, is_proved_by, whole};
-use crate::terms::{Offset, Timestamp};
+use crate::terms::Timestamp;
 
 /// The copy is an estimate, and the producers keep writing. So the cleaner needs this many times its size.
 const COPY_MARGIN: f64 = 1.25;
-/// An active segment with this share of `segment.bytes` rolls at one of the next writes.
-const FULL_SHARE: f64 = 0.99;
 /// An idle cleaner looks for work this often by default, in ms.
 const BACKOFF_MS: u64 = 15_000;
 
@@ -76,8 +74,9 @@ impl CleanerNeed {
 /// A write that rolls the active segment can make it copy a log again, while the old files of its first run remain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct CleanerCopies {
-    /// This is 0 if there is only one run.
+    /// The copy of the first of two runs. It is 0 if there is only one run.
     pub(crate) before_roll: u64,
+    /// The copy of the only run, or of the second.
     pub(crate) last: u64,
 }
 
@@ -235,71 +234,7 @@ pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
     log.limits.max_compaction_lag_ms <= short_lag_ms(log)
 }
 
-/// The runs that the cleaner of a stopped broker makes on one log: at the start, and after the first write.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct FirstRuns<'a> {
-    pub(crate) log: &'a RetainedLog,
-    at_start: Option<DirtyPart>,
-    /// It includes the active segment, which that write rolls.
-    after_write: Option<DirtyPart>,
-    /// Whether the active segment is older than `max.compaction.lag.ms`.
-    is_overdue: bool,
-}
-
-impl<'a> FirstRuns<'a> {
-    /// Returns `None` if the cleaner leaves `log` alone.
-    pub(crate) fn of(log: &'a RetainedLog, now: Timestamp) -> Option<Self> {
-        let limits = &log.limits;
-        if !limits.cleaner_enabled || !limits.policy.compacts() {
-            return None;
-        }
-        let part = CompactionFacts { log: &log.facts, limits, now }.dirty_part()?;
-        let active = log.facts.segments.last()?;
-        let age = |since: Timestamp| now.0.saturating_sub(since.0);
-        let first_age = age(log.facts.active_since.unwrap_or(active.largest_timestamp));
-        let is_full = float(active.bytes) >= FULL_SHARE * float(segment_bytes(log));
-        let rolls = active.bytes > 0 && (is_full || first_age > limits.segment_ms - limits.max_jitter_ms());
-        let is_cleanable = part.limited_by == RetentionReason::Active
-            && log.facts.open_transaction.is_none()
-            && age(active.largest_timestamp).max(0) >= limits.min_compaction_lag_ms;
-        let rolled =
-            DirtyPart { dirty_bytes: part.dirty_bytes + active.bytes, first_uncleanable: Offset(i64::MAX), ..part };
-        let runs = Self {
-            log,
-            at_start: part.is_due.then_some(part),
-            after_write: (rolls && is_cleanable).then_some(rolled),
-            is_overdue: first_age > limits.max_compaction_lag_ms,
-        };
-        (part.is_due || runs.due_after_write(0).is_some()).then_some(runs)
-    }
-
-    /// Returns the run after the first write, if the run at the start has `kept` these bytes.
-    fn due_after_write(&self, kept: u64) -> Option<DirtyPart> {
-        let part = self.after_write?;
-        let (clean, dirty) = match self.at_start {
-            Some(first) => (kept, part.dirty_bytes - first.dirty_bytes),
-            None => (part.clean_bytes, part.dirty_bytes),
-        };
-        let is_dirty = float(dirty) > self.log.limits.min_cleanable_dirty_ratio * float(clean + dirty);
-        (self.is_overdue || is_dirty).then_some(part)
-    }
-
-    /// Returns the most that the runs may copy.
-    pub(crate) fn most_copied(&self) -> u64 {
-        self.at_start.iter().chain(&self.after_write).map(|part| part.clean_bytes + part.dirty_bytes).sum()
-    }
-
-    /// Returns the copies. `kept` returns the bytes that stay of a part.
-    pub(crate) fn copies(&self, mut kept: impl FnMut(&DirtyPart) -> u64) -> CleanerCopies {
-        let first = self.at_start.as_ref().map_or(0, &mut kept);
-        match self.due_after_write(first) {
-            Some(part) => CleanerCopies { before_roll: first, last: kept(&part) },
-            None => CleanerCopies { before_roll: 0, last: first },
-        }
-    }
-}
-
-fn segment_bytes(log: &RetainedLog) -> u64 {
+pub(super) fn segment_bytes(log: &RetainedLog) -> u64 {
     u64::try_from(log.config.segment_bytes.value).unwrap_or(0)
 }
 

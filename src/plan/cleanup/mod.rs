@@ -20,6 +20,7 @@ mod choose;
 mod cleaner;
 mod compaction;
 mod deletion;
+mod first_runs;
 mod freeable;
 mod groups;
 mod inputs;
@@ -42,13 +43,14 @@ pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub(crate) use cleaner::{
-    CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, FirstRuns, TombstoneAmount, Tombstones,
-    cleaned_record_bytes, cleaner_wait_ms, expected_kept, missing_for_begun_runs, most_missing_for_copy,
+    CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, TombstoneAmount, Tombstones, cleaned_record_bytes,
+    cleaner_wait_ms, expected_kept, missing_for_begun_runs, most_missing_for_copy,
 };
 pub(crate) use compaction::{
     Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment, unfinished_compaction,
 };
 pub use deletion::{Deletion, DeletionCost};
+pub(crate) use first_runs::FirstRuns;
 pub use freeable::{freeable, past_retention};
 pub use groups::{GroupCommits, groups_text};
 pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, MirrorCopy, StaleFiles, StaleProof};

@@ -85,12 +85,10 @@ impl ServedVolume<'_> {
         let mut hastening = rows(&|it| self.roll(it, least, budget.topic() == Some(it.name)));
         hastening.extend(rows(&|it| self.compaction_lag(it, least)));
         let (with_room, without_room): (Vec<_>, Vec<_>) = hastening.into_iter().partition(|row| self.has_room_for(row));
-        let row_of = |rows: &[Remedy], topic: &str| {
-            let rows = rows.iter().filter(|row| row.topic() == Some(topic));
-            rows.map(delay_of).min_by_key(|delay| self.missing_for_copy(topic, *delay))
-        };
-        let mut unserved = topics.iter().filter(|topic| row_of(&with_room, topic.name).is_none());
-        let cleaner_obstacle = unserved.find_map(|it| self.cleaner_obstacle(it, row_of(&without_room, it.name)));
+        let cleaner_obstacle = topics
+            .iter()
+            .filter(|topic| with_room.iter().all(|row| row.topic() != Some(topic.name)))
+            .find_map(|topic| self.cleaner_obstacle(topic, &without_room));
         ways.extend(with_room);
         let has_culprit = source.is_some_and(|it| !choices.spares(it));
         if !has_culprit {
@@ -217,8 +215,10 @@ impl ServedVolume<'_> {
         })
     }
 
-    /// Returns why the cleaner cannot shrink a topic. `row_delay` is that of a row which lacks only the room.
-    fn cleaner_obstacle(&self, of: &TopicLogs<'_>, row_delay: Option<DeleteDelay>) -> Option<CleanerObstacle> {
+    /// Returns why the cleaner cannot shrink a topic. The rows in `without_room` lack only the room for its copy.
+    fn cleaner_obstacle(&self, of: &TopicLogs<'_>, without_room: &[Remedy]) -> Option<CleanerObstacle> {
+        let rows = without_room.iter().filter(|row| row.topic() == Some(of.name));
+        let row_delay = rows.map(delay_of).min_by_key(|delay| self.missing_for_copy(of.name, *delay));
         let has_row = row_delay.is_some();
         let is_large = of.bytes() >= self.pressure.space.total / LARGE_DIVISOR;
         let fills = self.pressure.fastest().is_some_and(|share| share.cause.topic() == Some(of.name));

@@ -110,11 +110,11 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
                  that removes overwritten records."
             );
             if is_internal(topic) {
-                return format!("{cause} It needs a larger volume, or clients that reuse their ids.");
+                return format!("{cause} New keys need a larger volume, or clients that reuse their ids.");
             }
             let deletion = if *deletes { "a lower retention" } else { "cleanup.policy=compact,delete" };
             format!(
-                "{cause} It needs a larger volume, or {deletion}. With that setting, retention deletes the oldest \
+                "{cause} New keys need a larger volume, or {deletion}. With that setting, retention deletes the oldest \
                  keys with their only values."
             )
         }
