@@ -15,6 +15,7 @@ pub(crate) mod outline;
 pub(crate) mod problems;
 pub(crate) mod report;
 pub(crate) mod step;
+mod stored_facts;
 pub mod urgency;
 pub(crate) mod verdict;
 pub(crate) mod voters;

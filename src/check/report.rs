@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::check::health::Health;
+use crate::check::health::controller::ControllerSample;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::label::Label;
 use crate::check::last_stop::LastStop;
@@ -79,6 +80,11 @@ pub(crate) struct HostReport {
 }
 
 impl HostReport {
+    /// Returns the sample of a dedicated controller that is running.
+    pub(crate) fn controller(&self) -> Option<&ControllerSample> {
+        self.health.as_ref()?.node_kind.sample()
+    }
+
     /// Returns the report with the step that was chosen from it.
     pub(crate) fn with_next(self, next: Option<NextStep>) -> Self {
         Self { next, ..self }

@@ -17,6 +17,7 @@ use crate::host::encoding::hidden_settings;
 use crate::host::names::select_on_host;
 use crate::host::partition_paths::check_partition_paths;
 use crate::host::topic_file::topic_config_problems;
+use crate::host::{SearchResult, choose_node};
 use crate::log::Finding;
 use crate::ops::mirror::input_files::halted_connectors;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
@@ -35,6 +36,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     if let Some(path) = crate::settings::jvm_properties().get("-Djava.security.krb5.conf") {
         crate::client::use_kerberos_config(path.as_ref());
     }
+    choose_node(Invocation::node_in(&words));
     let mut invocation = match Invocation::parse_leniently(&words) {
         Ok(invocation) => invocation,
         Err(error) => {
@@ -147,6 +149,10 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
     let Invocation { global, command, .. } = invocation;
     if matches!(command, Some(Command::Explain(_) | Command::Json | Command::Options)) {
         return Ok(None);
+    }
+    // A command that also works without a broker must not take a wrong name for none. A job has its log dirs already.
+    if invocation.node.is_some() && !matches!(command, Some(Command::Job(_))) {
+        SearchResult::to_check(&Context::read(global, Flags::default())?)?;
     }
     warn_of_unused_topic_config(invocation);
     if let Some(now) = global.now.filter(|now| (1..1_000_000_000).contains(&now.0)) {

@@ -159,6 +159,8 @@ impl KafkaError {
     pub const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
     /// Kafka error code 5, `LEADER_NOT_AVAILABLE`.
     pub const LEADER_NOT_AVAILABLE: Self = Self(5);
+    /// The node does not lead the partition. A controller that is not the active one answers this too.
+    pub(crate) const NOT_LEADER_OR_FOLLOWER: Self = Self(6);
     pub(crate) const TOPIC_AUTHORIZATION_FAILED: Self = Self(29);
     pub(crate) const CLUSTER_AUTHORIZATION_FAILED: Self = Self(31);
     pub(crate) const INVALID_REPLICA_ASSIGNMENT: Self = Self(39);

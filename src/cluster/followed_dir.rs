@@ -41,6 +41,11 @@ impl FollowedDir {
         Ok(self.fold.as_ref().map(ImageFold::image))
     }
 
+    /// Returns the state after the last [`Self::advance`].
+    pub(crate) fn fold(&self) -> Option<&ImageFold> {
+        self.fold.as_ref()
+    }
+
     /// Folds the new batches. Returns `false` if the log does not continue at the previous position.
     fn read_appended<E>(
         &mut self,

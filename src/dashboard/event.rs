@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::check::health::controller::ControllerSample;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::StartupCheck;
 use crate::check::report::HostReport;
@@ -137,6 +138,9 @@ pub(crate) enum AppEvent {
     Mirror(MirrorRead),
     /// The replica state was read from the metadata log on disk.
     StoredReplicas(Arc<StoredReplicas>),
+    /// The node that is being opened is a dedicated controller.
+    ControllerFound,
+    ControllerSampled(Arc<ControllerSample>),
     /// A notice for the operator.
     Notice {
         level: Level,

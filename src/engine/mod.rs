@@ -27,6 +27,7 @@ mod segments;
 mod store;
 mod survey;
 
+pub(crate) use self::read::node_files::read_quorum_state;
 pub(crate) use apply::obstacles::{Obstacle, Shortage, check_obstacles};
 pub(crate) use apply::segment_swap::staging_room;
 pub(crate) use apply::space::{backup_on_volume, copied_backup_bytes};

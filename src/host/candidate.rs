@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::ports::is_dedicated_controller;
 use crate::observe::JarVersion;
 use crate::settings::{BrokerConfig, canonical_path};
 
@@ -54,6 +55,17 @@ impl Candidate {
         // A broker may hold the lock of a dir that this user cannot open.
         guarded.extend(self.denied_log_dirs().cloned());
         guarded
+    }
+
+    /// Returns the `metadata.log.dir` of a dedicated controller, if it is usable and not in `log.dirs`. It holds all the
+    /// data of such a node, so it counts as a log dir.
+    pub(super) fn separate_controller_dir(&self) -> Option<PathBuf> {
+        if !is_dedicated_controller(&self.broker) || !self.has_configured_log_dirs() {
+            return None;
+        }
+        let dir = &self.broker.metadata_log_dir.as_ref()?.value;
+        let is_separate = !self.real_log_dirs().contains(&real_path(dir));
+        (is_separate && crate::disk::is_answering_dir(dir)).then(|| dir.clone())
     }
 
     /// Returns a label for a list of brokers: the node id and the configuration, or else the log dirs.

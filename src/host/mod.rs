@@ -52,6 +52,7 @@ pub(crate) use self::plans::overflow_dir;
 pub use self::presence::{Presence, presence_of};
 use self::reads::{Answers, DiskReads};
 pub use self::search::{SearchResult, find_candidates, only_candidate};
+pub(crate) use self::search::{choose_node, chosen_node, cluster_entry};
 pub(crate) use self::topics::cluster_topic_settings;
 pub use self::topics::{TopicSettings, topic_settings};
 pub use self::version::{VersionBasis, VersionChoice, choose_version};
@@ -128,7 +129,10 @@ impl Host {
         mut candidate: Candidate,
         access: HostAccess,
     ) -> Result<Self, OpError> {
-        let checked = check_answering(&candidate.broker.log_dirs)?;
+        let mut checked = check_answering(&candidate.broker.log_dirs)?;
+        if let Some(dir) = candidate.separate_controller_dir() {
+            checked.usable.insert(0, dir);
+        }
         if let Some(state_dir) = &context.settings.state_dir {
             check_state_dir(state_dir, &checked.usable)?;
             check_state_dir(state_dir, &candidate.replaced_log_dirs)?;

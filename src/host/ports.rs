@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use super::Host;
 use crate::client::{Address, network};
 use crate::cluster::VotersSource;
+use crate::format::metadata_record::Voter;
 use crate::observe::listening_here;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
@@ -41,6 +42,11 @@ impl Ports {
 pub(crate) fn has_role(broker: &BrokerConfig, role: &str) -> bool {
     let roles = broker.process_roles.as_deref().unwrap_or_default();
     roles.split(',').any(|of| of.trim() == role)
+}
+
+/// Checks whether the node is a controller and no broker.
+pub(crate) fn is_dedicated_controller(node: &BrokerConfig) -> bool {
+    has_role(node, "controller") && !has_role(node, "broker")
 }
 
 /// A listener that a broker opens.
@@ -97,8 +103,21 @@ pub(crate) fn listeners(broker: &BrokerConfig, ports: Ports) -> Vec<PortFacts> {
 /// Returns the ports on which the broker accepts clients.
 pub(crate) fn client_ports(broker: &BrokerConfig) -> Vec<u16> {
     let all = listeners_of(broker).into_iter();
-    let port = |listener: Listener<'_>| listener.address.rsplit_once(':')?.1.parse().ok();
-    all.filter(|listener| !listener.is_controller).filter_map(port).collect()
+    all.filter(|listener| !listener.is_controller).filter_map(|listener| listener.port()).collect()
+}
+
+/// Returns the ports that show that a node has started: those for clients, or those of a dedicated controller.
+pub(crate) fn serving_ports(node: &BrokerConfig) -> Vec<u16> {
+    if is_dedicated_controller(node) {
+        return listeners_of(node).iter().filter_map(Listener::port).collect();
+    }
+    client_ports(node)
+}
+
+impl Listener<'_> {
+    fn port(&self) -> Option<u16> {
+        self.address.rsplit_once(':')?.1.parse().ok()
+    }
 }
 
 /// Returns host and port of an address; names are not resolved.
@@ -160,27 +179,36 @@ pub(crate) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<Controller
 }
 
 impl Host {
-    /// Connects to each voter, and returns it with its id. The result is empty if the voters are unknown.
-    ///
-    /// Only the metadata log lists the voters of a dynamic quorum. Its bootstrap servers need not be voters.
+    /// Calls [`reach_voters`] with the voters in this host's metadata log.
     pub(crate) fn reach_voters(&self) -> Vec<(i32, ControllerFacts)> {
-        let broker = &self.candidate.broker;
-        let recorded = self.current_topics().voters.iter().map(|voter| {
-            let address = voter.endpoints.first().map(|(_, host, port)| Address { host: host.clone(), port: *port });
-            (Some(voter.id), address.map(|address| address.to_string()).unwrap_or_default())
-        });
-        let recorded: Vec<_> = recorded.collect();
-        let (source, voters) = if recorded.is_empty() {
-            (STATIC_VOTERS, listed_controllers(broker, STATIC_VOTERS))
-        } else {
-            (VotersSource::Records.label(), recorded)
-        };
-        if Ports::Try.unless_demo() != Ports::Try {
-            return Vec::new();
-        }
-        let reached = voters.iter().zip(reach(broker, source, &voters));
-        reached.filter_map(|((id, _), facts)| Some(((*id)?, facts))).collect()
+        reach_voters(&self.candidate.broker, &self.current_topics().voters)
     }
+}
+
+/// Returns the id and the address of each voter. The result is empty if the voters are unknown.
+///
+/// Only the metadata log lists the voters of a dynamic quorum, as `recorded`. Its bootstrap servers need not be voters.
+pub(crate) fn voter_addresses(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<(i32, String)> {
+    if recorded.is_empty() {
+        let listed = listed_controllers(broker, STATIC_VOTERS).into_iter();
+        return listed.filter_map(|(id, address)| Some((id?, address))).collect();
+    }
+    let address = |voter: &Voter| {
+        let (_, host, port) = voter.endpoints.first()?;
+        Some(Address { host: host.clone(), port: *port }.to_string())
+    };
+    recorded.iter().map(|voter| (voter.id, address(voter).unwrap_or_default())).collect()
+}
+
+/// Connects to each of the [`voter_addresses`], and returns it with its id.
+pub(crate) fn reach_voters(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<(i32, ControllerFacts)> {
+    if Ports::Try.unless_demo() != Ports::Try {
+        return Vec::new();
+    }
+    let source = if recorded.is_empty() { STATIC_VOTERS } else { VotersSource::Records.label() };
+    let voters = voter_addresses(broker, recorded);
+    let listed: Vec<_> = voters.iter().map(|(id, address)| (Some(*id), address.clone())).collect();
+    voters.iter().map(|(id, _)| *id).zip(reach(broker, source, &listed)).collect()
 }
 
 /// Connects to each of the controllers in `all` except this node, in parallel. A name that is not resolved in time

@@ -74,7 +74,7 @@ pub struct TopicSettings {
     /// The node's quorum state and format-time features. `None` without a metadata log.
     pub node: Option<NodeMetadata>,
     /// The voters of a dynamic quorum. It is empty for a static one, and if the metadata log was not read.
-    pub(super) voters: Vec<Voter>,
+    pub(crate) voters: Vec<Voter>,
     /// Whether the broker is in ZooKeeper mode, and so keeps no metadata on disk.
     pub is_zookeeper: bool,
     /// What ZooKeeper answered, if it was asked.
@@ -316,6 +316,13 @@ fn node_metadata(
         voters: by_records.or(by_state).or_else(by_config),
         quorum: files.quorum,
         bootstrap: files.bootstrap,
+    }
+}
+
+impl Candidate {
+    /// Returns the directory of the node's metadata log, if its disk answers.
+    pub(crate) fn metadata_log(&self) -> Option<PathBuf> {
+        metadata_dir(self, &self.broker.log_dirs.value)
     }
 }
 

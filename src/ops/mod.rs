@@ -22,6 +22,7 @@ pub(crate) mod next_step;
 pub(crate) mod offline;
 pub mod preflight;
 pub(crate) mod prescan;
+pub(crate) mod quorum;
 pub mod recording;
 pub(crate) mod records;
 pub(crate) mod rescue_pod;

@@ -57,8 +57,8 @@ pub(crate) use crate::format::quantity::duration_text;
 pub(crate) use admin::{
     AdminChange, AdminPlan, BrokerResult, BytesByAge, ChangeRequest, ClusterAction, ClusterPlan, ClusterRequest,
     Combination, CombinedPlan, DeletionTimes, Election, MOVE_THROTTLE, NothingFreed, Pace, PendingLimit, PlanFormat,
-    ProducerQuotas, QuotaChange, QuotaLevel, Reassignment, ReplicaOrder, Retained, TimeKept, TopicLimits,
-    abort_command, kafka_abort_command, share_of,
+    ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer, QuotaLevel, Reassignment, ReplicaOrder, Retained,
+    TimeKept, TopicLimits, abort_command, kafka_abort_command, share_of,
 };
 pub(crate) use backup::{BackupFit, Headroom, SpaceLimit, WayBack};
 pub(crate) use content::{hex, sha256};

@@ -2,6 +2,7 @@
 
 use jiff::tz::TimeZone;
 
+use super::controller::{self, cluster_trouble};
 use super::pressure::{cause_text, filling_state};
 use super::replicas;
 use super::start_verdict::disk_damage_text;
@@ -21,9 +22,19 @@ pub(crate) fn health_headline(health: &Health) -> String {
 pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> {
     let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
     let also = health.also.as_ref().map(|it| format!("Also: {}", statement(it, zone)));
-    let sentences =
-        losses.into_iter().chain([statement(&health.cause, zone)]).chain(details(&health.cause)).chain(also);
-    sentences.filter(|it| !it.is_empty()).collect()
+    let mut sentences = Vec::from_iter(losses);
+    sentences.push(statement(&health.cause, zone));
+    sentences.extend(match &health.cause {
+        HealthCause::Quorum(_) => {
+            Vec::from_iter(health.node_kind.sample().and_then(|sample| cluster_trouble(sample.log.as_ref()?)))
+        }
+        HealthCause::NotChecked(_) if health.node_kind.is_controller() => vec!["All voters are in sync.".to_owned()],
+        HealthCause::Launching if health.node_kind.is_controller() => Vec::new(),
+        cause => details(cause),
+    });
+    sentences.extend(also);
+    sentences.retain(|it| !it.is_empty());
+    sentences
 }
 
 /// Says why the cluster gave no answer, whatever the verdict is.
@@ -106,6 +117,7 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
                 age(first.since, first.seen_at)
             );
         }
+        HealthCause::Quorum(cause) => return controller::cause_text(cause),
         HealthCause::Damaged(known) => return format!("{}.", disk_damage_text(known)),
     };
     fixed.to_owned()

@@ -9,6 +9,7 @@ pub(crate) mod balance;
 pub mod cleanup;
 pub mod command_line;
 pub mod confirm;
+pub(crate) mod controller;
 pub(crate) mod crash_cost;
 pub(crate) mod deleted;
 pub(crate) mod diagnosis;

@@ -31,7 +31,7 @@ pub(crate) fn quorum_lost(facts: &QuorumFacts) -> Diagnosis {
         duration(facts.silent_seconds)
     );
     let step = format!(
-        "{} Run {} on a stopped one before you start it. Keep this broker running.",
+        "{} Run {} on a stopped one before you start it. Keep this node running.",
         capitalized(&what),
         CommandLine::preflight()
     );

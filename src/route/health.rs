@@ -2,10 +2,11 @@
 //!
 //! The dashboard judges the health by newer samples than its last check had, and so asks this again for each frame.
 
+use crate::check::health::controller::{NoLeaderView, QuorumCause};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::health::{Health, HealthCause};
 use crate::check::label::Label;
-use crate::check::step::{HostStep, NextStep, ReplicaTask, StartupTask, StepKind};
+use crate::check::step::{ClusterStep, HostStep, NextStep, QuorumTask, ReplicaTask, StartupTask, StepKind};
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::DirState;
 
@@ -72,6 +73,7 @@ fn cause_step(cause: &HealthCause) -> NextStep {
         HealthCause::NotChecked(problem) | HealthCause::CannotWrite(problem) => {
             return HostStep::FollowAdvice((**problem).clone()).into();
         }
+        HealthCause::Quorum(cause) => return quorum_step(cause),
         HealthCause::StalledStartup { progress, .. } => StepKind::Attend(match progress.phase {
             BootPhase::Loading => StartupTask::CheckDisks,
             _ => StartupTask::CheckControllers,
@@ -116,4 +118,18 @@ fn cause_step(cause: &HealthCause) -> NextStep {
         }
     };
     kind.into()
+}
+
+fn quorum_step(cause: &QuorumCause) -> NextStep {
+    let task = match cause {
+        QuorumCause::Awaited => return NextStep::NOTHING,
+        QuorumCause::InSync { .. } => return StepKind::Healthy { only_here: 0 }.into(),
+        QuorumCause::Unknown(NoLeaderView::NoLeader) => QuorumTask::AwaitElection,
+        QuorumCause::Unknown(NoLeaderView::NeedsLogin | NoLeaderView::Failed(_)) => QuorumTask::LogIn,
+        QuorumCause::NotFollowing { leader } => QuorumTask::CheckNetwork { leader: *leader },
+        QuorumCause::VotersDown { ids, .. } | QuorumCause::VotersUnreachable(ids) => QuorumTask::BringBack(ids.clone()),
+        QuorumCause::DiskReplaced(id) => QuorumTask::AddAgain(*id),
+        QuorumCause::CatchingUp { id, .. } => QuorumTask::AwaitCatchUp(*id),
+    };
+    ClusterStep::Quorum(task).into()
 }

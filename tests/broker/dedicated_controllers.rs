@@ -1,10 +1,12 @@
-//! The dashboard's verdicts on two brokers, beside a dynamic quorum of three dedicated controllers.
+//! The verdicts on two brokers and on a dynamic quorum of three dedicated controllers.
 
 use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
+
+use serde_json::{Value, json};
 
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, ClusterMember};
@@ -142,4 +144,76 @@ fn the_dashboard_names_a_killed_broker_a_hung_one_and_a_needed_voter_4_4_0() {
 
     nodes[0].kill();
     assert!(admin.try_run("create with-one-voter 4").is_err(), "Kafka still has a quorum");
+}
+
+/// Returns the `controller` field of a node's status.
+fn controller_status(node: &Broker) -> Value {
+    let output = Command::new(binary()).args(options(node)).args(["status", "--json"]).output().unwrap();
+    serde_json::from_slice::<Value>(&output.stdout).unwrap()["controller"].clone()
+}
+
+/// Returns the leader and the voters as Kafka's own tool reports them.
+fn quorum_by_kafka(kafka: &Kafka, broker: &Broker) -> (usize, Vec<i64>) {
+    let arguments = ["--bootstrap-server", &broker.bootstrap(), "describe", "--replication"];
+    let output = kafka.java("256m", "org.apache.kafka.tools.MetadataQuorumCommand").args(arguments).output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    let with_status = |status: &'static str| {
+        let lines = text.lines().filter(move |line| line.trim_end().ends_with(status));
+        lines.map(|line| line.split_whitespace().next().unwrap().parse::<i64>().unwrap())
+    };
+    let leader = with_status("Leader").next().unwrap_or_else(|| panic!("{text}"));
+    let mut voters: Vec<i64> = with_status("Follower").chain([leader]).collect();
+    voters.sort_unstable();
+    (usize::try_from(leader).unwrap(), voters)
+}
+
+#[test]
+fn a_dedicated_controller_judges_its_quorum_4_4_0() {
+    let kafka = Kafka::resolve("4.4.0");
+    if !isolation::is_inside() {
+        return isolation::run_current_test();
+    }
+    let home = tempfile::tempdir().unwrap();
+    let mut nodes = start_cluster(&kafka, home.path());
+    let mut admin = Admin::start(&kafka, &nodes[3].bootstrap());
+    admin.run("create orders 4,5");
+    let (leader, voters) = quorum_by_kafka(&kafka, &nodes[3]);
+    for controller in &nodes[..3] {
+        assert_verdict(controller, "status", "HEALTHY", 0);
+        let status = controller_status(controller);
+        let members = status["members"].as_array().unwrap().iter();
+        let shown: Vec<_> =
+            members.filter(|it| it["role"] != "observer").map(|it| it["id"].as_i64().unwrap()).collect();
+        assert_eq!((&status["leader_id"], &shown), (&json!(leader), &voters), "{status}");
+    }
+
+    // Node N is at index N - 1. These two follow the leader.
+    let (watched, other) = (leader % 3, (leader + 1) % 3);
+    let mut terminal = dashboard(&nodes[watched]);
+    terminal.see("HEALTHY");
+    terminal.see(&format!("controller {leader} leads"));
+    terminal.see("2 brokers, 1 topic, 1 partition");
+    admin.run("create later 4,5");
+    terminal.see("2 partitions, all in sync");
+
+    nodes[other].kill();
+    terminal.see(&format!("Controller {} does not fetch", other + 1));
+    assert_verdict(&nodes[watched], "status", "DEGRADED", 0);
+    let lag = controller_status(&nodes[watched])["members"][other]["lag_records"].as_u64().unwrap();
+    assert!(lag >= 10, "the leader has written a record every 500 ms for 10 s, but the lag is {lag}");
+    nodes[other].start();
+    terminal.see("HEALTHY");
+
+    nodes[other].kill();
+    for dir in ["data1", "data2"] {
+        fs::remove_dir_all(nodes[other].folder().join(dir)).unwrap();
+    }
+    nodes[other].format(&["--no-initial-controllers"]);
+    nodes[other].start();
+    terminal.see(&format!("Controller {} has no vote", other + 1));
+
+    nodes[leader - 1].kill();
+    terminal.see("no controller quorum");
+    assert_verdict(&nodes[watched], "status", "DEGRADED", 3);
+    assert!(admin.try_run("create without-quorum 4").is_err(), "Kafka still has a quorum");
 }

@@ -1,8 +1,9 @@
 //! Decides whether a running broker in which no rule has found a problem is HEALTHY.
 
 use super::cluster::Membership;
+use super::controller::{ControllerSample, QuorumCause};
 use super::{ClusterAnswer, HealthCause, HealthFacts};
-use crate::plan::preflight::{CheckSource, not_checked};
+use crate::plan::preflight::{CheckSource, CheckSources, not_checked};
 use crate::plan::volumes::DirState;
 use crate::terms::rights;
 
@@ -10,9 +11,17 @@ use crate::terms::rights;
 pub(crate) const HEALTH_SOURCES: &[CheckSource] =
     &[CheckSource::Metadata, CheckSource::Controllers, CheckSource::ServerLog, CheckSource::KernelLog];
 
-/// Only this function says HEALTHY. That needs a current and complete answer from the cluster. For a broker on this
-/// host, it also needs the state of each log dir, the [`HEALTH_SOURCES`] and the projection of the volumes.
+/// Only this function says HEALTHY. That needs a current and complete answer from the cluster, or on a dedicated
+/// controller from the quorum's leader. A node on this host also needs all that [`host_gap`] asks for.
 pub(super) fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
+    if facts.node_kind.is_controller() {
+        let cause = facts.node_kind.sample().map_or(QuorumCause::Awaited, ControllerSample::cause);
+        return match (&cause, host_gap(facts)) {
+            (QuorumCause::InSync { .. }, Some(gap @ HealthCause::NotChecked(_))) => gap,
+            (QuorumCause::InSync { .. }, Some(_)) => HealthCause::Quorum(QuorumCause::Awaited),
+            _ => HealthCause::Quorum(cause),
+        };
+    }
     let answer = match facts.cluster {
         ClusterAnswer::Awaited => return HealthCause::Awaited,
         ClusterAnswer::Unreachable(_) => return HealthCause::Unreachable,
@@ -31,18 +40,25 @@ pub(super) fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
     if answer.membership != Membership::Active {
         return HealthCause::NotListed;
     }
+    if let Some(gap) = host_gap(facts) {
+        return gap;
+    }
+    let out_of_reach = facts.sources.as_ref().map(CheckSources::out_of_reach).unwrap_or_default();
+    HealthCause::InSync { partitions, only_here: Some(answer.sums.only_here), out_of_reach }
+}
+
+/// Returns what is missing of the state of each log dir, the projection of the volumes and the [`HEALTH_SOURCES`].
+fn host_gap(facts: &HealthFacts<'_>) -> Option<HealthCause> {
     if let Some(dir) = facts.dirs.iter().find(|dir| dir.state == DirState::Unknown || dir.free.is_none()) {
         let unread = not_checked(format!("The state of the log dir {} could not be read.", dir.name));
-        return HealthCause::NotChecked(Box::new(unread.next(rights::access_advice())));
+        return Some(HealthCause::NotChecked(Box::new(unread.next(rights::access_advice()))));
     }
     if facts.is_projecting {
-        return HealthCause::Projecting;
+        return Some(HealthCause::Projecting);
     }
     let Some(sources) = &facts.sources else {
-        return HealthCause::Awaited;
+        return Some(HealthCause::Awaited);
     };
-    if let Some(missing) = sources.missing(HEALTH_SOURCES).into_iter().next() {
-        return HealthCause::NotChecked(Box::new(missing));
-    }
-    HealthCause::InSync { partitions, only_here: Some(answer.sums.only_here), out_of_reach: sources.out_of_reach() }
+    let missing = sources.missing(HEALTH_SOURCES).into_iter().next()?;
+    Some(HealthCause::NotChecked(Box::new(missing)))
 }

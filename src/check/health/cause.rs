@@ -1,6 +1,7 @@
 //! Why a running broker has its verdict.
 
 use super::cluster::Membership;
+use super::controller::QuorumCause;
 use super::diagnosis::{Diagnosis, Harm};
 use super::facts::EmergencySetting;
 use crate::check::label::Label;
@@ -134,6 +135,8 @@ pub(crate) enum HealthCause {
         more: usize,
     },
     Damaged(DiskDamage),
+    /// What a dedicated controller knows about its quorum.
+    Quorum(QuorumCause),
     Awaited,
     Projecting,
     Unreachable,
@@ -187,6 +190,18 @@ impl HealthCause {
             | Self::NotListed
             | Self::NotChecked(_) => usual(Label::Unknown),
             Self::InSync { .. } => usual(Label::Healthy),
+            Self::Quorum(cause) => match cause {
+                QuorumCause::Awaited => usual(Label::Checking),
+                QuorumCause::Unknown(_) => usual(Label::Unknown),
+                QuorumCause::NotFollowing { .. } | QuorumCause::VotersDown { may_fail: None, .. } => {
+                    (Label::Degraded, Urgency::Danger)
+                }
+                QuorumCause::VotersDown { .. } | QuorumCause::VotersUnreachable(_) | QuorumCause::DiskReplaced(_) => {
+                    usual(Label::Degraded)
+                }
+                QuorumCause::CatchingUp { .. } => usual(Label::CatchingUp),
+                QuorumCause::InSync { .. } => usual(Label::Healthy),
+            },
         }
     }
 

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use super::cluster::{ClusterHealth, Membership};
+use super::controller::NodeKind;
 use super::diagnosis::Diagnosis;
 use super::startup::StartupCheck;
 use crate::check::problems::DiskDamage;
@@ -79,6 +80,7 @@ pub(crate) struct EmergencySetting {
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct HealthFacts<'a> {
+    pub(crate) node_kind: NodeKind,
     pub(crate) phase: ProcessPhase,
     pub(crate) startup: Option<Startup<'a>>,
     pub(crate) check: Option<&'a StartupCheck>,

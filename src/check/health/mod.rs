@@ -3,6 +3,7 @@
 mod all_clear;
 mod cause;
 pub(crate) mod cluster;
+pub(crate) mod controller;
 pub(crate) mod diagnosis;
 mod facts;
 pub(crate) mod progress;
@@ -14,6 +15,7 @@ mod tests;
 
 pub(crate) use self::all_clear::HEALTH_SOURCES;
 pub(crate) use self::cause::{HealthCause, PartitionState, StartupProgress};
+use self::controller::NodeKind;
 pub(crate) use self::facts::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
@@ -34,6 +36,7 @@ pub(crate) struct Health {
     pub(crate) before_restart: Option<HealthCause>,
     /// How many data losses Kafka reported in this startup, unless they are the cause.
     pub(crate) startup_losses: u64,
+    pub(crate) node_kind: NodeKind,
     /// Why the cluster gave no answer.
     pub(crate) unreachable: Option<String>,
 }

@@ -24,7 +24,7 @@ pub(crate) enum ControllerAnswer {
     #[default]
     Unknown,
     Answered,
-    /// The broker answers other requests, but not this one.
+    /// The broker answers other requests, but not this one. Or no controller answers as the leader.
     TimedOut,
 }
 

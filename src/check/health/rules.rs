@@ -1,6 +1,7 @@
 //! Decides the verdict on a starting or running broker.
 
 use super::all_clear::without_problems;
+use super::controller::QuorumCause;
 use super::diagnosis::{Diagnosis, Harm, is_replaced};
 use super::facts::Known;
 use super::progress::startup_stall;
@@ -54,10 +55,12 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Disk, dir_reported_offline),
     (Area::Cluster, lost_quorum),
     (Area::Cluster, |known| diagnosed(known, Harm::Outage).filter(|_| soon_full(known).is_none())),
+    (Area::Cluster, |known| voter_fault(known).filter(|_| soon_full(known).is_none())),
     (Area::Cluster, |known| known.facts.absence().map(HealthCause::Absent)),
     (Area::Cluster, unavailable),
     (Area::Space, soon_full),
     (Area::Cluster, |known| diagnosed(known, Harm::Risk)),
+    (Area::Cluster, voter_fault),
     (Area::Cluster, missed_peer),
     (Area::Lag, stuck),
     (Area::Lag, |known| diagnosis(known, Diagnosis::is_symptom)),
@@ -83,6 +86,7 @@ impl Health {
         let unreachable = if let ClusterAnswer::Unreachable(why) = facts.cluster { Some(why.to_owned()) } else { None };
         Self {
             unreachable,
+            node_kind: facts.node_kind.clone(),
             needs_attention: cause.is_local_danger()
                 || facts.is_serving() && filling(known, Pressure::is_tight).is_some(),
             label,
@@ -231,6 +235,10 @@ fn diagnosis(Known { facts, .. }: Known<'_>, matches: impl Fn(&Diagnosis) -> boo
 
 fn lost_quorum(known: Known<'_>) -> Option<HealthCause> {
     diagnosis(known, |it| it.code == Diagnosis::QUORUM_LOST)
+}
+
+fn voter_fault(known: Known<'_>) -> Option<HealthCause> {
+    Some(known.facts.node_kind.sample()?.cause()).filter(QuorumCause::is_problem).map(HealthCause::Quorum)
 }
 
 fn missed_peer(known: Known<'_>) -> Option<HealthCause> {

@@ -17,6 +17,7 @@ pub(crate) enum ClusterStep {
     },
     /// Starts the other voters first, because this one has lost metadata records.
     StartVoters,
+    Quorum(QuorumTask),
     /// Waits until one of the brokers that have those records leads.
     AwaitLeader {
         brokers: Vec<i32>,
@@ -95,6 +96,20 @@ pub(crate) enum ClusterStep {
     },
     /// The same, once the broker is running.
     ResetGroupsLater(CommandLine),
+}
+
+/// What the operator of a dedicated controller does about its quorum.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum QuorumTask {
+    BringBack(Vec<i32>),
+    CheckNetwork {
+        leader: i32,
+    },
+    /// Removes the voter whose disk was replaced, and adds it with its new log dir.
+    AddAgain(i32),
+    AwaitCatchUp(i32),
+    AwaitElection,
+    LogIn,
 }
 
 /// What must be true before a temporary change is restored.

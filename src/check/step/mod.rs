@@ -4,7 +4,7 @@ mod cluster;
 mod host;
 mod space;
 
-pub(crate) use self::cluster::{ClusterStep, ReplicaTask, RestoreCondition};
+pub(crate) use self::cluster::{ClusterStep, QuorumTask, ReplicaTask, RestoreCondition};
 pub(crate) use self::host::{HostStep, StartupTask};
 pub(crate) use self::space::{CleanupObstacle, RestartCause, SpaceStep};
 use crate::log::FindingCode;

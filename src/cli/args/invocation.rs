@@ -17,6 +17,11 @@ use crate::settings::{Flags, SYSTEM_FILE, Settings};
 pub(in crate::cli) struct Invocation {
     #[command(flatten)]
     pub(in crate::cli) global: GlobalArgs,
+    /// Choose a broker by container name or node id
+    ///
+    /// This is needed only on a host with several. A command for the cluster needs no choice if they all belong to it.
+    #[arg(long, global = true, value_name = "NAME", help_heading = "Global options")]
+    pub(in crate::cli) node: Option<String>,
     #[command(flatten)]
     pub(in crate::cli) output: OutputArgs,
     /// Without a command, the dashboard opens.

@@ -11,7 +11,7 @@ use super::command::{Command, Incomplete};
 use super::guesses::with_hint;
 use super::invocation::Invocation;
 use super::shared::{DRY_RUN, NAMES};
-use super::words::normalize;
+use super::words::{first_value, normalize};
 use super::{GlobalArgs, OutputArgs};
 use crate::cli::help;
 use crate::terms::TopicPartition;
@@ -32,6 +32,12 @@ impl Invocation {
             json: has_flag(&matches, "json"),
             ..Self::from_arg_matches(&matches)?
         })
+    }
+
+    /// Returns the value of `--node`. Parsing needs it already, because it looks up the short names of log dirs.
+    pub(in crate::cli) fn node_in(words: &[OsString]) -> Option<String> {
+        let has_option = words.iter().any(|word| word.as_encoded_bytes().starts_with(b"--node"));
+        has_option.then(|| first_value(&help::grammar(), words, "node"))?
     }
 
     /// Like [`Self::parse`], but also accepts an [`Incomplete`] command.
@@ -59,6 +65,7 @@ impl Invocation {
         };
         Some(Self {
             global: GlobalArgs::from_arg_matches(&matches).ok()?,
+            node: matches.get_one("node").cloned(),
             output: OutputArgs::from_arg_matches(&matches).ok()?,
             command: Some(Command::Incomplete(incomplete)),
             name: name.to_owned(),

@@ -63,6 +63,12 @@ pub(super) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsSt
     Ok(normalized)
 }
 
+/// Returns the first value of the option `--long`.
+pub(super) fn first_value(root: &Command, words: &[OsString], long: &str) -> Option<String> {
+    let word = classify(root, words.to_vec()).into_iter().find(|word| word.is_value_of(long))?;
+    word.text.into_string().ok()
+}
+
 /// Finds the argument of each value, and joins a list that the shell has split after a comma.
 fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
     let mut commands = vec![root];

@@ -40,19 +40,30 @@ pub struct QuorumReplica {
 
 /// A voter that has not fetched for this many milliseconds counts as down. `controller.quorum.fetch.timeout.ms`
 /// defaults to 2 s.
-const SILENT_MS: i64 = 10_000;
+const SILENT_MS: u64 = 10_000;
 
 impl Quorum {
     /// Returns the voters that fetched recently by the active controller's clock, or `None` if fetch times are not
     /// reported.
     pub fn current_voters(&self) -> Option<Vec<i32>> {
-        let leader = self.voters.iter().find(|voter| voter.id == self.leader)?;
-        let now = leader.last_fetch?;
-        let is_current = |voter: &&QuorumReplica| {
-            voter.id == self.leader || voter.last_fetch.is_some_and(|last| now.0.saturating_sub(last.0) <= SILENT_MS)
-        };
-        let current = self.voters.iter().filter(is_current);
+        self.leader_time()?;
+        let current = self.voters.iter().filter(|voter| self.is_recent(voter.last_fetch));
         Some(current.map(|voter| voter.id).collect())
+    }
+
+    /// The active controller reports its present time as its own last fetch.
+    fn leader_time(&self) -> Option<Timestamp> {
+        self.voters.iter().find(|voter| voter.id == self.leader)?.last_fetch
+    }
+
+    /// Returns how long ago a time in this answer was, by the active controller's clock.
+    pub(crate) fn age_ms(&self, at: Timestamp) -> Option<u64> {
+        Some(u64::try_from(self.leader_time()?.0.saturating_sub(at.0)).unwrap_or(0))
+    }
+
+    /// Checks whether a replica that last did something at this time still counts as doing it.
+    pub(crate) fn is_recent(&self, at: Option<Timestamp>) -> bool {
+        at.and_then(|at| self.age_ms(at)).is_some_and(|age| age <= SILENT_MS)
     }
 
     /// Returns how many of the current voters may fail before no controller can be elected.

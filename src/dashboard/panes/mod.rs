@@ -1,6 +1,7 @@
 //! The panes. Each has one folder with its state, its keys, its text and its view.
 
 pub(crate) mod cluster_volumes;
+pub(crate) mod controller;
 pub(crate) mod log;
 pub(crate) mod mirror;
 pub(crate) mod overview;

@@ -32,7 +32,10 @@ impl Dashboard {
         let is_serving = self.replay.is_none() && self.state.world.booting().is_none();
         let running = self.host.clone().filter(|it| is_serving && it.presence.is_running());
         let (poll, world) = (&mut self.changes.diagnosis, &self.state.world);
-        let has_quorum = world.cluster.lost.is_none() && world.cluster.facts.iter().any(|it| it.quorum.is_some());
+        let has_quorum = match world.logs.node_kind.sample() {
+            Some(controller) => controller.leader_view.is_ok(),
+            None => world.cluster.lost.is_none() && world.cluster.facts.iter().any(|it| it.quorum.is_some()),
+        };
         poll.has_seen_quorum |= has_quorum;
         let is_alert = world.logs.diagnosed().is_none()
             || poll.has_seen_quorum && !has_quorum

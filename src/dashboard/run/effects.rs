@@ -26,6 +26,7 @@ use crate::dashboard::query::Question;
 use crate::dashboard::state::notice::Level;
 use crate::disk::files;
 use crate::engine::Confirmed;
+use crate::host::ports::is_dedicated_controller;
 use crate::ops::clock::now;
 use crate::ops::mirror::read_mirror;
 use crate::ops::offline;
@@ -61,6 +62,9 @@ impl Dashboard {
         match effect {
             AppEffect::OpenBroker(index) => {
                 self.chosen = index;
+                if self.candidates.get(index).is_some_and(|node| is_dedicated_controller(&node.broker)) {
+                    self.update(AppEvent::ControllerFound);
+                }
                 self.find_run();
                 self.start_inspection(Purpose::First);
                 list_in_force(&self.context, &self.messages);

@@ -340,7 +340,10 @@ impl Dashboard {
     /// Applies an event to the state and runs its effects.
     pub(super) fn update(&mut self, event: AppEvent) {
         // The clock causes a frame each second, which is soon enough for the result of a poll.
-        let is_poll = matches!(event, AppEvent::Present(_) | AppEvent::Cluster(_) | AppEvent::ClusterLost { .. });
+        let is_poll = matches!(
+            event,
+            AppEvent::Present(_) | AppEvent::Cluster(_) | AppEvent::ClusterLost { .. } | AppEvent::ControllerSampled(_)
+        );
         self.flags.draw |= !is_poll || self.replay.is_some();
         self.record_event(&event);
         for effect in handle(&mut self.state, event) {

@@ -117,6 +117,7 @@ fn can_apply(state: &State, key: &str) -> bool {
                 || is_live && advice.is_some_and(|it| it.opens().is_some())
                 || HostVerdict::of(state).key == Some('R')
         }
+        "T" | "W" if world.logs.node_kind.is_controller() => false,
         "T" => is_stopped,
         "U" => {
             let has_backup = world.ended.as_ref().is_some_and(|it| it.quarantine.is_some());

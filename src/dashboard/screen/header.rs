@@ -9,6 +9,7 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::{cut_middle, fill};
 use crate::dashboard::kit::view::drawn::{Target, clickable};
 use crate::dashboard::kit::view::{Theme, cells};
+use crate::dashboard::panes::controller::pane_title;
 use crate::dashboard::state::{State, Subject};
 use crate::dashboard::verdict::host::broker_state;
 use crate::plan::version_source::is_guessed;
@@ -50,7 +51,7 @@ fn identity(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
     let mut parts = vec![part("krescue", theme.key.patch(theme.title), 3)];
     let broker = state.shown().broker.as_ref();
     parts.push(match broker.and_then(|broker| broker.node_id) {
-        Some(id) => part(format!("broker {id} on {host}"), theme.title, 1),
+        Some(id) => part(format!("{} {id} on {host}", state.shown().logs.node_kind.noun()), theme.title, 1),
         None => part(host, theme.title, 1),
     });
     if let Some(broker) = broker {
@@ -87,7 +88,7 @@ fn mode(state: &State, theme: &Theme) -> Vec<Part> {
 pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let tabs = |names_all: bool| {
         let tab = |pane: PaneId| {
-            let (digit, title) = (pane.digit(), pane.title());
+            let (digit, title) = (pane.digit(), pane_title(pane, state));
             if pane == state.view.pane {
                 vec![Span::styled(format!(" {digit} {title} "), theme.tab)]
             } else {

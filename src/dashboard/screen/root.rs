@@ -24,6 +24,7 @@ use crate::dashboard::kit::view::canvas::{strip_unprintable, to_ascii};
 use crate::dashboard::kit::view::drawn::Drawn;
 use crate::dashboard::kit::view::{Prose, Theme, canvas, drawn};
 use crate::dashboard::panes::cluster_volumes::view::ClusterVolumesPane;
+use crate::dashboard::panes::controller::ControllerPage;
 use crate::dashboard::panes::log::view::LogPane;
 use crate::dashboard::panes::mirror::view::MirrorPane;
 use crate::dashboard::panes::overview::view::OverviewPane;
@@ -141,7 +142,10 @@ impl Root {
 
         header::render_tabs(state, &theme, tabs, buf);
         verdict.render_more(text_area(verdict_area.union(tabs)), buf);
-        self.pane_mut(state).render(state, &theme, pane, buf);
+        match ControllerPage::in_place_of(state.view.pane, state) {
+            Some(mut controller) if state.view.dialogs.viewer.is_none() => controller.render(state, &theme, pane, buf),
+            _ => self.pane_mut(state).render(state, &theme, pane, buf),
+        }
         message.render(text_area(message_area), buf);
         let hints = self.pane(state).key_hints(state);
         footer::render_keys(state, &hints, &theme, text_area(keys), buf);
@@ -165,6 +169,10 @@ impl Root {
     pub(crate) fn pane(&self, state: &State) -> &dyn Pane {
         match state.view.pane {
             _ if state.view.dialogs.viewer.is_some() => &self.viewer,
+            id if let Some(page) = ControllerPage::in_place_of(id, state) => match page {
+                ControllerPage::Quorum => &ControllerPage::Quorum,
+                ControllerPage::MetadataLog => &ControllerPage::MetadataLog,
+            },
             PaneId::Overview => &self.overview,
             PaneId::Recovery => &self.recovery,
             PaneId::Segments => &self.segments,

@@ -15,6 +15,7 @@ mod tasks;
 mod work;
 
 use self::common::{expire_notice, notify, shows_cluster};
+use crate::check::health::controller::NodeKind;
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::{AppEffect, Effects};
 use crate::dashboard::event::AppEvent;
@@ -82,6 +83,8 @@ fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
             replicas::update::on_lost(state, cause, at);
         }
         AppEvent::StoredReplicas(stored) => replicas::update::on_stored(state, stored),
+        AppEvent::ControllerFound => state.world.logs.node_kind = NodeKind::Controller(None),
+        AppEvent::ControllerSampled(sample) => state.world.logs.node_kind = NodeKind::Controller(Some(sample)),
         AppEvent::Mirror(read) => mirror::update::on_read(state, read),
         AppEvent::Notice { level, text } => notify(state, effects, level, &text),
         AppEvent::RecheckDue => check::on_recheck_due(state),

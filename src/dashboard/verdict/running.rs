@@ -3,6 +3,7 @@
 use super::wording::dir_label;
 use super::{CauseKind, HostVerdict};
 use crate::check::health::cluster::{ClusterHealth, Membership};
+use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::{
     ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthCause, HealthFacts, MAX_LAUNCH_MS, ProcessPhase,
@@ -134,6 +135,14 @@ fn sources(world: &World) -> Option<CheckSources> {
     Some(world.logs.diagnosed()?.sources.clone())
 }
 
+/// A sample from before the startup says nothing about the running controller.
+fn node_kind(world: &World) -> NodeKind {
+    match world.logs.node_kind.sample() {
+        Some(sample) if world.logs.is_before_startup(sample.at) => NodeKind::Controller(None),
+        _ => world.logs.node_kind.clone(),
+    }
+}
+
 fn samples(state: &State) -> HealthFacts<'_> {
     let (world, phase) = (state.shown(), phase(state));
     let is_current = |it: &&Boot| phase.is_none() && (it.is_up() || it.goes_on());
@@ -157,6 +166,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
         description: readable_description(&it.plan),
     });
     HealthFacts {
+        node_kind: node_kind(world),
         phase: match phase {
             Some(Phase::Launching(_)) => ProcessPhase::Launching,
             Some(Phase::Stopping(_)) if has_failed_to_start(world) => ProcessPhase::Failing,

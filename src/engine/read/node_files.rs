@@ -22,14 +22,19 @@ pub struct NodeFiles {
     pub bootstrap: Option<Bootstrap>,
 }
 
-/// Reads a node's files. `metadata` is its `__cluster_metadata-0` directory, and `log_dirs` are searched for
-/// `bootstrap.checkpoint`.
-pub fn read_node_files(storage: &dyn Storage, metadata: &Path, log_dirs: &[PathBuf]) -> NodeFiles {
-    let quorum = match read_whole(storage, &metadata.join(QUORUM_STATE), limits::SMALL_FILE.bytes()) {
+/// Reads the `quorum-state` in the `__cluster_metadata-0` directory `metadata`. Returns `None` if there is none.
+pub(crate) fn read_quorum_state(storage: &dyn Storage, metadata: &Path) -> Option<Result<QuorumState, String>> {
+    match read_whole(storage, &metadata.join(QUORUM_STATE), limits::SMALL_FILE.bytes()) {
         Ok(bytes) => Some(QuorumState::parse(&bytes).map_err(|error| error.to_string())),
         Err(error) if error.is_not_found() => None,
         Err(error) => Some(Err(error.message())),
-    };
+    }
+}
+
+/// Reads a node's files. `metadata` is its `__cluster_metadata-0` directory, and `log_dirs` are searched for
+/// `bootstrap.checkpoint`.
+pub fn read_node_files(storage: &dyn Storage, metadata: &Path, log_dirs: &[PathBuf]) -> NodeFiles {
+    let quorum = read_quorum_state(storage, metadata);
     let own = metadata.parent().map(Path::to_owned);
     let dirs = own.iter().chain(log_dirs);
     let of_dirs = dirs.map(|dir| (dir.join(BOOTSTRAP), BOOTSTRAP));

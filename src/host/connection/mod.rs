@@ -20,7 +20,7 @@ use crate::format::properties::Properties;
 use crate::host::cluster::peers;
 use crate::host::launch::{enter_container_of, expand};
 use crate::host::old_listeners::derive_listeners;
-use crate::host::{Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate};
+use crate::host::{Candidate, Identity, choose_version, cluster_entry, cluster_topic_settings, find_candidates};
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::read_text;
 use crate::settings::{BrokerListener, jvm_properties, read_client_properties};
@@ -158,8 +158,14 @@ impl BlockingClient {
     ///
     /// As for [`live_client`].
     pub(crate) fn new(context: &Context) -> Result<Self, OpError> {
-        let candidate = find_candidates(context).and_then(only_candidate);
-        Self::of_live(live_client(context, candidate)?)
+        let entry = find_candidates(context).and_then(cluster_entry);
+        let is_arbitrary = entry.as_ref().is_ok_and(|entry| entry.is_arbitrary);
+        let mut live = live_client(context, entry.map(|entry| entry.candidate))?;
+        if is_arbitrary {
+            live.node_id = None;
+            live.host = None;
+        }
+        Self::of_live(live)
     }
 
     /// Returns a client of the cluster of a broker that is open already.
@@ -184,9 +190,9 @@ impl BlockingClient {
     /// Returns the broker that a command is about: the one that was named, else this host's.
     pub(crate) fn broker(&self, named: Option<i32>) -> Result<i32, OpError> {
         named.or(self.node_id).ok_or_else(|| {
-            OpError::usage("this command needs a broker id, and no broker was found on this host")
+            OpError::usage("this command needs a broker id, and this host has no broker or several")
                 .code(ErrorCode::BrokerNotFound)
-                .hint("Pass --broker ID, or the broker's server.properties with --config FILE.")
+                .hint("Pass --broker ID. Or name a broker of this host with --node NAME or --config FILE.")
         })
     }
 

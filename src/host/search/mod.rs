@@ -1,11 +1,13 @@
 //! Finds the broker from the command line, or else from the evidence on this host.
 
+mod choice;
 mod configs;
 mod volumes;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+pub(crate) use self::choice::{choose_node, chosen_node, cluster_entry};
 use super::Candidate;
 use super::launch::{LastBroker, Launches, ReadConfig, Standing};
 use super::pod::Pod;
@@ -51,12 +53,27 @@ impl SearchResult {
 ///
 /// # Errors
 ///
-/// The file given with `--config` cannot be read.
+/// The file given with `--config` cannot be read, or no broker has the name given with `--node`.
 pub fn find_candidates(context: &Context) -> Result<SearchResult, OpError> {
     find(context, BrokerConfig::read_in)
 }
 
 fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
+    let found = find_all(context, read)?;
+    let Some(name) = chosen_node() else {
+        return Ok(found);
+    };
+    choice::narrow(found, &name, || {
+        if context.settings.config.is_some() || context.settings.log_dirs.is_some() {
+            return SearchResult::default();
+        }
+        let mut launches = Launches::of_host(context);
+        launches.found.clear();
+        search(&launches, read)
+    })
+}
+
+fn find_all(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
     let settings = &context.settings;
     let Some(log_dirs) = &settings.log_dirs else {
         return match &settings.config {
@@ -97,23 +114,8 @@ pub fn only_candidate(found: SearchResult) -> Result<Candidate, OpError> {
         several => {
             let error =
                 OpError::usage(format!("{several} brokers found on this host")).code(ErrorCode::BrokerAmbiguous);
-            Err(candidates.iter().fold(noted(error), |error, candidate| {
-                let choice = match &candidate.broker.path {
-                    Some(path) => format!("--config {}", shell::quote(path)),
-                    None => format!("--log-dirs {}", shell::quote(candidate.label())),
-                };
-                error.hint(format!("{choice}  ({}{})", candidate.found_by, evidence(candidate)))
-            }))
+            Err(choice::choices(&candidates).into_iter().fold(noted(error), OpError::hint))
         }
-    }
-}
-
-/// Returns what tells a candidate with a configuration from the others, after a semicolon.
-fn evidence(candidate: &Candidate) -> String {
-    match (&candidate.broker.path, candidate.was_used()) {
-        (None, _) => String::new(),
-        (_, true) => format!("; log dirs: {}", candidate.log_dirs_text()),
-        (_, false) => format!("; log dirs: {}, new or not mounted", candidate.log_dirs_text()),
     }
 }
 

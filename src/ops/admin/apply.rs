@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::facts::{MoveOutcome, follow_move, producer_quotas, replica_sizes, retention_check_interval};
+use super::facts::{
+    MoveOutcome, follow_move, producer_quotas, quota_enforcer, replica_sizes, retention_check_interval,
+};
 use super::freed::AppliedChange;
 use super::gate::Gate;
 use super::route::Route;
@@ -301,7 +303,8 @@ async fn send_quota(client: &Client, act: &LiveAction, others: &[QuotaChange]) -
         // The broker that answers may not have the changes yet.
         quotas.apply(act, others);
     }
-    Ok(Some(admin::quotas::result_text(quotas.as_ref(), client_id.as_deref(), *bytes_per_s)))
+    let enforcer = quota_enforcer(client).await;
+    Ok(Some(admin::quotas::result_text(quotas.as_ref(), &enforcer, client_id.as_deref(), *bytes_per_s)))
 }
 
 async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {

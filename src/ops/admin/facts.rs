@@ -9,7 +9,7 @@ use crate::client::{
 };
 use crate::observe::cluster::MoveMeter;
 use crate::ops::{ErrorCode, OpError, clock};
-use crate::plan::{KeyChange, ProducerQuotas, ReplicaSize};
+use crate::plan::{KeyChange, ProducerQuotas, QUOTA_PLUGIN, QuotaEnforcer, ReplicaSize};
 use crate::present::admin::report::TopicConfigValue;
 use crate::terms::{CommandLine, TopicPartition};
 
@@ -89,6 +89,26 @@ pub(crate) fn key_change(values: &BTreeMap<String, ConfigEntry>, key: &str, valu
 /// Returns the producer quotas of all levels.
 pub(crate) async fn producer_quotas(client: &Client) -> Result<ProducerQuotas, ClientError> {
     client.producer_quotas().await.map(ProducerQuotas::new)
+}
+
+/// Asks the brokers for their quota plug-in. A broker that does not answer serves no producer either.
+pub(crate) async fn quota_enforcer(client: &Client) -> QuotaEnforcer {
+    let mut enforcer = QuotaEnforcer::Unknown;
+    let Ok(metadata) = client.metadata(Some(&[])).await else {
+        return enforcer;
+    };
+    for broker in metadata.brokers.iter().map(|broker| broker.id) {
+        let resource = ConfigResource::Broker(broker);
+        let answer = client.configs(Recipient::Broker(broker), std::slice::from_ref(&resource), &[QUOTA_PLUGIN]).await;
+        let Some(Ok(mut values)) = answer.ok().and_then(|mut all| all.remove(&resource)) else {
+            continue;
+        };
+        match values.remove(QUOTA_PLUGIN).and_then(|entry| entry.value) {
+            Some(class) if !class.trim().is_empty() => return QuotaEnforcer::Plugin { broker, class },
+            _ => enforcer = QuotaEnforcer::Kafka,
+        }
+    }
+    enforcer
 }
 
 /// Returns the size in bytes of each replica on a broker.

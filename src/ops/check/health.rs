@@ -1,9 +1,11 @@
 //! Samples what this host and the cluster show about the health of a running broker.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::check::health::cluster::ClusterHealth;
+use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::{StartupCheck, count_losses};
 use crate::check::health::{
@@ -12,11 +14,13 @@ use crate::check::health::{
 use crate::disk::Volume;
 use crate::engine::LiveStore;
 use crate::host::Host;
+use crate::host::ports::is_dedicated_controller;
 use crate::observe::{CatchUp, History, ProcessIdentity};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::replicas::sample_with_rates;
 use crate::ops::cluster::sampler::{ClusterSampler, finalized_features};
 use crate::ops::diagnosis::{FROZEN, diagnose};
+use crate::ops::quorum::{ControllerSampler, MetadataView};
 use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
 use crate::ops::startup::probe::{StartupProbe, process_age_ms};
@@ -42,6 +46,7 @@ struct Answer {
 /// One sample of a broker whose log dirs are in use.
 #[derive(Debug)]
 pub(super) struct ProcessSample {
+    node_kind: NodeKind,
     phase: ProcessPhase,
     check: Option<StartupCheck>,
     no_history: History,
@@ -68,7 +73,9 @@ impl ProcessSample {
             free: dir.volume.as_ref().map(|it| it.available),
             pressure: pressure.iter().find(|it| it.holds(&dir.path)).cloned(),
         });
+        let is_controller = is_dedicated_controller(&host.candidate.broker);
         let mut sample = Self {
+            node_kind: if is_controller { NodeKind::Controller(None) } else { NodeKind::Broker },
             phase: phase(host, probe, check.as_ref()),
             check,
             no_history: History::default(),
@@ -85,15 +92,21 @@ impl ProcessSample {
                 .collect(),
             diagnosed: DiagnosisRun::default(),
         };
-        if sample.facts(probe).is_serving() {
-            sample.diagnosed = diagnose(host.context(), host);
-            if probe.is_starting() == Some(false) {
-                // A node that is only a controller never registers.
-                sample.catch_up = catch_up(host).filter(|it| it.fenced.is_some());
-            }
-            let answers = sample.diagnosed.diagnoses.iter().all(|it| it.code != FROZEN);
-            sample.cluster = answers.then(|| ask_cluster(host).map_err(|it| it.in_one_line()));
+        if !sample.facts(probe).is_serving() {
+            return sample;
         }
+        sample.diagnosed = diagnose(host.context(), host);
+        if is_controller {
+            let quorum = ControllerSampler::of(host).sample(MetadataView::of(host));
+            sample.node_kind = NodeKind::Controller(Some(Arc::new(quorum)));
+            return sample;
+        }
+        if probe.is_starting() == Some(false) {
+            // A node whose roles are unknown may be a controller, which never registers.
+            sample.catch_up = catch_up(host).filter(|it| it.fenced.is_some());
+        }
+        let answers = sample.diagnosed.diagnoses.iter().all(|it| it.code != FROZEN);
+        sample.cluster = answers.then(|| ask_cluster(host).map_err(|it| it.in_one_line()));
         sample
     }
 
@@ -110,6 +123,7 @@ impl ProcessSample {
         };
         let answer = self.cluster.iter().flatten().next();
         HealthFacts {
+            node_kind: self.node_kind.clone(),
             phase: self.phase,
             startup,
             check: self.check.as_ref(),

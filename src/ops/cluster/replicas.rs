@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 
 use super::connection::{BlockingClient, HostBroker};
 use super::sampler::{ClusterSampler, ReplicaScope, SampleMode};
+use crate::check::cluster_facts::ClusterFacts;
 use crate::client::{Client, ClientError};
+use crate::host::{cluster_entry, find_candidates, topic_settings};
 use crate::observe::cluster::{CATCH_UP_PAUSE, ReplicaRow};
 use crate::ops::leaders::reassignments::running;
 use crate::ops::offline::planning_options;
@@ -107,4 +109,14 @@ fn check_scope_exists(context: &Context, report: &ReplicaReport, scope: &Replica
         return Ok(());
     }
     failed(format!("broker {broker} has no replicas and is not one of the cluster's running brokers"))
+}
+
+/// Returns the leaders and ISRs in this host's metadata log, if `error` says that its node has no listener for this run.
+pub(crate) fn stored_replicas(context: &Context, error: &OpError) -> Option<ClusterFacts> {
+    if error.code != ErrorCode::BrokerNotFound {
+        return None;
+    }
+    let candidate = cluster_entry(find_candidates(context).ok()?).ok()?.candidate;
+    let topics = topic_settings(&context.settings, &candidate, &candidate.broker.log_dirs.value, true).ok()?;
+    Some(ClusterFacts::of_image(topics.image.as_deref()?, None, None))
 }

@@ -9,6 +9,7 @@ use crate::disk::unless_hung;
 use crate::format::file_name::HIGH_WATERMARK_CHECKPOINT;
 use crate::format::quantity::short_list;
 use crate::host::last_run::modified_at;
+use crate::host::ports::is_dedicated_controller;
 use crate::observe::ProcessIdentity;
 use crate::ops::offline::planning_options;
 use crate::ops::startup::probe::{StartupProbe, starting_process};
@@ -31,9 +32,16 @@ pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let pid = facts.pid.filter(|pid| ProcessIdentity::is_frozen(Path::new("/proc"), *pid))?;
     // A startup may have been frozen to keep it from truncating, and has its own verdict.
     let has_started = matches!(starting_process(facts.host), Err(StartupProbe::NotStarting));
-    let reason = "A signal has frozen the broker, so it serves no clients. The cluster counts it as down once its session expires.";
+    let (node, reason) = if is_dedicated_controller(&facts.host.candidate.broker) {
+        ("controller", "A signal has frozen the controller, so it takes no part in the quorum.")
+    } else {
+        (
+            "broker",
+            "A signal has frozen the broker, so it serves no clients. The cluster counts it as down once its session expires.",
+        )
+    };
     let step = format!("Resume it, unless it was frozen on purpose: kill -CONT {pid}");
-    let words = format!("resume the broker: kill -CONT {pid}");
+    let words = format!("resume the {node}: kill -CONT {pid}");
     has_started.then(|| Diagnosis::new(FROZEN, Harm::Outage, reason, step).on_screen(None, words))
 }
 

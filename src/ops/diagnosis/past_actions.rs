@@ -10,7 +10,7 @@ use crate::host::Host;
 use crate::ops::clock;
 use crate::ops::offline::planning_options;
 use crate::plan::loss::Cause;
-use crate::plan::{LiveAction, LivePlan, PlanKind, ProducerQuotas, QuotaLevel};
+use crate::plan::{LiveAction, LivePlan, PlanKind, ProducerQuotas, QUOTA_PLUGIN, QuotaLevel};
 use crate::present::account::entries_text;
 use crate::present::admin::report::readable_description;
 use crate::present::replicas::rounded;
@@ -77,7 +77,13 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     let quotas = producer_quotas(image);
     let is_set = quotas.get(&QuotaLevel::of_client(None)).is_some();
     let quota = quotas.winner(None, None).filter(|_| is_set && !is_listed).map(|(_, limit)| {
-        let reason = format!("A quota limits each producer without its own to {} per broker.", rate(limit));
+        let plugin = facts.host.candidate.broker.properties.get(QUOTA_PLUGIN).filter(|it| !it.trim().is_empty());
+        let reason = match plugin {
+            Some(_) => {
+                format!("A default quota of {} is set, but this broker's quota plug-in may ignore it.", rate(limit))
+            }
+            None => format!("A quota limits each producer without its own to {} per broker.", rate(limit)),
+        };
         let step =
             format!("If krescue set it in an emergency, {} on that host shows how to lift it.", CommandLine::status());
         Diagnosis::new("producer_quota", Harm::Note, reason, step)

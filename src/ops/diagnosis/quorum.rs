@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use tokio::time::error::Elapsed;
-
 use super::{client, last_write};
+use crate::check::health::controller::NoLeaderView;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::quorum::{ControllerAnswer, MAX_SILENCE_SECONDS, QuorumFacts};
 use crate::host::Host;
-use crate::host::ports::{Ports, controllers};
+use crate::host::ports::{Ports, controllers, is_dedicated_controller, voter_addresses};
 use crate::observe::cluster::Quorum;
+use crate::ops::quorum::VoterClients;
 use crate::ops::startup::catch_up::metadata_dir;
 use crate::ops::{DataOrigin, clock};
 use crate::plan::preflight::{ControllerFacts, SourceState};
@@ -79,11 +79,28 @@ fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
     }
 }
 
+/// No active controller has answered, although the node that was asked works.
+pub(crate) struct NoActiveController;
+
+/// Returns `None` if it is unknown whether there is an active controller.
+fn ask_controller(host: &Host) -> Option<Result<Quorum, NoActiveController>> {
+    if !is_dedicated_controller(&host.candidate.broker) {
+        return ask_through_broker(host);
+    }
+    let voters = voter_addresses(&host.candidate.broker, &host.current_topics().voters);
+    match VoterClients::new(host.context(), &host.candidate).ask(&voters).leader_view {
+        Ok(quorum) => Some(Ok(quorum)),
+        Err(NoLeaderView::NoLeader) => Some(Err(NoActiveController)),
+        Err(NoLeaderView::NeedsLogin | NoLeaderView::Failed(_)) => None,
+    }
+}
+
 /// Returns `None` if the broker itself gives no answer, or refuses the request.
-pub(crate) fn ask_controller(host: &Host) -> Option<Result<Quorum, Elapsed>> {
+pub(crate) fn ask_through_broker(host: &Host) -> Option<Result<Quorum, NoActiveController>> {
     let live = client(host)?;
     live.run(async {
         tokio::time::timeout(ANSWER_TIMEOUT, live.client.metadata(Some(&[]))).await.ok()?.ok()?;
-        tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await.map(Result::ok).transpose()
+        let answer = tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await;
+        answer.map(Result::ok).map_err(|_| NoActiveController).transpose()
     })
 }

@@ -1,6 +1,7 @@
 //! Checks, shows and repairs a node's KRaft metadata log.
 
 mod backup;
+pub(crate) mod follower;
 mod inputs;
 mod leader;
 mod node;

@@ -8,7 +8,7 @@ use super::{Advisor, Proposal, moves};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::client::Client;
-use crate::ops::admin::facts::{producer_quotas, retention_check_interval, topic_values};
+use crate::ops::admin::facts::{producer_quotas, quota_enforcer, retention_check_interval, topic_values};
 use crate::ops::admin::next_step::{change_step, lasting_step, trial};
 use crate::ops::admin::pending;
 use crate::ops::cleanup::{files_request, way_command};
@@ -18,7 +18,7 @@ use crate::ops::volumes::pressure::pressures;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::{CleanerSettings, SizeLimits};
-use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PendingLimit, QuotaLimit};
+use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PendingLimit, QuotaEnforcer, QuotaLimit};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
 use crate::present::route::limits_title;
@@ -99,7 +99,7 @@ impl Advisor<'_> {
         Ok(Proposal { shown: proposal.shown.with_code(SpaceStep::OTHER_FILES), ..proposal })
     }
 
-    /// Makes the plan of a quota, unless it may miss the flood or the gate refuses it.
+    /// Makes the plan of a quota, unless it may miss the flood, a plug-in may ignore it, or the gate refuses it.
     pub(super) fn prepare_quota(&mut self, budget: &VolumeBudget, bytes_per_s: u64) -> Prepared {
         // Kafka has no quota for a topic, so it is the default of all clients.
         let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(bytes_per_s) };
@@ -107,6 +107,9 @@ impl Advisor<'_> {
         let plan = self.ask(async |client| {
             let quotas = producer_quotas(client).await.ok()?;
             if !quotas.lacks_only_a_default(|quota| budget.is_slowed_by(quota)) {
+                return None;
+            }
+            if matches!(quota_enforcer(client).await, QuotaEnforcer::Plugin { .. }) {
                 return None;
             }
             trial(context, client, &request).await
@@ -159,7 +162,10 @@ impl Advisor<'_> {
         let own = self.host.node_id();
         let answer = self.ask(async |client| {
             client.metadata(Some(&[])).await.ok()?;
-            let quota = producer_quotas(client).await.ok().and_then(|quotas| quotas.ceiling());
+            let mut quota = producer_quotas(client).await.ok().and_then(|quotas| quotas.ceiling());
+            if quota.is_some() && quota_enforcer(client).await != QuotaEnforcer::Kafka {
+                quota = None;
+            }
             let mut limits = BTreeMap::new();
             for topic in budgets.iter().filter_map(VolumeBudget::topic) {
                 if !limits.contains_key(topic)

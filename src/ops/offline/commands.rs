@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::request::Request;
 use crate::engine::{JobSpec, PlanStore};
+use crate::host::chosen_node;
 use crate::ops::Context;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::command_line::{command_of, short_hash};
@@ -34,6 +35,7 @@ pub(crate) fn repeated_options(context: &Context) -> GlobalOptions {
 pub(crate) fn location_options(context: &Context) -> GlobalOptions {
     let settings = &context.settings;
     let options = path(settings.config.as_ref()).fold(GlobalOptions::default(), GlobalOptions::config);
+    let options = chosen_node().into_iter().fold(options, GlobalOptions::node);
     let options = path(settings.state_dir.as_ref()).fold(options, GlobalOptions::state_dir);
     flag(settings.log_dirs.as_ref()).into_iter().map(|dirs| join(dirs)).fold(options, GlobalOptions::log_dirs)
 }

@@ -13,6 +13,7 @@ use super::relocation::destination;
 use super::request::{Recovery, Request, Rest};
 use crate::engine::StoredPlan;
 use crate::host::HostAccess;
+use crate::host::chosen_node;
 use crate::host::{Candidate, Host};
 use crate::log::FindingCode;
 use crate::ops::{Context, ErrorCode, OpError};
@@ -30,7 +31,7 @@ use crate::terms::{CommandLine, Offset, TopicPartition, shell};
 pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Result<Host, OpError> {
     let dirs = log_dirs_of(plan);
     let settings = &context.settings;
-    let is_named = settings.config.is_some() || settings.log_dirs.is_some();
+    let is_named = settings.config.is_some() || settings.log_dirs.is_some() || chosen_node().is_some();
     match Host::find(context, HostAccess::FILES) {
         Ok(host) if is_for(plan, &host.log_dirs) => Ok(host),
         Err(error) if is_named => Err(error),
@@ -40,7 +41,7 @@ pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Resul
             join(&host.log_dirs)
         ))
         .code(ErrorCode::PlanMismatch)
-        .hint("Use the same --config or --log-dirs as when the plan was made.")),
+        .hint("Use the same --node, --config or --log-dirs as when the plan was made.")),
         _ => {
             let source = Source::Flag { name: "--yes" };
             let broker = BrokerConfig::of_log_dirs(Sourced::new(dirs, source));

@@ -1,21 +1,14 @@
 //! Checks whether the controller quorum outlasts the stop of this node.
 
-use std::time::Duration;
-
-use tokio::task::JoinSet;
-
 use crate::check::voters::{StopEffect, VoterAnswer, Voters};
-use crate::client::{Address, ClientError};
 use crate::format::quantity::short_list;
 use crate::host::Host;
 use crate::host::ports::has_role;
 use crate::log::{FindingCode, Severity};
-use crate::ops::cluster::connection::{controller_client, lacks_controller_login, runtime};
-use crate::ops::diagnosis::quorum::ask_controller;
+use crate::ops::diagnosis::quorum::ask_through_broker;
+use crate::ops::quorum::VoterClients;
 use crate::plan::preflight::{Problem, SourceState, StartupEffect, StopObjection, StopVerdict, not_checked};
 use crate::present::text::plural;
-
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns what speaks against the stop, and whether the other controllers were checked.
 pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
@@ -54,7 +47,7 @@ pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
             );
             let next = "Check the other controllers. If the cluster needs a login, pass --command-config FILE.";
             // A missing login is no sign of a fault, so it does not change the exit code.
-            let lacks_login = lacks_controller_login(host.context(), |key| setting(host, key));
+            let lacks_login = VoterClients::new(host.context(), &host.candidate).lacks_login();
             let severity = if lacks_login { Severity::Routine } else { Severity::Warning };
             (None, SourceState::Missing(Box::new(not_checked(text).severity(severity).next(next))))
         }
@@ -88,43 +81,9 @@ fn stop_effect(host: &Host) -> StopEffect {
     }
     // A closed port shows a dead voter at once, and without a login. Only a request shows a frozen one.
     if matches!(voters.stop_effect(), StopEffect::Unconfirmed(_)) {
-        ask_voters(host, &listening, &mut voters);
-        if voters.leader_view.is_none() {
-            voters.leader_view = ask_controller(host).and_then(Result::ok);
-        }
+        let answers = VoterClients::new(host.context(), &host.candidate).ask(&listening);
+        voters.answers.extend(answers.silent.iter().map(|id| (*id, VoterAnswer::Silent)));
+        voters.leader_view = answers.leader_view.ok().or_else(|| ask_through_broker(host)?.ok());
     }
     voters.stop_effect()
-}
-
-/// Asks all voters at once for the state of the quorum. The active controller answers with it, and the others refuse.
-fn ask_voters(host: &Host, addresses: &[(i32, String)], voters: &mut Voters) {
-    let Ok(runtime) = runtime() else { return };
-    let setting = |key: &str| setting(host, key);
-    let mut requests = JoinSet::new();
-    if lacks_controller_login(host.context(), setting) {
-        return;
-    }
-    for (id, address) in addresses.iter().cloned() {
-        let Ok(address) = Address::parse(&address) else { continue };
-        let Ok(client) = controller_client(host.context(), setting, &address) else {
-            continue;
-        };
-        let request = async move { (id, tokio::time::timeout(ANSWER_TIMEOUT, client.quorum()).await.ok()) };
-        requests.spawn_on(request, runtime.handle());
-    }
-    let mut views = Vec::new();
-    for (id, answer) in runtime.block_on(requests.join_all()) {
-        match answer {
-            Some(Ok(quorum)) => views.push(quorum),
-            None | Some(Err(ClientError::TimedOut { .. })) => {
-                voters.answers.insert(id, VoterAnswer::Silent);
-            }
-            Some(Err(_)) => {}
-        }
-    }
-    voters.leader_view = views.into_iter().max_by_key(|quorum| quorum.epoch);
-}
-
-fn setting<'a>(host: &'a Host, key: &str) -> Option<&'a str> {
-    host.candidate.broker.properties.get(key).map(String::as_str)
 }

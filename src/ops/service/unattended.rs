@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use crate::disk::Volume;
-use crate::host::ports::has_role;
-use crate::host::{Candidate, find_candidates, only_candidate, presence_of};
+use crate::host::ports::is_dedicated_controller;
+use crate::host::{chosen_node, find_candidates, only_candidate, presence_of};
 use crate::ops::{Context, OpError};
 use crate::settings::{Source, Sourced};
 
@@ -14,16 +14,13 @@ const MOUNT_POLL: Duration = Duration::from_millis(200);
 /// A volume that is missing this many seconds after the host's boot has failed, and must not delay each start.
 const BOOT_SECONDS: f64 = 300.0;
 
-fn is_only_controller(node: &Candidate) -> bool {
-    has_role(&node.broker, "controller") && !has_role(&node.broker, "broker")
-}
-
 /// Names the broker's configuration, if the other nodes of this host are controllers. Those have no partitions.
 pub(crate) fn without_controllers(context: &Context) -> Context {
     let mut context = context.clone();
     if context.settings.config.is_none() && context.settings.log_dirs.is_none() {
         let nodes = find_candidates(&context).map(|found| found.candidates).unwrap_or_default();
-        let (controllers, brokers): (Vec<_>, Vec<_>) = nodes.into_iter().partition(is_only_controller);
+        let (controllers, brokers): (Vec<_>, Vec<_>) =
+            nodes.into_iter().partition(|node| is_dedicated_controller(&node.broker));
         if let ([_, ..], [broker]) = (controllers.as_slice(), brokers.as_slice()) {
             let named = |path| Sourced::new(path, Source::Flag { name: "--config" });
             context.settings.config = broker.broker.path.clone().map(named);
@@ -37,7 +34,8 @@ pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
     let node = only_candidate(find_candidates(context)?)?;
     let log_dirs = &node.broker.log_dirs.value;
     // A controller that was not named may hide a broker that the search has missed.
-    let is_meant = !is_only_controller(&node) || context.settings.config.is_some();
+    let is_meant =
+        !is_dedicated_controller(&node.broker) || context.settings.config.is_some() || chosen_node().is_some();
     if is_meant && presence_of(&node, log_dirs).is_running() {
         return Ok(false);
     }

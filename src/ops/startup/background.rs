@@ -10,7 +10,7 @@ use super::first_pass::FirstPassWatch;
 use super::logs::boot_logs;
 use super::setup::{NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, start_watch};
 use crate::host::Host;
-use crate::host::ports::client_ports;
+use crate::host::ports::{client_ports, serving_ports};
 use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
 use crate::observe::{
     BootReport, BootWatch, CatchUp, Origin, PollInterval, ProcessIdentity, SETTLE, is_broker, is_listening,
@@ -35,10 +35,10 @@ pub(crate) fn broker_process(pid: Option<u32>) -> Option<ProcessIdentity> {
     ProcessIdentity::of(proc, pid.filter(|pid| is_broker(proc, *pid))?)
 }
 
-/// Returns when the process began, unless it has opened a client port.
+/// Returns when the process began, unless it has opened its port.
 pub(crate) fn launched_at(host: &Host, process: ProcessIdentity) -> Option<Timestamp> {
     let proc = Path::new(PROC);
-    let is_up = is_listening(proc, process.pid, &client_ports(&host.candidate.broker));
+    let is_up = is_listening(proc, process.pid, &serving_ports(&host.candidate.broker));
     process.began_ms(proc).filter(|_| !is_up).map(Timestamp)
 }
 

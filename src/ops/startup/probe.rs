@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::logs::loaded_dirs;
 use super::setup::{PROC, WatchSetup, open_server_log, start_watch};
-use crate::host::ports::client_ports;
+use crate::host::ports::{client_ports, serving_ports};
 use crate::host::{Host, Presence};
 use crate::observe::{BootReport, Origin, PollInterval, ProcessIdentity, is_broker, is_listening};
 use crate::ops::clock;
@@ -43,12 +43,15 @@ pub(crate) fn starting_process(host: &Host) -> Result<ProcessIdentity, StartupPr
         Presence::Down => return Err(StartupProbe::NotStarting),
         presence => presence.pid().filter(|pid| is_broker(proc, *pid)),
     };
-    let ports = client_ports(&host.candidate.broker);
-    let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid));
-    let process = process.filter(|_| !ports.is_empty()).ok_or(StartupProbe::Unknown)?;
+    let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid)).ok_or(StartupProbe::Unknown)?;
     // Do not read the server log of a broker that is up, because it may be long.
-    if is_listening(proc, process.pid, &ports) {
+    let ports = serving_ports(&host.candidate.broker);
+    if !ports.is_empty() && is_listening(proc, process.pid, &ports) {
         return Err(StartupProbe::NotStarting);
+    }
+    // A dedicated controller loads no partitions, so its startup has no progress.
+    if client_ports(&host.candidate.broker).is_empty() {
+        return Err(StartupProbe::Unknown);
     }
     Ok(process)
 }

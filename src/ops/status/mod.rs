@@ -15,6 +15,7 @@ use crate::check::health::diagnosis::{Harm, is_replaced};
 use crate::check::report::HostReport;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
 use crate::host::broken_dir;
+use crate::host::ports::is_dedicated_controller;
 use crate::host::{Host, Presence};
 use crate::log::Severity;
 use crate::observe::BootReport;
@@ -29,6 +30,7 @@ use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
+use crate::present::controller::ControllerStatus;
 use crate::present::health::unreachable_text;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::summary::status_boot;
@@ -84,11 +86,13 @@ pub(crate) fn inspect(
     let of_start = (!host.presence.is_running()).then_some(report);
     let unreadable = host.unreadable_dirs(&facts);
 
+    let is_controller = is_dedicated_controller(&host.candidate.broker);
     let (state, progress) = match (&checked.probe, host.presence.pid()) {
         (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_boot(report))),
         (_, Some(pid)) if report.diagnoses.iter().any(|it| it.code == FROZEN) => {
-            (format!("The broker is frozen (pid {pid})."), None)
+            (format!("The {} is frozen (pid {pid}).", if is_controller { "controller" } else { "broker" }), None)
         }
+        (_, Some(pid)) if is_controller => (format!("The controller is running (pid {pid})."), None),
         _ => (state_text(&host.presence.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
@@ -117,6 +121,7 @@ pub(crate) fn inspect(
         boot: progress,
         not_seen: not_checked(host, report, &facts, ends.is_some()),
         metadata: metadata(host),
+        controller: report.controller().map(ControllerStatus::of),
         dirs: log_dirs(host, listing, &unreadable),
         running_jobs: running.map(|job| job.id.to_string()).collect(),
         killed_job: jobs.last().and_then(|job| killed_job(context, job)),

@@ -27,7 +27,7 @@ pub(crate) use moves::{MOVE_THROTTLE, Pace};
 pub use moves::{ReplicaMove, ReplicaMoves};
 pub(crate) use pending::PendingLimit;
 pub use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan};
-pub(crate) use quotas::{ProducerQuotas, QuotaChange, QuotaLevel};
+pub(crate) use quotas::{ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer, QuotaLevel};
 pub use request::{AdminRequest, QuotaLimit, RecordsTo, parse_topic_setting};
 pub(crate) use results::{BrokerResult, DeletionTimes, NothingFreed};
 pub(crate) use retained::{BytesByAge, Retained, TimeKept, TopicLimits, share_of};

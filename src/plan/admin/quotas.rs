@@ -56,6 +56,21 @@ pub(crate) struct QuotaChange {
     pub(crate) before: Option<u64>,
 }
 
+/// The setting that names a broker's quota plug-in.
+pub(crate) const QUOTA_PLUGIN: &str = "client.quota.callback.class";
+
+/// What decides the rate of a client. A plug-in is told about Kafka's quotas, and is free to ignore them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum QuotaEnforcer {
+    Kafka,
+    Plugin {
+        broker: i32,
+        class: String,
+    },
+    /// No broker has reported its settings.
+    Unknown,
+}
+
 /// All producer quotas of a cluster, in bytes per second on each broker.
 #[derive(Debug, Clone)]
 pub(crate) struct ProducerQuotas(BTreeMap<QuotaLevel, u64>);

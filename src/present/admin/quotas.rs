@@ -1,6 +1,6 @@
 //! The text about the levels of producer quotas.
 
-use crate::plan::{ProducerQuotas, QuotaChange, QuotaLevel};
+use crate::plan::{ProducerQuotas, QuotaChange, QuotaEnforcer, QuotaLevel};
 use crate::present::text::{rate, topic_list};
 
 fn level_text(level: &QuotaLevel) -> String {
@@ -30,12 +30,33 @@ pub(crate) fn others_text(quotas: &ProducerQuotas, client_id: Option<&str>, limi
     (!names.is_empty()).then(|| format!("another quota {verb} {}", topic_list(names.iter().map(String::as_str))))
 }
 
+/// Says that a quota may have no effect, unless Kafka itself is known to enforce it.
+pub(crate) fn doubt_text(enforcer: &QuotaEnforcer) -> Option<String> {
+    match enforcer {
+        QuotaEnforcer::Kafka => None,
+        QuotaEnforcer::Plugin { broker, class } => {
+            Some(format!("broker {broker} has the quota plug-in {}, which may ignore it", class.escape_debug()))
+        }
+        QuotaEnforcer::Unknown => Some("it is unknown whether a quota plug-in of the brokers ignores it".to_owned()),
+    }
+}
+
 /// Returns the result of a change. `quotas` are those afterwards, if they could be read.
-pub(crate) fn result_text(quotas: Option<&ProducerQuotas>, client_id: Option<&str>, limit: Option<u64>) -> String {
-    let done = if limit.is_some() { "the quota is set" } else { "the quota is removed" };
-    match quotas.map(|it| others_text(it, client_id, limit)) {
-        None => format!("{done}, but it is unknown whether another quota applies"),
-        Some(Some(others)) => format!("{done}, but {others}"),
-        Some(None) => limit.map_or(done, |_| "the brokers now enforce the quota").to_owned(),
+pub(crate) fn result_text(
+    quotas: Option<&ProducerQuotas>,
+    enforcer: &QuotaEnforcer,
+    client_id: Option<&str>,
+    limit: Option<u64>,
+) -> String {
+    let others = match quotas {
+        Some(quotas) => others_text(quotas, client_id, limit),
+        None => Some("it is unknown whether another quota applies".to_owned()),
+    };
+    let doubts: Vec<String> = limit.and(doubt_text(enforcer)).into_iter().chain(others).collect();
+    match (limit, doubts.is_empty()) {
+        (Some(_), true) => "the brokers now enforce the quota".to_owned(),
+        (Some(_), false) => format!("the quota is set, but {}", doubts.join(", and ")),
+        (None, true) => "the quota is removed".to_owned(),
+        (None, false) => format!("the quota is removed, but {}", doubts.join(", and ")),
     }
 }

@@ -1,6 +1,7 @@
 //! Words the steps about other brokers and clients.
 
 use crate::check::step::{ClusterStep, ReplicaTask, RestoreCondition};
+use crate::present::controller;
 use crate::present::groups::members_text;
 use crate::present::leaders::{self, brokers, unanswered_text};
 use crate::present::loss::names_text;
@@ -27,6 +28,7 @@ pub(super) fn text(step: &ClusterStep, options: &GlobalOptions) -> String {
              log: {}",
             CommandLine::metadata_repair().from(Placeholder::Dir).with(options)
         ),
+        ClusterStep::Quorum(task) => controller::task_text(task, options),
         ClusterStep::AwaitLeader { brokers, partitions, give_up } => format!(
             "Wait until broker {} leads {} without this broker in the ISR, then check again: it has records that this \
              replica would lose. To give them up, run: {give_up}",

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use super::controller::ControllerStatus;
 use super::findings::problem_text;
 use super::startup::summary::StatusBoot;
 use crate::check::verdict::StartVerdict;
@@ -55,6 +56,9 @@ pub(crate) struct Status {
     /// What could not be checked, and why.
     pub(crate) not_seen: Vec<String>,
     pub(crate) metadata: Option<StatusMetadata>,
+    /// The quorum and the metadata log of a dedicated controller that is running.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) controller: Option<ControllerStatus>,
     pub(crate) dirs: Vec<StatusLogDir>,
     pub(crate) running_jobs: Vec<String>,
     /// How to continue the last job, if it was killed.

@@ -147,6 +147,7 @@ impl Builder<MetadataPlan> {
 grammar! {
     global {
         config "--config" ["/etc/kafka/server.properties"],
+        node "--node" ["kafka-1"],
         state_dir "--state-dir" ["/var/lib/krescue"],
         log_dirs "--log-dirs" ["/data1,/data2"],
         kafka_version "--kafka-version" ["4.1.0"],

@@ -61,6 +61,21 @@ fn findings(run: &RunOutput, code: &str) -> String {
 }
 
 #[test]
+fn a_container_is_chosen_by_its_name() {
+    let Some(host) = docker_host() else { return };
+    describe(&host, &json!({"ExitCode": 137}), "");
+    // The other node has the same id, so only the name tells them apart.
+    host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
+    host.unit("/etc/systemd/system/kafka.service", "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
+    for arguments in [&["status"][..], &["status", "--node", "1"]] {
+        let error = host.krescue(ROOT, arguments).exits(2).err;
+        assert!(error.contains("--node broker ") && error.contains("--config /c/k.properties"), "{error}");
+    }
+    let status = host.krescue(ROOT, &["status", "--node", "broker", "--json"]).lines().remove(0);
+    assert_eq!(status["log_dirs"], json!(log_dirs_in(VOLUME)));
+}
+
+#[test]
 fn a_start_script_that_fails_is_a_crash_loop_until_the_container_is_stopped() {
     let Some(host) = docker_host() else { return };
     let now = jiff::Timestamp::now().to_string();

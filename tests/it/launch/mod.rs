@@ -23,6 +23,7 @@ mod lost_identity;
 mod removal;
 mod roles;
 mod scripts;
+mod several;
 mod shipped;
 
 use serde_json::{Value, json};

@@ -149,6 +149,20 @@ fn a_quota_that_still_wins_is_named_and_left_alone() {
 }
 
 #[test]
+fn a_quota_is_not_called_enforced_if_any_broker_has_a_quota_plugin() {
+    const PLUGIN: &str = "com.example.StaticQuotas";
+    for plugins in [[Some(PLUGIN), None], [None, Some(PLUGIN)]] {
+        let cluster = with_quotas(&[]);
+        cluster.script().quota_plugins = plugins;
+        let out = apply(&cluster, "quota --producer-rate 100").exits(0).out;
+        let (plan, result) = out.split_once("Applied.").unwrap();
+        assert!(plan.contains(PLUGIN) && result.contains(PLUGIN) && !result.contains(ENFORCED), "{out}");
+        assert_eq!(quotas(&cluster), json!({"client-id": 100.0}));
+        assert!(!apply(&cluster, "quota --restore").exits(0).out.contains(PLUGIN));
+    }
+}
+
+#[test]
 fn a_quota_that_is_half_set_is_restored_and_cannot_be_kept() {
     let cluster = with_quotas(&[("user", 900.0)]);
     refuse_second_change(&cluster);

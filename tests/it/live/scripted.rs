@@ -46,6 +46,7 @@ const SPOKEN: [(i16, i16); 14] = [
 ];
 
 const CORDONED: &str = "cordoned.log.dirs";
+const QUOTA_PLUGIN: &str = "client.quota.callback.class";
 const HOURS: &str = "log.retention.hours";
 
 const UNKNOWN_TOPIC: i16 = 3;
@@ -129,6 +130,8 @@ pub(crate) struct Script {
     pub(super) quota: Option<[u8; 8]>,
     /// The `log.retention.hours` of brokers 2 and 3.
     pub(super) retention_hours: [Option<&'static str>; 2],
+    /// The quota plug-ins of brokers 2 and 3.
+    pub(super) quota_plugins: [Option<&'static str>; 2],
     /// With it, the brokers have these topics and quotas.
     pub(super) several: Option<Settings>,
     ports: [u16; 2],
@@ -187,6 +190,7 @@ impl Scripted {
             quota: None,
             several: None,
             retention_hours: [None; 2],
+            quota_plugins: [None; 2],
             ports,
         }));
         for (id, listener) in (2..).zip(listeners) {
@@ -360,6 +364,13 @@ impl Script {
             CONFIGS if request.windows(HOURS.len()).any(|it| it == HOURS.as_bytes()) => {
                 let entry = |hours| fields![text(HOURS), text(hours), [1, 4, 0], list([]), [0, 0]];
                 list([fields![broker_settings, list(self.retention_hours[usize::from(id == 3)].map(entry))]])
+            }
+            CONFIGS if request.windows(QUOTA_PLUGIN.len()).any(|it| it == QUOTA_PLUGIN.as_bytes()) => {
+                let class = self.quota_plugins[usize::from(id == 3)].map_or(vec![0], text);
+                list([fields![
+                    broker_settings,
+                    list([fields![text(QUOTA_PLUGIN), class, [1, 4, 0], list([]), [0, 0]]])
+                ]])
             }
             CONFIGS => {
                 let entry = |(key, value)| fields![text(key), text(value), [0, 1, 0], list([]), [0, 0]];

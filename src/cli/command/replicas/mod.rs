@@ -3,6 +3,7 @@
 pub(crate) mod args;
 mod json;
 mod run;
+mod stored;
 mod text;
 
 pub(in crate::cli) use run::replicas;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::args::{ReassignmentArgs, ReplicasArgs};
 use super::json::{BrokerLine, CatchUpLine, LiveRunLine, QuorumLine, ReplicaLine, ReplicasSummaryLine};
+use super::stored::write_stored;
 use super::text::write_report;
 use crate::check::step::NextStep;
 use crate::cli::admin_run::run_request;
@@ -13,7 +14,7 @@ use crate::cli::report::JsonReport;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::names::scope_of;
 use crate::ops::cluster::next_step::after_sample;
-use crate::ops::cluster::replicas::{inspect_replicas, wait_until_in_sync};
+use crate::ops::cluster::replicas::{inspect_replicas, stored_replicas, wait_until_in_sync};
 use crate::ops::cluster::sampler::ReplicaScope;
 use crate::ops::diagnosis::cause_in_sample;
 use crate::ops::{Context, Exit, OpError, clock};
@@ -33,7 +34,16 @@ pub(in crate::cli) fn replicas(
     (args, more): (&ReplicasArgs, &ReassignmentArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let live = BlockingClient::new(context)?;
+    let live = match BlockingClient::new(context) {
+        Ok(live) => live,
+        Err(error) => {
+            let is_report = more.cancel_reassignment.is_empty() && args.wait_in_sync.is_none();
+            if is_report && let Some(facts) = stored_replicas(context, &error) {
+                write_stored(facts, args, out)?;
+            }
+            return Err(error);
+        }
+    };
     if !more.cancel_reassignment.is_empty() {
         let request = ClusterRequest::CancelReassignments(more.cancel_reassignment.clone());
         return Ok(run_request(context, &live, request, &more.answers, args.json, out)?.exit);

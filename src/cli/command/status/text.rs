@@ -2,7 +2,8 @@
 
 use std::io::{self, Write};
 
-use crate::cli::output::{self, Fold, Style};
+use crate::check::health::controller::{ControllerSample, MemberRole, MemberState};
+use crate::cli::output::{self, Align, Fold, Style, Table};
 use crate::cli::report::RunLine;
 use crate::cli::report::findings::{
     headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume, write_findings,
@@ -11,6 +12,7 @@ use crate::cli::report::findings::{
 use crate::engine::Reading;
 use crate::host::Host;
 use crate::ops::status::StatusReport;
+use crate::present::controller::{MEMBER_COLUMNS, leader_text, log_rows, member_cells};
 use crate::present::findings::{Occasion, printable};
 use crate::present::health::unreachable_text;
 use crate::present::status::Status;
@@ -26,7 +28,10 @@ pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusRepo
     }
     write_filled_volume(out, &report.host)?;
     write_last_stop(out, report.host.last_stop.as_ref())?;
-    write_log_dirs(out, &status.dirs, &host.presence, Reading::Structure)?;
+    match report.host.controller() {
+        Some(sample) => write_controller(out, sample)?,
+        None => write_log_dirs(out, &status.dirs, &host.presence, Reading::Structure)?,
+    }
     write_diagnoses(out, &report.host)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {
@@ -34,11 +39,35 @@ pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusRepo
     }
     write_work(out, status)?;
     write_provenance(out, run)?;
-    let metadata = status.metadata.iter().flat_map(|it| &it.text);
+    // The sample of a controller has newer facts about its metadata.
+    let metadata = status.metadata.iter().filter(|_| status.controller.is_none()).flat_map(|it| &it.text);
     for line in metadata.chain(&status.not_seen) {
         output::detail(out, printable(line))?;
     }
     Ok(())
+}
+
+/// Prints the quorum and the metadata log. The observers that are in sync need `--verbose`.
+fn write_controller(out: &mut dyn Write, sample: &ControllerSample) -> io::Result<()> {
+    let aligns = [Align::Left, Align::Left, Align::Left, Align::Right, Align::Right, Align::Left];
+    let mut members = Table::new(&MEMBER_COLUMNS.into_iter().zip(aligns).collect::<Vec<_>>());
+    for member in sample.members() {
+        if member.role != MemberRole::Observer || member.state != MemberState::InSync || output::verbose() {
+            members.row(member_cells(&member, sample.node).into());
+        }
+    }
+    writeln!(out)?;
+    members.write(out)?;
+    output::paragraph(out, 0, leader_text(sample))?;
+    let Some(log) = &sample.log else {
+        return Ok(());
+    };
+    writeln!(out, "\nMetadata log")?;
+    let mut facts = Table::without_headings(&[Align::Left, Align::Left]).indented(2);
+    for (label, value) in log_rows(log, sample.at) {
+        facts.row(vec![label.to_owned(), value]);
+    }
+    facts.write(out)
 }
 
 /// Prints the jobs and the changes to running clusters that are not finished.

@@ -40,7 +40,9 @@ pub(crate) fn on_lost(state: &mut State, cause: String, at: Timestamp) {
 
 /// Takes the replica state of the metadata log on disk.
 pub(crate) fn on_stored(state: &mut State, stored: Arc<StoredReplicas>) {
-    state.view.replicas.set_stored(stored);
+    if state.frozen.is_none() {
+        state.view.replicas.set_stored(stored);
+    }
 }
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.

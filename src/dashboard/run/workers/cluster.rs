@@ -1,30 +1,25 @@
 //! Samples the running cluster in a thread, while the screen shows it.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
 use super::message::Message;
+use super::pause::{PAUSE, pause_after};
+use super::stored::StoredWatch;
 use crate::cluster::MetadataImage;
 use crate::dashboard::event::AppEvent;
-use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
 use crate::disk::Snapshot;
-use crate::host::{Candidate, Host, Identity, topic_settings};
-use crate::observe::cluster::{CATCH_UP_PAUSE, HiddenTopics, ReplicaRow};
+use crate::host::ports::is_dedicated_controller;
+use crate::host::{Candidate, Host};
+use crate::observe::cluster::HiddenTopics;
 use crate::ops::clock::now;
 use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::runtime;
 use crate::ops::cluster::sampler::{ClusterSampler, finalized_features};
-use crate::ops::{Context, DataOrigin, OpError};
+use crate::ops::{Context, DataOrigin, ErrorCode, OpError};
 use crate::present::replicas::facts::ClusterFacts;
-
-/// The pause between two samples of a small cluster.
-const PAUSE: Duration = Duration::from_secs(3);
-/// The pause grows by its own length for each this many replicas, which bounds the CPU time of an idle dashboard.
-const REPLICAS_PER_PAUSE: usize = 6_000;
-const MAX_PAUSE: Duration = Duration::from_secs(30);
 
 /// What the screen wants from the sampling thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -92,7 +87,11 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
     let lost = |cause: String| AppEvent::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
     let is_stopped = sampler.candidate.as_ref().is_some_and(|it| it.pid.is_none());
-    let mut stored = StoredExtent::Nothing;
+    let is_controller = sampler.candidate.as_ref().is_some_and(|it| is_dedicated_controller(&it.broker));
+    let mut stored = sampler.candidate.clone().map(|candidate| {
+        StoredWatch::new(Arc::clone(&sampler.context), candidate, sampler.image.clone(), messages.clone())
+    });
+    let mut is_stored_wanted = is_stopped || is_controller;
     let runtime = match runtime() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -104,76 +103,37 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
         let (mut reported, mut refreshes) = (HiddenTopics::default(), 0);
         // A closed channel means that the dashboard has ended.
         while let Ok(demand) = demands.wait_for(|it| it.is_watching).await.map(|it| *it) {
-            if is_stopped || stored > StoredExtent::Nothing {
-                stored.extend(demand, &sampler, messages);
+            if is_stored_wanted && let Some(stored) = &mut stored {
+                stored.request(demand.is_widened);
             }
             let is_refresh = std::mem::replace(&mut refreshes, demand.refreshes) != demand.refreshes;
             let (pause, event) = match sampler.sample(demand, is_refresh).await {
                 Ok((facts, hidden)) => {
-                    stored = StoredExtent::Replaced;
+                    // The screen keeps the last answer of the brokers from now on.
+                    stored.take_if(|_| !is_controller);
                     // This goes first, so that no frame shows the visible replicas as all in sync.
                     if hidden != reported {
                         reported = hidden.clone();
                         send(AppEvent::HiddenTopics(hidden));
                     }
-                    (pause_after(&facts.rows), AppEvent::Cluster(Box::new(facts)))
+                    (pause_after(&facts.rows), Some(AppEvent::Cluster(Box::new(facts))))
                 }
+                // A controller has no listener for clients, and its verdict needs no broker.
+                Err(error) if is_controller && error.code == ErrorCode::BrokerNotFound => (PAUSE, None),
                 Err(error) => {
-                    stored.extend(demand, &sampler, messages);
-                    (PAUSE, lost(error.in_one_line()))
+                    if !is_stored_wanted && let Some(stored) = &mut stored {
+                        stored.request(demand.is_widened);
+                    }
+                    is_stored_wanted = true;
+                    (PAUSE, Some(lost(error.in_one_line())))
                 }
             };
-            if !send(event) {
+            if event.is_some_and(|event| !send(event)) {
                 return;
             }
             let _ = tokio::time::timeout(pause, demands.changed()).await;
         }
     });
-}
-
-/// How much of the metadata log was sent to the screen, which shows it until a broker answers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum StoredExtent {
-    Nothing,
-    Broker,
-    Cluster,
-    /// A sample has replaced it.
-    Replaced,
-}
-
-impl StoredExtent {
-    fn extend(&mut self, demand: Demand, sampler: &Sampler, messages: &UnboundedSender<Message>) {
-        let wanted = if demand.is_widened { Self::Cluster } else { Self::Broker };
-        if *self < wanted
-            && let Some(candidate) = sampler.candidate.clone()
-        {
-            *self = wanted;
-            spawn_stored(sampler, candidate, demand, messages);
-        }
-    }
-}
-
-/// Reads the leaders and ISRs from the metadata log in a thread, so that neither it nor a connection waits for the other.
-fn spawn_stored(sampler: &Sampler, candidate: Candidate, demand: Demand, messages: &UnboundedSender<Message>) {
-    let (context, messages) = (Arc::clone(&sampler.context), messages.clone());
-    let known = sampler.image.clone();
-    std::thread::spawn(move || {
-        let log_dirs = &candidate.broker.log_dirs.value;
-        let read = || topic_settings(&context.settings, &candidate, log_dirs, true);
-        if let Some(image) = known.or_else(|| read().ok()?.image) {
-            let configured = candidate.broker.node_id.as_ref().map(|id| id.value);
-            let node_id = configured.or_else(|| Identity::read(log_dirs).node_id);
-            let focus = if demand.is_widened { None } else { node_id };
-            let stored = Arc::new(StoredReplicas::concerning(focus, &image, node_id));
-            let _ = messages.send(Message::Event(AppEvent::StoredReplicas(stored)));
-        }
-    });
-}
-
-fn pause_after(rows: &[ReplicaRow]) -> Duration {
-    let base = if rows.iter().any(ReplicaRow::catches_up) { CATCH_UP_PAUSE } else { PAUSE };
-    let factor = u32::try_from(1 + rows.len() / REPLICAS_PER_PAUSE).unwrap_or(u32::MAX);
-    base.saturating_mul(factor).min(MAX_PAUSE)
 }
 
 /// A sampler with its client, which is created for the first sample.

@@ -5,6 +5,7 @@ use crate::dashboard::state::logs::partition_dir::PartitionDir;
 use crate::dashboard::state::plan_request::{PlanRequest, Scope};
 use crate::format::file_name::DirName;
 use crate::host::Host;
+use crate::host::chosen_node;
 use crate::ops::cleanup::{dirs_of_volume, spares_broker};
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::evacuation::EvacuationRequest;
@@ -102,7 +103,9 @@ pub(super) fn arguments(context: &Context, host: &Host, request: &Request) -> Ve
 /// Returns the options of a command that selects the open broker.
 pub(crate) fn naming_the_broker(context: &Context, host: &Host) -> Context {
     let mut context = context.clone();
-    if let Some(path) = host.candidate.broker.path.clone() {
+    if chosen_node().is_none()
+        && let Some(path) = host.candidate.broker.path.clone()
+    {
         context.settings.config = Some(Sourced::new(path, Source::Flag { name: "--config" }));
     }
     context

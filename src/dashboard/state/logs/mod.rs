@@ -19,6 +19,7 @@ use super::advice::Advice;
 use super::lifecycle::Lifecycle;
 use super::plan_request::PlanRequest;
 use super::sample::HostSample;
+use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::StartupCheck;
 use crate::check::problems::DiskDamage;
@@ -53,6 +54,7 @@ pub struct Logs {
     pub(crate) rates: Rates,
     /// The source of all sizes while the broker is running.
     pub(crate) sample: Option<HostSample>,
+    pub(crate) node_kind: NodeKind,
 }
 
 impl Logs {

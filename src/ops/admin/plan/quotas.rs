@@ -6,11 +6,13 @@ use std::sync::Arc;
 use super::make::lossless_plan;
 use crate::client::Client;
 use crate::engine::{ActiveChange, LiveStore};
-use crate::ops::admin::facts::producer_quotas;
+use crate::ops::admin::facts::{producer_quotas, quota_enforcer};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
-use crate::plan::{AdminChange, AdminPlan, CombinedPlan, LiveAction, LivePlan, QuotaChange, QuotaLevel, QuotaLimit};
-use crate::present::admin::quotas::{change_note, others_text};
+use crate::plan::{
+    AdminChange, AdminPlan, CombinedPlan, LiveAction, LivePlan, QuotaChange, QuotaEnforcer, QuotaLevel, QuotaLimit,
+};
+use crate::present::admin::quotas::{change_note, doubt_text, others_text};
 use crate::present::text::sentence;
 
 /// Plans the quota of `client_id`, or of all clients without their own. A default for users that overrides it changes too.
@@ -56,6 +58,12 @@ pub(crate) async fn plan_quota(
     all.apply(&plan.act, &quotas);
     plan.notes.extend(quotas.iter().map(change_note));
     plan.notes.extend(others_text(&all, client_id, bytes_per_s).as_deref().map(sentence));
+    if bytes_per_s.is_some() {
+        let enforcer = quota_enforcer(client).await;
+        if let (QuotaEnforcer::Plugin { .. }, Some(doubt)) = (&enforcer, doubt_text(&enforcer)) {
+            plan.notes.push(format!("The quota may have no effect: {doubt}."));
+        }
+    }
     if plan.restores.is_some() {
         plan.notes.extend(super::unreadable_changes(context));
     }

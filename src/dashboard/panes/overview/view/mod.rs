@@ -11,6 +11,7 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::put_right;
 use crate::dashboard::kit::view::drawn::{Target, clickable};
 use crate::dashboard::kit::view::{KeyHint, PaneFrame, Theme};
+use crate::dashboard::panes::controller::{ControllerPage, pane_title};
 use crate::dashboard::panes::log::view::LogPane;
 use crate::dashboard::panes::recovery::view::summary::RecoverySummary;
 use crate::dashboard::panes::replicas::view::summary::ReplicasSummary;
@@ -56,15 +57,25 @@ impl OverviewPane {
 impl Pane for OverviewPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         self.width = area.width;
-        let summaries: [&mut dyn Summary; 4] =
+        let mut pages = Focus::PANES.map(|pane| ControllerPage::in_place_of(pane, state));
+        let mut summaries: [&mut dyn Summary; 4] =
             [&mut self.recovery, &mut self.segments, &mut self.volumes, &mut self.replicas];
+        for (summary, page) in summaries.iter_mut().zip(&mut pages) {
+            if let Some(page) = page {
+                *summary = page;
+            }
+        }
         let width = PaneFrame::inner_width(layout::pane_width(area));
         let heights = summaries.each_ref().map(|it| it.height(state, width));
         let layout = layout::arrange(area, heights);
         let focus = state.view.focus.pane();
         let mut focused_area = Rect::ZERO;
         for ((pane, summary), area) in Focus::PANES.into_iter().zip(summaries).zip(layout.panes) {
-            let frame = if pane == PaneId::Replicas { PaneFrame::of(pane) } else { PaneFrame::of_sizes(pane, state) };
+            let frame = if pane == PaneId::Replicas || ControllerPage::in_place_of(pane, state).is_some() {
+                PaneFrame::titled(format!("{} {}", pane.digit(), pane_title(pane, state)))
+            } else {
+                PaneFrame::of_sizes(pane, state)
+            };
             let mut frame = frame.headline(summary.headline(state, theme));
             if pane == focus {
                 frame = frame.border(theme.key);

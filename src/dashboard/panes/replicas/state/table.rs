@@ -159,11 +159,8 @@ impl ReplicaTable {
     }
 
     pub(crate) fn set_stored(&mut self, stored: Arc<StoredReplicas>) {
-        // The two extents are read in threads of their own, which may end in any order.
-        if self.stored.is_none() || !stored.facts.is_partial() {
-            self.stored = Some(stored);
-            self.touch();
-        }
+        self.stored = Some(stored);
+        self.touch();
     }
 
     /// Returns the selected broker and its place. Until the user selects one, it is the one most in need of attention.

@@ -17,6 +17,8 @@ use crate::present::text::{age, bytes, clock, count, plural, rate, recent_age};
 
 /// A sample older than this is not called live.
 const LIVE_MS: i64 = 60_000;
+/// The active controller writes a record every 500 ms, and the dashboard reads the log every few seconds.
+const FOLLOWED_MS: i64 = 10_000;
 
 /// The weight of a sentence or a label.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +63,7 @@ pub(crate) fn freshness(state: &State) -> Option<Note> {
     let is_recorded = state.setup.subject == Subject::Recording;
     let when = recent_age(at, now);
     Some(match &cluster.lost {
+        _ if sample.is_followed() => Tone::Plain.note(format!("metadata log, {when}")),
         _ if sample.is_from_disk() => Tone::Warn.note(format!("from disk, {}", sample.age())),
         Some(_) => Tone::Warn.note(format!("last answer {when}")),
         None if sample.lacks_quorum() => Tone::Danger.note("no quorum, old ISR"),
@@ -84,6 +87,9 @@ pub(crate) fn connection(state: &State) -> Vec<Note> {
             [Tone::Warn.note(reason)].into_iter().chain(next).collect()
         }
         None if cluster.facts.is_some() => Vec::new(),
+        None if state.shown().logs.node_kind.is_controller() => {
+            vec![Tone::Plain.note("A controller knows the leaders and ISRs, but not the lag. For that, start krescue with --bootstrap HOST:PORT.")]
+        }
         None if is_replay => vec![Tone::Plain.note("The recording has no replica data so far.")],
         None => vec![Tone::Busy.note("Connecting to the brokers.")],
     }
@@ -133,6 +139,12 @@ impl<'a> Sample<'a> {
         self.state.shown().cluster.facts.is_none()
     }
 
+    /// Returns whether the rows are from a metadata log that the quorum is still writing.
+    fn is_followed(self) -> bool {
+        let is_running = matches!(self.state.shown().presence(), Some(Presence::Running { .. }));
+        self.is_from_disk() && is_running && self.state.now.0.saturating_sub(self.facts.at.0) <= FOLLOWED_MS
+    }
+
     /// Returns whether the sample describes the present.
     pub(crate) fn is_current(self) -> bool {
         !self.is_from_disk() && self.state.shown().cluster.lost.is_none()
@@ -159,6 +171,8 @@ impl<'a> Sample<'a> {
         let is_running = matches!(presence, Some(Presence::Running { .. }));
         match broker.state {
             _ if !self.is_current() && presence == Some(&Presence::Down) => Tone::Danger.note("down"),
+            BrokerState::Down if self.is_followed() => Tone::Danger.note("fenced"),
+            _ if self.is_followed() => Tone::Plain.note("up"),
             BrokerState::Down if !self.is_current() => Tone::Warn.note("was down"),
             BrokerState::Silent if !self.is_current() => Tone::Warn.note("no answer"),
             _ if !self.is_current() => Tone::Plain.note("was up"),
@@ -203,7 +217,7 @@ impl<'a> Sample<'a> {
         if self.lacks_quorum() {
             return Tone::Danger.note("No controller answers, so the ISR is old.");
         }
-        if !self.is_current() {
+        if !self.is_current() && !self.is_followed() {
             let text = format!("{} of {} were under-replicated.", count(under), count(sums.partitions));
             return Tone::Plain.note(text);
         }

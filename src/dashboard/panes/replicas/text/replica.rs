@@ -37,7 +37,7 @@ impl Sample<'_> {
             None if is_throttled => Tone::Warn.note("throttled"),
             None if !row.is_in_sync() => Tone::Warn.note("out of sync"),
             None if row.moving.is_some() => Tone::Busy.note("moving"),
-            None if !self.is_current() => Tone::Plain.note("was in sync"),
+            None if !self.is_current() && !self.is_followed() => Tone::Plain.note("was in sync"),
             None if row.is_leader() => Tone::Good.note("leader"),
             None => Tone::Good.note("in sync"),
         }

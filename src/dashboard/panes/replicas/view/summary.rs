@@ -83,6 +83,9 @@ fn status(state: &State) -> Vec<Note> {
     if state.shown().cluster.lost.is_some() {
         return vec![Tone::Warn.note("No broker answers.")];
     }
+    if state.shown().logs.node_kind.is_controller() && Sample::of(state).is_some() {
+        return Vec::new();
+    }
     connection(state)
 }
 

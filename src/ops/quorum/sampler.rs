@@ -1,0 +1,154 @@
+//! Samples the quorum and the metadata log of a dedicated controller.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::VoterClients;
+use crate::check::health::controller::{ControllerSample, FileTotal, KnownVoter, MetadataLogSample, NoLeaderView};
+use crate::client::Address;
+use crate::cluster::MetadataImage;
+use crate::disk::RealStorage;
+use crate::engine::read_quorum_state;
+use crate::format::file_name::PartitionFile;
+use crate::format::metadata_record::Voter;
+use crate::host::launch::Launch;
+use crate::host::ports::{reach_voters, voter_addresses};
+use crate::host::{Candidate, Host};
+use crate::observe::cluster::Quorum;
+use crate::ops::clock;
+use crate::ops::metadata::follower::metadata_files;
+use crate::terms::Timestamp;
+
+/// A healthy quorum elects a leader, and its voters find that leader, within this time.
+const ELECTION_TIME: Duration = Duration::from_secs(3);
+const RETRY_PAUSE: Duration = Duration::from_millis(300);
+
+/// The content of this node's metadata log.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct MetadataView<'a> {
+    pub(crate) image: Option<&'a MetadataImage>,
+    /// The voters of a dynamic quorum.
+    pub(crate) voters: &'a [Voter],
+}
+
+impl<'a> MetadataView<'a> {
+    pub(crate) fn of(host: &'a Host) -> Self {
+        let topics = host.current_topics();
+        Self { image: topics.image.as_deref(), voters: &topics.voters }
+    }
+}
+
+pub(crate) struct ControllerSampler {
+    candidate: Candidate,
+    launch: Launch,
+    node: Option<i32>,
+    clients: VoterClients,
+    last_epoch: LastEpoch,
+}
+
+/// What the last sample showed about the leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LastEpoch {
+    NotSampled,
+    Leaderless,
+    Led(i32),
+}
+
+impl ControllerSampler {
+    pub(crate) fn of(host: &Host) -> Self {
+        Self {
+            candidate: host.candidate.clone(),
+            launch: host.launch.clone(),
+            node: host.node_id(),
+            clients: VoterClients::new(host.context(), &host.candidate),
+            last_epoch: LastEpoch::NotSampled,
+        }
+    }
+
+    pub(crate) fn sample(&mut self, metadata: MetadataView<'_>) -> ControllerSample {
+        // The metadata is from before the requests, which may wait for a frozen voter.
+        let at = clock::now();
+        let addresses = voter_addresses(&self.candidate.broker, metadata.voters);
+        let leader_view = self.settled_view(&addresses);
+        let unreachable = if leader_view.is_ok() { Vec::new() } else { self.unreachable_voters(metadata.voters) };
+        let known = |(id, address)| KnownVoter { id, address, is_unreachable: unreachable.contains(&id) };
+        let dir = self.candidate.metadata_log();
+        let state = dir.as_ref().and_then(|dir| read_quorum_state(&RealStorage, dir)?.ok());
+        ControllerSample {
+            at,
+            node: self.node,
+            leader_view,
+            voters: addresses.into_iter().map(known).collect(),
+            stored_leader: state.filter(|it| it.leader_id >= 0).map(|it| (it.leader_id, it.leader_epoch)),
+            log: dir.as_ref().zip(metadata.image).map(|(dir, image)| log_sample(dir, image)),
+        }
+    }
+
+    /// Asks again while an election explains the answer. A new leader knows nothing of a voter until that has fetched.
+    fn settled_view(&mut self, addresses: &[(i32, String)]) -> Result<Quorum, NoLeaderView> {
+        let begin = Instant::now();
+        loop {
+            let view = self.clients.ask(addresses).leader_view;
+            let (epoch, is_settled) = match &view {
+                Ok(quorum) => {
+                    (LastEpoch::Led(quorum.epoch), quorum.voters.iter().all(|it| it.last_caught_up.is_some()))
+                }
+                Err(why) => (LastEpoch::Leaderless, *why != NoLeaderView::NoLeader),
+            };
+            if is_settled || epoch == self.last_epoch || begin.elapsed() >= ELECTION_TIME {
+                self.last_epoch = epoch;
+                return match view {
+                    Ok(quorum) if quorum.current_voters().is_none() => Err(NoLeaderView::Failed(
+                        "the active controller does not report when the voters fetch".to_owned(),
+                    )),
+                    view => view,
+                };
+            }
+            std::thread::sleep(RETRY_PAUSE);
+        }
+    }
+
+    /// Returns the voters that accept no connection, where this node's own connection would end in the same way.
+    fn unreachable_voters(&self, recorded: &[Voter]) -> Vec<i32> {
+        let mut ids = Vec::new();
+        for (id, voter) in reach_voters(&self.candidate.broker, recorded) {
+            let is_evidence = Address::parse(&voter.address).is_ok_and(|it| self.launch.reaches_alike(&it));
+            if voter.refused.is_some() && is_evidence {
+                ids.push(id);
+            }
+        }
+        ids
+    }
+}
+
+fn log_sample(dir: &Path, image: &MetadataImage) -> MetadataLogSample {
+    let mut segments = FileTotal::default();
+    let mut snapshots = FileTotal::default();
+    let mut snapshot_offset = None;
+    for (name, bytes) in metadata_files(dir) {
+        let total = match PartitionFile::parse(&name) {
+            PartitionFile::MetadataSnapshot { end_offset, .. } => {
+                snapshot_offset = snapshot_offset.max(Some(end_offset));
+                &mut snapshots
+            }
+            file if file.is_log() => &mut segments,
+            _ => continue,
+        };
+        total.files += 1;
+        total.bytes += bytes;
+    }
+    let partitions = || image.topics().flat_map(|(_, topic)| topic.partitions.numbered());
+    MetadataLogSample {
+        dir: dir.to_owned(),
+        log_end_offset: image.next_offset,
+        last_record_at: (image.timestamp != Timestamp::NONE).then_some(image.timestamp),
+        segments,
+        snapshots,
+        snapshot_offset,
+        brokers: image.brokers().len() as u64,
+        fenced_brokers: image.brokers().filter(|(_, broker)| broker.fenced).map(|(id, _)| id).collect(),
+        topics: image.topics().count() as u64,
+        partitions: partitions().count() as u64,
+        offline_partitions: partitions().filter(|(_, partition)| partition.leader.is_none()).count() as u64,
+    }
+}
