@@ -1,6 +1,6 @@
 //! Builds the [`Context`] of a run from the global options.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::args::GlobalArgs;
 use crate::context::host_name;
@@ -9,7 +9,7 @@ use crate::ops::demo_folder;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::state_dir::default_in_pod;
 use crate::ops::{Context, DataOrigin, OpError, clock};
-use crate::settings::{Flags, SYSTEM_FILE, Settings};
+use crate::settings::{Flags, SYSTEM_FILE, Settings, broker_login};
 
 impl Context {
     /// Reads the settings; `flags` are those of the command.
@@ -51,10 +51,7 @@ impl Context {
             host: host_name(),
             mirror: MirrorSources::default(),
             bootstrap: global.bootstrap.clone(),
-            command_config: global
-                .command_config
-                .clone()
-                .or_else(|| std::env::var_os("KRESCUE_COMMAND_CONFIG").filter(|it| !it.is_empty()).map(Into::into)),
+            command_config: global.command_config.clone().or_else(command_config_variable),
         };
         this.enter_demo()?;
         if let Some(dir) = default_in_pod(&this) {
@@ -65,4 +62,12 @@ impl Context {
         }
         Ok(this)
     }
+}
+
+/// Returns the file in `KRESCUE_COMMAND_CONFIG`, unless `--broker-login` overrides it.
+fn command_config_variable() -> Option<PathBuf> {
+    if broker_login::is_requested() {
+        return None;
+    }
+    std::env::var_os("KRESCUE_COMMAND_CONFIG").filter(|it| !it.is_empty()).map(Into::into)
 }

@@ -25,6 +25,7 @@ fn every_subcommand_parses_with_each_of_its_arguments() {
         let bare = || CommandLine::from(subcommand);
         lines.extend(subcommand.examples());
         lines.extend([bare().with(&GlobalOptions::example()), bare().help()]);
+        lines.push(bare().with(&GlobalOptions::NONE.broker_login()));
         lines.extend(subcommand.makes_plan().then(|| bare().apply_hash("7f3a91c2")));
         lines.extend(subcommand.takes_quarantine().then(|| bare().quarantine("none")));
     }

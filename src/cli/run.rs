@@ -6,6 +6,7 @@ use std::io::{self, IsTerminal as _, Write};
 use super::args::GlobalArgs;
 use super::args::command::Command;
 use super::args::invocation::Invocation;
+use super::args::login;
 use super::choices::list_choices;
 use super::command::dump::DumpDepth;
 use super::command::metadata::args::{MetadataArgs, MetadataCommand};
@@ -58,7 +59,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
         Box::new(TextWriter(stdout))
     };
     let heartbeat = invocation.heartbeat().map(status_line::start);
-    let result = execute(&mut invocation, &mut out);
+    let result = login::prepare(&invocation, &words).and_then(|()| execute(&mut invocation, &mut out));
     drop(heartbeat);
     let exit = result.unwrap_or_else(|error| {
         if invocation.ends_in_summary() {

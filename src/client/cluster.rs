@@ -15,7 +15,7 @@ use super::connection::Connection;
 use super::error::{ClientError, KafkaError};
 use super::node::Node;
 use super::repeat::Effect;
-use super::security::Security;
+use super::security::{Connector, Security};
 use super::versions::Versions;
 use crate::terms::Order;
 
@@ -51,7 +51,7 @@ pub(crate) type FindBrokers = Box<dyn FnOnce() -> Vec<Address> + Send>;
 /// A client of one cluster. A shared reference can query several brokers concurrently.
 pub struct Client {
     config: ClientConfig,
-    security: Security,
+    security: Arc<Security>,
     /// The clusters whose brokers the client talks to. An empty list accepts any cluster.
     cluster_ids: Vec<String>,
     /// Why the cluster cannot be confirmed as the intended one. Such a client must not be used for a change.
@@ -89,10 +89,10 @@ impl Client {
     /// Fails if a TLS certificate or key cannot be loaded.
     pub fn new(config: ClientConfig) -> Result<Self, ClientError> {
         let security = Security::of(&config)?;
-        Ok(Self::with_security(config, security))
+        Ok(Self::with_security(config, Arc::new(security)))
     }
 
-    pub(super) fn with_security(config: ClientConfig, security: Security) -> Self {
+    pub(super) fn with_security(config: ClientConfig, security: Arc<Security>) -> Self {
         Self {
             config,
             security,
@@ -143,6 +143,16 @@ impl Client {
     /// Returns the configuration that the client was created with.
     pub fn config(&self) -> &ClientConfig {
         &self.config
+    }
+
+    /// Returns the settings and the credentials of this client, for making another one.
+    pub(crate) fn connector(&self) -> Connector {
+        Connector { config: self.config.clone(), security: Arc::clone(&self.security) }
+    }
+
+    /// Returns the user name or the subject of the certificate, if the client uses a broker's own login.
+    pub(crate) fn broker_login(&self) -> Option<&str> {
+        self.security.broker_login.as_deref()
     }
 
     /// Returns how many requests were sent.

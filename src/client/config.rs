@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::address::Address;
 use super::error::ClientError;
 use super::jaas::Login;
-use super::keys::Keys;
+use super::keys::{Keys, SettingsOwner};
 use super::sasl::Authenticator;
 use super::secret::Secret;
 use super::tls::{TlsOptions, read_settings};
@@ -116,10 +116,11 @@ impl ClientConfig {
     ///
     /// Fails on a value that is invalid or that this type cannot hold.
     pub fn of_properties(bootstrap: Vec<Address>, properties: &Properties) -> Result<Self, ClientError> {
-        match Self::read(bootstrap, Keys(properties))? {
+        let keys = Keys(properties, &SettingsOwner::Operator);
+        match Self::read(bootstrap, keys)? {
             (config, _, Some(other)) if config.sasl.is_none() => {
                 let cause = format!("{} needs Client::of_properties", other.mechanism());
-                Err(Keys(properties).invalid("sasl.mechanism", cause))
+                Err(keys.invalid("sasl.mechanism", cause))
             }
             (config, ..) => Ok(config),
         }
@@ -152,6 +153,7 @@ impl ClientConfig {
             }
         };
         let mut options = TlsOptions::default();
+        options.owner = keys.1.clone();
         if uses_tls {
             let tls;
             (tls, options) = read_settings(keys)?;

@@ -175,6 +175,18 @@ impl KafkaError {
         (code != 0).then_some(Self(code))
     }
 
+    /// Checks whether an ACL has denied the request.
+    pub(crate) fn is_denial(self) -> bool {
+        const GROUP_AUTHORIZATION_FAILED: KafkaError = KafkaError(30);
+        matches!(
+            self,
+            Self::TOPIC_AUTHORIZATION_FAILED
+                | GROUP_AUTHORIZATION_FAILED
+                | Self::CLUSTER_AUTHORIZATION_FAILED
+                | Self::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+        )
+    }
+
     /// Returns whether Kafka's own clients retry after this error.
     pub fn is_retriable(self) -> bool {
         ResponseError::try_from_code(self.0).is_some_and(|error| error.is_retriable())

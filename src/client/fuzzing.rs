@@ -20,7 +20,7 @@ pub fn certificate(bytes: &[u8]) -> bool {
 
 /// Parses `text` as a JAAS file and as the value of `sasl.jaas.config`.
 pub fn jaas(text: &str) -> bool {
-    let mut modules = LoginModule::parse_file(text).unwrap_or_default();
+    let mut modules = LoginModule::parse_file(text, &["KafkaClient"]).unwrap_or_default();
     modules.extend(LoginModule::parse(text));
     !modules.is_empty() && modules.iter_mut().all(|it| it.expand(|_| Some("x")).is_ok())
 }

@@ -1,4 +1,4 @@
-//! JAAS configurations: the value of `sasl.jaas.config`, and the `KafkaClient` section of a JAAS file.
+//! JAAS configurations: the value of `sasl.jaas.config`, and the sections of a JAAS file.
 //!
 //! ```text
 //! KafkaClient {
@@ -13,9 +13,6 @@ use std::str::Chars;
 
 use super::secret::Secret;
 use crate::format::properties::{Properties, Property};
-
-/// The section of a JAAS file that Kafka's clients use.
-const CLIENT_SECTION: &str = "KafkaClient";
 
 /// The credentials of a SASL login.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,23 +73,29 @@ impl LoginModule {
         }
     }
 
-    /// Returns the modules of the `KafkaClient` section of a JAAS file.
-    pub(super) fn parse_file(text: &str) -> Result<Vec<Self>, String> {
-        let mut tokens = Tokens::new(text.trim_start_matches('\u{feff}'), "=;{}");
-        match Self::client_section(&mut tokens) {
-            Ok(Some(modules)) => Ok(modules),
-            Ok(None) => Err(format!("the file has no {CLIENT_SECTION} section")),
-            Err(cause) => Err(format!("line {}: {cause}", tokens.line)),
+    /// Returns the modules of the first of the `wanted` sections that a JAAS file has.
+    pub(super) fn parse_file(text: &str, wanted: &[&str]) -> Result<Vec<Self>, String> {
+        for name in wanted {
+            let mut tokens = Tokens::new(text.trim_start_matches('\u{feff}'), "=;{}");
+            match Self::section(&mut tokens, name) {
+                Ok(Some(modules)) if modules.is_empty() => {
+                    return Err(format!("the {name} section has no login module"));
+                }
+                Ok(Some(modules)) => return Ok(modules),
+                Ok(None) => {}
+                Err(cause) => return Err(format!("line {}: {cause}", tokens.line)),
+            }
         }
+        Err(format!("the file has no {} section", wanted.join(" or ")))
     }
 
-    fn client_section(tokens: &mut Tokens<'_>) -> Result<Option<Vec<Self>>, String> {
+    fn section(tokens: &mut Tokens<'_>, wanted: &str) -> Result<Option<Vec<Self>>, String> {
         while let Some(name) = tokens.next()? {
             if name == Token::Sign(';') {
                 continue;
             }
             if tokens.next()? != Some(Token::Sign('{')) {
-                return Err(format!("expected a section such as {CLIENT_SECTION} {{ ... }};"));
+                return Err(format!("expected a section such as {wanted} {{ ... }};"));
             }
             let mut modules = Vec::new();
             loop {
@@ -102,7 +105,7 @@ impl LoginModule {
                     _ => return Err("expected a login module or }".to_owned()),
                 }
             }
-            if name == Token::Text(CLIENT_SECTION.to_owned()) {
+            if name == Token::Text(wanted.to_owned()) {
                 return Ok(Some(modules));
             }
         }
@@ -253,13 +256,13 @@ mod tests {
     fn a_file_gives_its_client_section() {
         let text = "/* KafkaClient { X required; }; */\nKafkaServer { S required password=\"}\"; };\n\
                     KafkaClient { // the operator\n K required useKeyTab=true keyTab=\"${user.home}${/}k\";\n};";
-        let mut modules = LoginModule::parse_file(text).unwrap();
+        let mut modules = LoginModule::parse_file(text, &["KafkaClient"]).unwrap();
         assert_eq!(modules.len(), 1);
         assert!(modules[0].expand(|_| None).is_err());
         modules[0].expand(|_| Some("/root")).unwrap();
         assert_eq!(modules[0].class, "K");
         assert_eq!(modules[0].options.get("keyTab"), Some("/root/k"));
-        let error = |text| LoginModule::parse_file(text).err().unwrap();
+        let error = |text| LoginModule::parse_file(text, &["KafkaClient"]).err().unwrap();
         assert!(error("KafkaServer { S required; };").contains("no KafkaClient section"));
         assert!(error("KafkaClient {\n K required\n a=\"b\n;};").starts_with("line 3: "));
     }

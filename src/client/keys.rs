@@ -1,7 +1,9 @@
 //! Typed access to client properties, and to the files that they name.
 
+use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::error::ClientError;
@@ -13,9 +15,21 @@ const MAX_FILE_LEN: u64 = crate::terms::limits::KEY_FILE.bytes();
 /// The most characters of a value that a message shows.
 const MAX_SHOWN: usize = 300;
 
+/// Opens a regular file by the path that a broker's configuration has for it.
+pub(crate) type OpenFile = Arc<dyn Fn(&Path) -> io::Result<File> + Send + Sync>;
+
+/// Whose settings a client uses. That decides how their files are opened, and which section of a JAAS file applies.
+#[derive(Clone, Default)]
+pub(crate) enum SettingsOwner {
+    #[default]
+    Operator,
+    /// A broker, which connects to the `listener` of its peers.
+    Broker { listener: String, open: OpenFile },
+}
+
 /// Client properties. A JVM system property is among them as `-DNAME`, with line number 0.
 #[derive(Clone, Copy)]
-pub(super) struct Keys<'a>(pub(super) &'a Properties);
+pub(super) struct Keys<'a>(pub(super) &'a Properties, pub(super) &'a SettingsOwner);
 
 impl<'a> Keys<'a> {
     /// Returns a trimmed value, or `None` if it is missing or empty.
@@ -73,27 +87,32 @@ pub(super) fn shown(value: &str) -> String {
     text
 }
 
-/// Opens a regular file. Anything else is refused, because opening a pipe would block.
-pub(super) fn open_file(path: &Path) -> Result<std::fs::File, String> {
-    let open = || {
-        if !path.metadata()?.is_file() {
-            return Err(io::Error::other("not a regular file"));
-        }
-        std::fs::File::open(path)
-    };
-    open().map_err(|error| unreadable(path, &error))
-}
-
-/// Reads a small regular file.
-pub(super) fn read_file(path: &Path) -> Result<Vec<u8>, String> {
-    let mut bytes = Vec::new();
-    let read = open_file(path)?.take(MAX_FILE_LEN + 1).read_to_end(&mut bytes);
-    read.map_err(|error| unreadable(path, &error))?;
-    if bytes.len() as u64 > MAX_FILE_LEN {
-        let cause = format!("the file is larger than {} MiB", MAX_FILE_LEN >> 20);
-        return Err(unreadable(path, &io::Error::other(cause)));
+impl SettingsOwner {
+    pub(super) fn is_broker(&self) -> bool {
+        matches!(self, Self::Broker { .. })
     }
-    Ok(bytes)
+
+    /// Opens a regular file. Anything else is refused, because opening a pipe would block.
+    pub(super) fn open_file(&self, path: &Path) -> Result<File, String> {
+        let open = || match self {
+            Self::Broker { open, .. } => open(path),
+            Self::Operator if path.metadata()?.is_file() => File::open(path),
+            Self::Operator => Err(io::Error::other("not a regular file")),
+        };
+        open().map_err(|error| unreadable(path, &error))
+    }
+
+    /// Reads a small regular file.
+    pub(super) fn read_file(&self, path: &Path) -> Result<Vec<u8>, String> {
+        let mut bytes = Vec::new();
+        let read = self.open_file(path)?.take(MAX_FILE_LEN + 1).read_to_end(&mut bytes);
+        read.map_err(|error| unreadable(path, &error))?;
+        if bytes.len() as u64 > MAX_FILE_LEN {
+            let cause = format!("the file is larger than {} MiB", MAX_FILE_LEN >> 20);
+            return Err(unreadable(path, &io::Error::other(cause)));
+        }
+        Ok(bytes)
+    }
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> String {

@@ -48,9 +48,11 @@ pub use config::{ClientConfig, Mechanism, Pem, Sasl, TlsConfig, Transport};
 pub use error::{ClientError, KafkaError};
 pub use frame::{FrameError, FrameReader, MAX_FRAME};
 pub use jaas::Login;
+pub(crate) use keys::{OpenFile, SettingsOwner};
 pub use message::{MessageError, decode_response};
 pub(crate) use sasl::use_kerberos_config;
 pub use secret::Secret;
+pub(crate) use security::Connector;
 pub use shape::Shape;
 pub use versions::Versions;
 

@@ -7,17 +7,33 @@ use tokio_rustls::rustls;
 
 use super::address::Address;
 use super::cluster::Client;
-use super::config::{ClientConfig, Transport};
+use super::config::{ClientConfig, Mechanism, Transport};
 use super::error::ClientError;
-use super::keys::Keys;
+use super::keys::{Keys, SettingsOwner};
 use super::sasl::Authenticator;
 use super::tls::{TlsOptions, rustls_config};
 use crate::format::properties::Properties;
+use crate::terms::printable::printable;
 
 /// The opened stores and the credentials of a client.
 pub(super) struct Security {
     pub(super) tls: Option<Arc<rustls::ClientConfig>>,
     pub(super) sasl: Option<Authenticator>,
+    /// The user name or the subject of the certificate, if they are a broker's.
+    pub(super) broker_login: Option<String>,
+}
+
+/// The settings and the credentials from which any number of clients can be made.
+#[derive(Clone)]
+pub(crate) struct Connector {
+    pub(super) config: ClientConfig,
+    pub(super) security: Arc<Security>,
+}
+
+impl std::fmt::Debug for Connector {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Connector").finish_non_exhaustive()
+    }
 }
 
 impl Security {
@@ -28,11 +44,53 @@ impl Security {
     }
 
     fn open(config: &ClientConfig, options: &TlsOptions, sasl: Option<Authenticator>) -> Result<Self, ClientError> {
-        let tls = match &config.transport {
+        let (tls, subject) = match &config.transport {
             Transport::Plain => None,
             Transport::Tls(tls) => Some(rustls_config(tls, options)?),
-        };
-        Ok(Self { tls, sasl })
+        }
+        .unzip();
+        let user = sasl.as_ref().map(|it| it.user().to_owned()).or(subject.flatten());
+        let broker_login = user.filter(|_| options.owner.is_broker()).map(|it| printable(&it).into_owned());
+        Ok(Self { tls, sasl, broker_login })
+    }
+}
+
+impl Connector {
+    /// Reads `properties` as [`Client::of_properties`] does, and opens the files that they name for their `owner`.
+    pub(crate) fn read(
+        properties: &Properties,
+        owner: &SettingsOwner,
+        default_timeout: Duration,
+    ) -> Result<Self, ClientError> {
+        let keys = Keys(properties, owner);
+        let (mut config, options, sasl) = ClientConfig::read(Vec::new(), keys)?;
+        config.default_timeouts_to(default_timeout, keys);
+        let security = Arc::new(Security::open(&config, &options, sasl)?);
+        Ok(Self { config, security })
+    }
+
+    /// Creates a client without connecting.
+    pub(crate) fn client(&self, bootstrap: Vec<Address>) -> Client {
+        Client::with_security(ClientConfig { bootstrap, ..self.config.clone() }, Arc::clone(&self.security))
+    }
+
+    /// Returns the user name or the subject of the certificate, if the settings are a broker's.
+    pub(crate) fn broker_login(&self) -> Option<&str> {
+        self.security.broker_login.as_deref()
+    }
+
+    /// Checks whether a login gives the other side a password or a token that it could use itself.
+    pub(crate) fn reveals_secret(&self) -> bool {
+        match &self.security.sasl {
+            Some(Authenticator::Password(sasl)) => sasl.mechanism == Mechanism::Plain,
+            Some(Authenticator::OAuth(_)) => true,
+            Some(Authenticator::Kerberos(_)) | None => false,
+        }
+    }
+
+    /// Checks whether a broker must be reached by the name in its certificate.
+    pub(crate) fn checks_host_name(&self) -> bool {
+        matches!(&self.config.transport, Transport::Tls(tls) if tls.check_name)
     }
 }
 
@@ -51,9 +109,6 @@ impl Client {
         properties: &Properties,
         default_timeout: Duration,
     ) -> Result<Self, ClientError> {
-        let (mut config, options, sasl) = ClientConfig::read(bootstrap, Keys(properties))?;
-        config.default_timeouts_to(default_timeout, Keys(properties));
-        let security = Security::open(&config, &options, sasl)?;
-        Ok(Self::with_security(config, security))
+        Ok(Connector::read(properties, &SettingsOwner::Operator, default_timeout)?.client(bootstrap))
     }
 }

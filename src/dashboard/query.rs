@@ -40,6 +40,8 @@ pub(crate) enum Question {
     /// Prepares the start or the stop for the dialog with this id.
     OfferService(u64, ServiceAction),
     RunService(ServiceOrder),
+    /// Connects as the broker does to its peers, for the rest of the session.
+    UseBrokerLogin,
 }
 
 #[derive(Debug, Clone)]

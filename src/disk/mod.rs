@@ -9,6 +9,7 @@ mod deleted;
 mod direct;
 mod error;
 pub(crate) mod files;
+mod foreign_files;
 mod hang;
 mod held;
 mod io_priority;
@@ -52,6 +53,7 @@ pub(crate) use container_data::ContainerData;
 pub(crate) use deleted::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use direct::PAGE_BYTES;
 pub use error::{DiskAction, DiskError};
+pub(crate) use foreign_files::ForeignFiles;
 pub(crate) use hang::{
     first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals, unless_hung,
     watch_failing_dir, watch_log_dirs,
@@ -88,6 +90,7 @@ pub(crate) use superblock::{ext_bytes, ext_bytes_in};
 pub use tree_usage::{TreeUsage, tree_usage};
 pub(crate) use unchanged::{FileVersion, IdentifiedFile, cache_identity, mount_identity};
 pub use unpack::{UnpackError, unpack};
+pub(crate) use user::User;
 pub(crate) use view::DiskView;
 pub(crate) use volume::is_on_parents_mount;
 pub use volume::{Volume, VolumeSpace};

@@ -14,15 +14,20 @@ const NO_GROUP: u32 = 65534;
 
 /// The ids by which the kernel decides about access to a file.
 #[derive(Debug)]
-pub(super) struct User {
-    pub(super) uid: u32,
+pub(crate) struct User {
+    pub(crate) uid: u32,
     pub(super) gid: u32,
     groups: Vec<u32>,
 }
 
 impl User {
+    /// Returns the user who has exactly these groups. The first is the primary one.
+    pub(crate) fn with_groups(uid: u32, groups: Vec<u32>) -> Arc<Self> {
+        Arc::new(Self { uid, gid: groups.first().copied().unwrap_or(NO_GROUP), groups })
+    }
+
     /// Returns the owner of a file. A user without an account, such as a container's, gets only the file's group.
-    pub(super) fn owner(uid: u32, gid: u32) -> Arc<Self> {
+    pub(crate) fn owner(uid: u32, gid: u32) -> Arc<Self> {
         static KNOWN: Mutex<BTreeMap<(u32, u32), Arc<User>>> = Mutex::new(BTreeMap::new());
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(known.entry((uid, gid)).or_insert_with(|| {

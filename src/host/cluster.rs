@@ -8,18 +8,18 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use super::comparisons::{Comparisons, compare_with_leaders};
-use super::connection::{BlockingClient, client_of, runtime};
+use super::connection::{BlockingClient, Login, runtime};
 use super::leader_copies::leader_copies;
-use crate::client::{Address, Client, ClientError, ClusterMetadata, OffsetSpec, network};
+use crate::client::{Address, Client, ClientError, ClusterMetadata, Connector, OffsetSpec, network};
 use crate::cluster::MetadataImage;
 use crate::context::{Context, OpError, clock};
 use crate::disk::Storage;
-use crate::host::Identity;
+use crate::host::{Candidate, Identity};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{GroupCommits, LeaderCopy};
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
-use crate::settings::read_client_properties;
+use crate::settings::broker_login::Peers;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The timeout for the first answer of brokers that were found in the metadata log rather than named by the user.
@@ -33,6 +33,8 @@ pub(crate) struct ClusterEvidence {
     pub(crate) metadata: ClusterMetadata,
     /// The addresses through which the cluster answered.
     bootstrap: Vec<Address>,
+    /// The login with which it answered.
+    connector: Connector,
     /// The log end offset that each other broker reported for its replica.
     ends: BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
     /// What the leaders report about the partitions that this host's broker follows.
@@ -47,6 +49,7 @@ pub(crate) struct ClusterEvidence {
 
 /// The local broker on whose behalf the cluster is queried.
 pub(crate) struct LocalBroker<'a> {
+    pub(crate) candidate: &'a Candidate,
     /// The ids in its log dirs.
     pub(crate) identity: &'a Identity,
     pub(crate) node_id: Option<i32>,
@@ -64,11 +67,10 @@ pub(crate) struct LocalBroker<'a> {
 impl LocalBroker<'_> {
     /// Returns the addresses of the other brokers, and where they are from.
     fn way_in(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
-        let of = |image: Option<&MetadataImage>| image.map_or_else(Vec::new, |it| peers(context, it, id));
-        let listed = context.command_config.as_ref().and_then(|path| {
-            let properties = read_client_properties(path).ok()?;
-            Address::parse_list(properties.get("bootstrap.servers")?).ok()
-        });
+        let of =
+            |image: Option<&MetadataImage>| image.map_or_else(Vec::new, |it| peers(context, self.candidate, it, id));
+        let login = Login::of(context, Some(self.candidate), Peers::Brokers).ok();
+        let listed = login.and_then(|it| Address::parse_list(it.bootstrap_servers()?).ok());
         match (listed, of(self.image)) {
             (Some(listed), known) => ([listed, known].concat(), "bootstrap.servers and the metadata"),
             (None, known) if known.is_empty() => (of((self.from_controllers)().as_ref()), "the controllers"),
@@ -107,16 +109,10 @@ impl ClusterEvidence {
                 let metadata = live.run(live.client.metadata(None))?;
                 return Ok(live.run(query_log_ends(&live.client, metadata, by)));
             }
-            let properties = context.command_config.as_ref();
-            let properties = properties.map(|path| read_client_properties(path));
-            let properties = properties.transpose()?;
-            let client = |peer: &Address| {
-                client_of(vec![peer.clone()], properties.as_ref()).map(|client| match &by.identity.cluster_id {
-                    Some(ours) => client.restricted_to(ours.clone()),
-                    None => client,
-                })
-            };
-            let clients = peers.iter().map(client).collect::<Result<_, _>>()?;
+            let connector = Login::of(context, Some(by.candidate), Peers::Brokers)?.connector(context)?;
+            let ours = Vec::from_iter(by.identity.cluster_id.clone());
+            let client = |peer: &Address| connector.client(vec![peer.clone()]).restricted(ours.clone(), None);
+            let clients = peers.iter().map(client).collect();
             let timed_out = |limit: Duration| OpError::failed(format!("no answer in {} s", limit.as_secs()));
             runtime()?.block_on(async {
                 let first = tokio::time::timeout(PEER_TIMEOUT, first_to_answer(clients)).await;
@@ -160,13 +156,9 @@ impl ClusterEvidence {
     /// Runs `ask` with a new client of the same cluster. Returns `None` if the cluster no longer answers.
     pub(crate) fn ask_again<F: Future<Output: Send>>(
         &self,
-        context: &Context,
         ask: impl FnOnce(Arc<Client>) -> F + Send,
     ) -> Option<F::Output> {
-        let properties = context.command_config.as_ref();
-        let properties = properties.map(|path| read_client_properties(path));
-        let properties = properties.transpose().ok()?;
-        let client = client_of(self.bootstrap.clone(), properties.as_ref()).ok()?;
+        let client = self.connector.client(self.bootstrap.clone());
         let client = Arc::new(client.restricted_to(self.metadata.cluster_id.clone()?));
         let run = || {
             runtime().ok()?.block_on(async {
@@ -217,25 +209,11 @@ impl ClusterEvidence {
     }
 }
 
-/// Returns the other brokers' listeners from the metadata log that match the client's security protocol.
-pub(crate) fn peers(context: &Context, image: &MetadataImage, node_id: i32) -> Vec<Address> {
-    let properties = context.command_config.as_ref();
+/// Returns the listeners that the peers of `node` have in the metadata log for the login of this run.
+pub(crate) fn peers(context: &Context, node: &Candidate, image: &MetadataImage, node_id: i32) -> Vec<Address> {
     // An unreadable file is reported later, when the client is created.
-    let properties = properties.and_then(|path| read_client_properties(path).ok());
-    let wanted = properties
-        .as_ref()
-        .and_then(|file| file.get("security.protocol"))
-        .unwrap_or("PLAINTEXT")
-        .trim()
-        .to_ascii_uppercase();
-    let others = image.brokers().filter(|(id, _)| *id != node_id);
-    let endpoints = others.flat_map(|(_, broker)| broker.endpoints.iter());
-    let matching = endpoints.filter(|endpoint| endpoint.protocol() == Some(&wanted));
-    let addresses = matching.map(|endpoint| Address { host: endpoint.host.clone(), port: endpoint.port });
-    let mut addresses: Vec<Address> = addresses.collect();
-    addresses.sort();
-    addresses.dedup();
-    addresses
+    let login = Login::of(context, Some(node), Peers::Brokers).unwrap_or(Login::Anonymous);
+    login.registered(image, |id| id != node_id)
 }
 
 /// Requests the list of brokers from all clients at once, so that a frozen broker does not hide a running one.
@@ -294,6 +272,7 @@ async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, by: &Lo
         comparisons: compare_with_leaders(client, &metadata, &ends, by).await,
         metadata,
         bootstrap: client.config().bootstrap.clone(),
+        connector: client.connector(),
         commits: OnceLock::new(),
         ends,
         at,

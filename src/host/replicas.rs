@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::cluster::{ClusterEvidence, LocalBroker};
-use super::connection::client_properties_beside;
+use super::connection::{client_properties_beside, login_offer};
 use super::metadata::image_if_lost;
 use super::reads::ClusterAnswer;
 use super::{Host, Network};
@@ -11,6 +11,7 @@ use crate::engine::Replicas;
 use crate::log::Finding;
 use crate::plan::loss::Holders;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
+use crate::terms::broker_login::{LoginOffer, general_step};
 use crate::terms::{TopicPartition, shell};
 
 impl Host {
@@ -45,6 +46,7 @@ impl Host {
         let from_controllers =
             || image_if_lost(&self.context, &self.with_access(self.access.limited_to(Network::ZooKeeper)));
         let asked = LocalBroker {
+            candidate: &self.candidate,
             disk: self.disk(),
             identity: &self.identity,
             node_id: self.node_id(),
@@ -62,8 +64,16 @@ impl Host {
         }
     }
 
-    /// Names a file of client settings in the folder of the broker's configuration, if none was given.
-    fn with_client_settings(&self, finding: Finding) -> Finding {
+    /// Returns what the broker's own login would add to this run.
+    pub(crate) fn login_offer(&self) -> LoginOffer {
+        login_offer(&self.context, &self.candidate)
+    }
+
+    /// Names the broker's login, and a file of client settings in the folder of its configuration, if neither was chosen.
+    fn with_client_settings(&self, mut finding: Finding) -> Finding {
+        if self.login_offer() != LoginOffer::Nothing {
+            finding.next = format!("{} {}", finding.next, general_step());
+        }
         let config = self.candidate.broker.path.as_ref().filter(|_| self.context.command_config.is_none());
         let Some(file) = config.and_then(|it| client_properties_beside(it, None)) else {
             return finding;

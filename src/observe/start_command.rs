@@ -34,6 +34,7 @@ pub(crate) struct StartCommand {
     pub(crate) jar_dirs: Vec<PathBuf>,
     /// The file that Kafka's own logging configuration writes to.
     pub(crate) server_log: Option<PathBuf>,
+    /// The environment. `KAFKA_OPTS` also has the system properties that the command itself gives to Java.
     pub(crate) variables: BTreeMap<String, String>,
 }
 
@@ -55,7 +56,7 @@ impl StartCommand {
         let at = words.iter().position(|it| is_start(it))?;
         // A guess is good enough to look for the jars and the server log.
         let guessed: Vec<String> = words.iter().map(|it| best_guess(it)).collect();
-        let variables: BTreeMap<_, _> = variables.iter().map(|(name, it)| (name.clone(), best_guess(it))).collect();
+        let mut variables: BTreeMap<_, _> = variables.iter().map(|(name, it)| (name.clone(), best_guess(it))).collect();
         let (before, rest) = guessed.split_at_checked(at)?;
         let run_class = before.iter().find(|it| it.contains("kafka-run-class"));
         let script = run_class.or(rest.first()).filter(|it| it.contains('/'));
@@ -73,9 +74,13 @@ impl StartCommand {
             .map(absolute)
             .or(home.map(|home| home.join("logs")));
         let arguments = words.get(at + 1..).unwrap_or_default();
-        let is_edited = script
-            .and_then(|it| read_text(&open_under(root, &absolute(it))).ok())
-            .is_some_and(|text| adds_settings(&text));
+        let script_text = script.and_then(|it| read_text(&open_under(root, &absolute(it))).ok()).unwrap_or_default();
+        let is_edited = adds_settings(&script_text);
+        for option in jaas_option(&script_text).into_iter().chain(before.iter().map(String::as_str)) {
+            if option.starts_with("-D") {
+                variables.entry("KAFKA_OPTS".to_owned()).or_default().extend([" ", option]);
+            }
+        }
         let mut overrides = Vec::new();
         let config = read_arguments(arguments, &mut overrides).map(absolute);
         Some(Self {
@@ -119,6 +124,13 @@ fn adds_settings(script: &str) -> bool {
             line.split_whitespace().skip_while(|it| !is_start(it)).skip(1).take_while(|it| !it.starts_with(['#', '>']));
         line.contains("-override") || words.any(|it| it.trim_matches('"') != "$@")
     })
+}
+
+/// Returns the option that names a JAAS file, if a start script was edited to pass one by its full path.
+fn jaas_option(script: &str) -> Option<&str> {
+    let lines = script.lines().filter(|it| !it.trim_start().starts_with('#'));
+    let mut words = lines.flat_map(|line| line.split([' ', '\t', '"', '\'']));
+    words.find(|it| it.starts_with("-Djava.security.auth.login.config=/") && !it.contains(['$', '`']))
 }
 
 /// Returns where an installation may keep its jars: `libs` for Apache Kafka, `share/java/kafka` for packages.

@@ -8,6 +8,7 @@ use crate::check::label::Label;
 use crate::check::step::{HostStep, NextStep, ReplicaTask, StartupTask, StepKind};
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::DirState;
+use crate::terms::command_line::Subcommand;
 
 /// What the planned step of a running broker is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -30,7 +31,12 @@ pub(super) fn is_busy(health: &Health) -> bool {
 
 /// Returns the step of the health, unless the `planned` one goes first.
 pub(crate) fn health_first(health: &Health, planned: Planned) -> Option<NextStep> {
-    let own = is_first(health, planned).then(|| cause_step(&health.cause));
+    let own = is_first(health, planned).then(|| {
+        if health.lacks_login {
+            return NextStep::from(StepKind::LogIn(Subcommand::Status)).with_code("broker_login");
+        }
+        cause_step(&health.cause)
+    });
     let restarts = match &own {
         Some(step) => matches!(step.kind, StepKind::RepairDisk { .. }) || step.has_code(Diagnosis::FOLLOWER_FAILED),
         None => planned == Planned::Restart,

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::broker_check::visible;
 use super::properties::{decode_properties, parse_leniently, read_existing};
-use super::provider::{OnHost, Providers, own_variable};
+use super::provider::{self, OnHost, Providers, own_variable};
 use super::{SettingsError, Source, Sourced};
 use crate::format::harmless::may_hold_secret;
 use crate::format::properties::Properties;
@@ -202,7 +202,7 @@ pub(super) fn split_list(text: &str) -> Vec<PathBuf> {
 }
 
 /// Trims as Java's `String.trim` does: it removes control characters but keeps Unicode spaces.
-fn trim(text: &str) -> &str {
+pub(super) fn trim(text: &str) -> &str {
     text.trim_matches(|it| it <= ' ')
 }
 
@@ -229,7 +229,7 @@ impl Values<'_> {
         let providers = Providers {
             setting: &|key| Some(self.written(key)?.value),
             variable: self.environment.variable,
-            on_host: self.environment.on_host,
+            read: &|path| provider::read(&(self.environment.on_host)(path)),
             cwd: Some(self.cwd),
         };
         let resolved = providers.resolve(key, &written.value, &written.source)?;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::provider::{Providers, own_variable};
+use super::provider::{self, Providers, own_variable};
 use super::{BrokerConfig, SettingsError, Source, read_properties};
 use crate::format::properties::Properties;
 
@@ -48,7 +48,7 @@ pub(crate) fn resolve_client_properties(
         setting: &|key| file.get(key).map(str::to_owned),
         variable: &own_variable,
         cwd: Some(Path::new(".")),
-        on_host: &Path::to_owned,
+        read: &provider::read,
     };
     let mut resolved = client.clone();
     let mut seen = std::collections::BTreeSet::new();
@@ -95,12 +95,8 @@ fn listeners<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Vec<BrokerListen
         Some((name.to_ascii_uppercase(), address.to_owned()))
     };
     let controllers: Vec<_> = list("controller.listener.names").iter().map(|name| name.to_ascii_uppercase()).collect();
-    let protocols = list("listener.security.protocol.map");
-    let protocol = |name: &str| {
-        let mut pairs = protocols.iter().filter_map(|pair| pair.split_once(':'));
-        let found = pairs.find(|(key, _)| key.trim().eq_ignore_ascii_case(name));
-        found.map_or(name, |(_, protocol)| protocol.trim()).to_ascii_uppercase()
-    };
+    let protocols = value_of("listener.security.protocol.map").unwrap_or_default();
+    let protocol = |name: &str| mapped_protocol(protocols, name).unwrap_or_else(|| name.to_owned());
     let advertised: Vec<_> = list("advertised.listeners").iter().filter_map(|entry| named(entry)).collect();
     let mut bound = list("listeners");
     if bound.is_empty() {
@@ -120,6 +116,13 @@ fn listeners<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Vec<BrokerListen
             BrokerListener { protocol: protocol(&name), name, addresses }
         })
         .collect()
+}
+
+/// Returns the protocol, in upper case, that the value of `listener.security.protocol.map` gives to a listener.
+pub(super) fn mapped_protocol(map: &str, listener: &str) -> Option<String> {
+    let mut pairs = map.split(',').filter_map(|pair| pair.split_once(':'));
+    let (_, protocol) = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener))?;
+    Some(protocol.trim().to_ascii_uppercase())
 }
 
 /// Returns the address at which the local host reaches a listener bound to `address`.

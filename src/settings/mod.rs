@@ -4,6 +4,7 @@
 
 mod broker;
 mod broker_check;
+pub(crate) mod broker_login;
 mod client;
 mod error;
 pub(crate) mod input;
@@ -30,10 +31,10 @@ pub(crate) use crate::format::harmless::{may_hold_secret, shown_setting};
 pub(crate) use client::resolve_client_properties;
 pub use client::{BrokerListener, broker_listeners, read_client_properties};
 pub use error::SettingsError;
-pub(crate) use jvm::jvm_properties;
+pub(crate) use jvm::{broker_jvm_properties, jvm_properties};
 pub(crate) use log_dirs::canonical_path;
 pub use log_dirs::{CheckedLogDirs, check_log_dirs};
-pub(crate) use policy::{record_view_ban, start_stop_ban};
+pub(crate) use policy::{broker_login_ban, record_view_ban, start_stop_ban};
 pub use properties::read_mm2_properties;
 use properties::{decode_properties, read_properties};
 pub(crate) use session::wants_mouse;

@@ -6,6 +6,7 @@
 //! forbid_like_kafka = true              # never delete valid records, even where Kafka would
 //! forbid_record_view = true             # the dashboard neither shows nor exports records
 //! forbid_start_stop = true              # the dashboard neither starts nor stops the broker
+//! forbid_broker_login = true            # krescue never connects with the broker's own login
 //! forbid_classes = ["C"]                # of A, B, C
 //! state_dir = "/var/lib/krescue"
 //! quarantine_dir = "/srv/quarantine"
@@ -28,6 +29,7 @@ struct PolicyFile {
     forbid_like_kafka: Option<Spanned<bool>>,
     forbid_record_view: Option<Spanned<bool>>,
     forbid_start_stop: Option<Spanned<bool>>,
+    forbid_broker_login: Option<Spanned<bool>>,
     #[serde(default)]
     forbid_classes: Vec<Spanned<Class>>,
     state_dir: Option<Spanned<PathBuf>>,
@@ -46,6 +48,7 @@ struct Rules {
     policy: Policy,
     no_record_view: Option<Rule<()>>,
     no_start_stop: Option<Rule<()>>,
+    no_broker_login: Option<Rule<()>>,
 }
 
 fn read_rules(dir: &Path) -> Rules {
@@ -64,6 +67,11 @@ pub(crate) fn record_view_ban() -> Option<String> {
 /// Returns why the dashboard may not start or stop the broker on this host.
 pub(crate) fn start_stop_ban() -> Option<String> {
     ban("starting and stopping the broker", |rules| rules.no_start_stop)
+}
+
+/// Returns why krescue may not connect with the broker's own login on this host.
+pub(crate) fn broker_login_ban() -> Option<String> {
+    ban("the use of the broker's login", |rules| rules.no_broker_login)
 }
 
 /// Returns why `what` is forbidden. A policy that cannot be read may forbid it.
@@ -132,6 +140,8 @@ fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
     first(&mut rules.no_record_view, record_view);
     let start_stop = on("forbid_start_stop", file.forbid_start_stop);
     first(&mut rules.no_start_stop, start_stop);
+    let broker_login = on("forbid_broker_login", file.forbid_broker_login);
+    first(&mut rules.no_broker_login, broker_login);
     let yes_to_all = on("forbid_yes_to_all", file.forbid_yes_to_all);
     first(&mut policy.no_yes_to_all, yes_to_all);
     let like_kafka = on("forbid_like_kafka", file.forbid_like_kafka);

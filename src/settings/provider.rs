@@ -31,6 +31,9 @@ pub(super) enum Unresolved {
 /// Returns this host's path of a path that a broker names. They differ for a broker in a container.
 pub(crate) type OnHost<'a> = &'a dyn Fn(&Path) -> PathBuf;
 
+/// Reads a file by the path that a configuration has for it. Returns `None` if there is no such file.
+type ReadFile<'a> = &'a dyn Fn(&Path) -> Result<Option<Vec<u8>>, Unresolved>;
+
 /// The providers of one configuration.
 #[derive(Clone, Copy)]
 pub(super) struct Providers<'a> {
@@ -40,7 +43,7 @@ pub(super) struct Providers<'a> {
     pub(super) variable: &'a dyn Fn(&str) -> Option<String>,
     /// The directory that relative paths start from, if it is known.
     pub(super) cwd: Option<&'a Path>,
-    pub(super) on_host: OnHost<'a>,
+    pub(super) read: ReadFile<'a>,
 }
 
 /// Returns a variable of krescue's own environment.
@@ -117,7 +120,7 @@ impl Providers<'_> {
             }
         };
         let found = if class == FILE {
-            let bytes = read(&(self.on_host)(&path))?.ok_or_else(|| Unresolved::MissingFile(written.to_owned()))?;
+            let bytes = (self.read)(&path)?.ok_or_else(|| Unresolved::MissingFile(written.to_owned()))?;
             let properties = parse_utf8(&bytes).ok_or_else(|| {
                 Unresolved::OutOfReach(format!("cannot read {written}, which is not a valid properties file"))
             })?;
@@ -125,7 +128,7 @@ impl Providers<'_> {
         } else if key.contains('/') {
             None
         } else {
-            read(&(self.on_host)(&path.join(key)))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+            (self.read)(&path.join(key))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
         };
         found.ok_or_else(|| Unresolved::MissingKey { path: written.to_owned(), key: key.to_owned() })
     }
@@ -168,7 +171,7 @@ fn parse_utf8(bytes: &[u8]) -> Option<Properties> {
 }
 
 /// Reads a regular file; `None` if there is none. A pipe is not opened, because that would block or use up its content.
-fn read(path: &Path) -> Result<Option<Vec<u8>>, Unresolved> {
+pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, Unresolved> {
     let cause = if path.exists() && !path.is_file() {
         "not a regular file".to_owned()
     } else {

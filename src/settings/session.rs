@@ -157,6 +157,7 @@ impl Settings {
             None => linux_console(&env).unwrap_or_else(|| ascii_locale(&env)),
         };
         layers.required("mouse", parse_bool)?;
+        layers.required("broker.login", parse_bool)?;
         let path = |key: &str| layers.text(key).map(|text| text.map(PathBuf::from));
         let version = |text: &str| text.parse().map_err(|_| "expected a Kafka version such as 4.1.2".to_owned());
         let threads = |text: &str| text.parse().map_err(|_| "expected a whole number of at least 1".to_owned());
@@ -224,13 +225,18 @@ fn if_set(variable: Option<Sourced<String>>, set: bool) -> Sourced<bool> {
     }
 }
 
-/// Returns the `mouse` setting, for which the public [`Settings`] have no field. [`Settings::read`] reports its errors.
+/// Returns the `mouse` setting.
 pub(crate) fn wants_mouse() -> bool {
+    is_on("mouse")
+}
+
+/// Returns a switch for which the public [`Settings`] have no field. [`Settings::read`] reports its errors.
+pub(super) fn is_on(key: &str) -> bool {
     let read = || {
         let mut layers = Layers::defaults()?;
         layers.add_file(Path::new(SYSTEM_FILE))?;
         layers.add_env(&std::env::vars_os().collect());
-        layers.required("mouse", parse_bool)
+        layers.required(key, parse_bool)
     };
     read().is_ok_and(|it| it.value)
 }

@@ -18,6 +18,7 @@
 //! - A **step** is one change to one file, a **plan** is an ordered list of steps, and a **job** applies a plan.
 //! - The **journal** records a job's progress. The **quarantine** keeps the removed data, for undo.
 
+pub(crate) mod broker_login;
 pub(crate) mod command_line;
 mod io_failure;
 mod isr_exits;

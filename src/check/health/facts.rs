@@ -91,6 +91,7 @@ pub(crate) struct HealthFacts<'a> {
     /// Whether only a cluster is known, and no broker on this host.
     pub(crate) is_remote: bool,
     pub(crate) has_hidden_topics: bool,
+    pub(crate) login_offer: crate::terms::broker_login::LoginOffer,
     /// The time until this broker's replicas are in sync, from many samples.
     pub(crate) in_sync_in: Option<InSyncIn>,
     /// The replicas in the cluster's answer.

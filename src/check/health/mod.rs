@@ -22,6 +22,7 @@ use crate::check::urgency::Urgency;
 
 /// A verdict and its causes.
 #[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Health {
     pub(crate) label: Label,
     pub(crate) urgency: Urgency,
@@ -36,4 +37,6 @@ pub(crate) struct Health {
     pub(crate) startup_losses: u64,
     /// Why the cluster gave no answer.
     pub(crate) unreachable: Option<String>,
+    /// Whether the state is unknown for lack of a login that the broker has.
+    pub(crate) lacks_login: bool,
 }

@@ -16,6 +16,7 @@ use crate::observe::cluster::{self, BrokerVolume, Cause, InSyncIn};
 use crate::observe::server_log::BootPhase;
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::{DirState, Pressure};
+use crate::terms::broker_login::LoginOffer;
 
 /// What a rule is about. The problems of one area follow from each other, so only the worst is named.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,6 +84,11 @@ impl Health {
         let unreachable = if let ClusterAnswer::Unreachable(why) = facts.cluster { Some(why.to_owned()) } else { None };
         Self {
             unreachable,
+            lacks_login: match cause {
+                HealthCause::Unreachable => facts.login_offer == LoginOffer::Connection,
+                HealthCause::HiddenTopics => facts.login_offer != LoginOffer::Nothing,
+                _ => false,
+            },
             needs_attention: cause.is_local_danger()
                 || facts.is_serving() && filling(known, Pressure::is_tight).is_some(),
             label,

@@ -57,6 +57,8 @@ pub(crate) enum StepKind {
     SeeReplicas(ReplicaTask),
     /// Finds out why the state of the replicas is unknown.
     SeeWhyUnknown,
+    /// Runs this command again with the login that the broker uses for its peers.
+    LogIn(crate::terms::command_line::Subcommand),
     /// Frees a volume for which no step was planned yet. Kafka runs no retention in a log dir that it no longer serves.
     FreeSpace {
         is_served: bool,

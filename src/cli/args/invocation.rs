@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::{ColorChoice, Parser};
 
 use super::command::Command;
+use super::login::LoginArgs;
 use super::{GlobalArgs, OutputArgs};
 use crate::cli::output::{Colored, Console, Heartbeat, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
@@ -17,6 +18,8 @@ use crate::settings::{Flags, SYSTEM_FILE, Settings};
 pub(in crate::cli) struct Invocation {
     #[command(flatten)]
     pub(in crate::cli) global: GlobalArgs,
+    #[command(flatten)]
+    pub(in crate::cli) login: LoginArgs,
     #[command(flatten)]
     pub(in crate::cli) output: OutputArgs,
     /// Without a command, the dashboard opens.

@@ -10,6 +10,7 @@ use clap::{ArgMatches, ColorChoice, FromArgMatches as _};
 use super::command::{Command, Incomplete};
 use super::guesses::with_hint;
 use super::invocation::Invocation;
+use super::login::LoginArgs;
 use super::shared::{DRY_RUN, NAMES};
 use super::words::normalize;
 use super::{GlobalArgs, OutputArgs};
@@ -59,6 +60,7 @@ impl Invocation {
         };
         Some(Self {
             global: GlobalArgs::from_arg_matches(&matches).ok()?,
+            login: LoginArgs::from_arg_matches(&matches).ok()?,
             output: OutputArgs::from_arg_matches(&matches).ok()?,
             command: Some(Command::Incomplete(incomplete)),
             name: name.to_owned(),

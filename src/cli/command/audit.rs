@@ -88,9 +88,12 @@ fn write_entries(out: &mut dyn Write, entries: &[AuditRecord]) -> io::Result<()>
             paragraph(out, 0, heading(group_heading(&first.entry, &zone)))?;
         }
         has_files |= write_partitions(out, group)?;
-        for AuditRecord { entry, loss_account } in group {
+        for AuditRecord { entry, loss_account, broker_login } in group {
             if !matches!(entry.act, AuditAction::Log { .. }) {
                 paragraph(out, 2, action_text(&entry.act, output::verbose()))?;
+            }
+            if let Some(user) = broker_login {
+                paragraph(out, 2, format!("Sent with the broker's login, as {user}."))?;
             }
             if let Some(loss) = loss_account.as_ref().filter(|it| !it.entries.is_empty()) {
                 let lines = if output::verbose() { account::detail_lines(loss) } else { account::lines(loss) };

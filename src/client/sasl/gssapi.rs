@@ -2,9 +2,11 @@
 #![expect(unsafe_code, reason = "calls a C library that is loaded at run time")]
 
 use std::ffi::{CString, OsStr, c_char, c_int, c_void};
+use std::fs::File;
 use std::marker::PhantomData;
+use std::os::fd::AsRawFd as _;
 use std::ptr::{null, null_mut};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use libloading::Library;
 
@@ -147,7 +149,23 @@ pub(super) enum TicketSource {
     /// The cache that `kinit` filled: this file, or the user's default cache.
     Cache(Option<String>),
     /// A keytab file. Its tickets stay in this process's memory, and the library renews them.
-    Keytab(String),
+    Keytab(Keytab),
+}
+
+/// A keytab that could be opened.
+#[derive(Clone)]
+pub(super) struct Keytab {
+    /// The path in the settings.
+    pub(super) name: String,
+    /// The open file of a broker. The library would open its path with krescue's rights, and outside its container.
+    pub(super) held: Option<Arc<File>>,
+}
+
+impl Keytab {
+    /// Returns the path that the library opens.
+    pub(super) fn path(&self) -> String {
+        self.held.as_ref().map_or_else(|| self.name.clone(), |file| format!("/proc/self/fd/{}", file.as_raw_fd()))
+    }
 }
 
 /// One authentication to one service. It owns its handles.
@@ -173,9 +191,9 @@ impl Context {
             api.import(principal, &mut this.user)?;
         }
         let (count, cache, keytab) = match source {
-            TicketSource::Cache(file) => (u32::from(file.is_some()), file.clone().unwrap_or_default(), ""),
+            TicketSource::Cache(file) => (u32::from(file.is_some()), file.clone().unwrap_or_default(), String::new()),
             TicketSource::Keytab(file) => {
-                (2, format!("MEMORY:{}:{file}", principal.unwrap_or_default()), file.as_str())
+                (2, format!("MEMORY:{}:{}", principal.unwrap_or_default(), file.name), file.path())
             }
         };
         let text = |text: String| CString::new(text).map_err(|_| "a name contains a NUL character");

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use super::Exchange;
-use super::gssapi::{Context, TicketSource};
+use super::gssapi::{Context, Keytab, TicketSource};
 use super::service_principal::service_principal;
 use super::settings::{Jaas, USE_KAFKAS_TOOLS};
 use crate::client::error::ClientError;
-use crate::client::keys::{Keys, open_file, shown};
+use crate::client::keys::{Keys, shown};
 
 const SERVICE_NAME: &str = "sasl.kerberos.service.name";
 /// The client's choice after authentication: no security layer, and therefore no buffer size.
@@ -51,7 +51,8 @@ impl Kerberos {
         })?;
         let file = |option| options.text(option).map(|path| path.trim_start_matches("file:").to_owned());
         let mut sources = Vec::new();
-        if options.is_true("useTicketCache") {
+        // The library would open the cache with the rights of krescue, and find the tickets of its user.
+        if options.is_true("useTicketCache") && !keys.1.is_broker() {
             sources.push(TicketSource::Cache(file("ticketCache")));
         }
         let principal = options.text("principal").map(str::to_owned);
@@ -60,17 +61,26 @@ impl Kerberos {
                 return Err(jaas.invalid("useKeyTab=true needs the principal option"));
             }
             let keytab = file("keyTab").unwrap_or_else(|| "/etc/krb5.keytab".to_owned());
-            match open_file(Path::new(&keytab)) {
+            let held = match keys.1.open_file(Path::new(&keytab)) {
                 Err(cause) if sources.is_empty() => {
                     return Err(jaas.invalid(&format!("keyTab: {cause}")));
                 }
-                _ => sources.push(TicketSource::Keytab(keytab)),
-            }
+                Ok(file) if keys.1.is_broker() => Some(Arc::new(file)),
+                _ => None,
+            };
+            sources.push(TicketSource::Keytab(Keytab { name: keytab, held }));
+        }
+        if sources.is_empty() && keys.1.is_broker() {
+            return Err(jaas.invalid("the broker has no keytab, and krescue does not use another user's ticket cache"));
         }
         if sources.is_empty() {
             return Err(jaas.invalid("set useKeyTab=true, or run kinit and set useTicketCache=true"));
         }
         Ok(Self { service: service.to_owned(), principal, sources })
+    }
+
+    pub(super) fn user(&self) -> &str {
+        self.principal.as_deref().unwrap_or("the principal of the ticket cache")
     }
 
     pub(super) async fn log_in(&self, exchange: &mut Exchange<'_>) -> Result<(), ClientError> {
@@ -107,11 +117,11 @@ impl Kerberos {
 
     /// Identifies the key that `source` holds now, if it is a keytab.
     fn key_of(&self, source: &TicketSource) -> Option<Key> {
-        let TicketSource::Keytab(path) = source else {
+        let TicketSource::Keytab(keytab) = source else {
             return None;
         };
-        let modified = Path::new(path).metadata().ok()?.modified().ok()?;
-        Some((self.principal.clone()?, path.clone(), modified))
+        let modified = Path::new(&keytab.path()).metadata().ok()?.modified().ok()?;
+        Some((self.principal.clone()?, keytab.name.clone(), modified))
     }
 
     /// Gets a ticket for the broker on `host`, and returns the context with its first token.
@@ -134,7 +144,7 @@ impl Kerberos {
             }
             let origin = match source {
                 TicketSource::Cache(_) => "the ticket cache".to_owned(),
-                TicketSource::Keytab(path) => format!("the keytab {}", shown(path)),
+                TicketSource::Keytab(keytab) => format!("the keytab {}", shown(&keytab.name)),
             };
             match started {
                 Ok(started) => return Ok(started),

@@ -45,6 +45,15 @@ impl Authenticator {
         }
     }
 
+    /// Returns the name under which the client logs in.
+    pub(super) fn user(&self) -> &str {
+        match self {
+            Self::Password(sasl) => &sasl.login.username,
+            Self::OAuth(oauth) => oauth.user(),
+            Self::Kerberos(kerberos) => kerberos.user(),
+        }
+    }
+
     /// Logs in. Returns the lifetime of the session, if the broker limits it.
     pub(super) async fn log_in(&self, connection: &mut Connection) -> Result<Option<Duration>, ClientError> {
         let mechanism = self.mechanism();

@@ -18,7 +18,7 @@ use super::retry::{Failure, Retry};
 use super::settings::{Jaas, USE_KAFKAS_TOOLS};
 use crate::client::error::ClientError;
 use crate::client::http::{Url, form_encoded};
-use crate::client::keys::{Keys, read_file, shown};
+use crate::client::keys::{Keys, SettingsOwner, shown};
 use crate::client::secret::Secret;
 use crate::client::tls::{read_settings, rustls_config};
 use crate::format::properties::{Properties, Property};
@@ -48,13 +48,14 @@ pub(in crate::client) struct OAuth {
 enum TokenSource {
     Fixed(Secret),
     /// A file that is read for each login, because another program renews it.
-    File(PathBuf),
+    File(PathBuf, SettingsOwner),
     Endpoint(Endpoint),
 }
 
 struct Endpoint {
     url: Url,
     tls: Option<Arc<rustls::ClientConfig>>,
+    client_id: String,
     client_secret: Secret,
     /// The client's id and secret, encoded for HTTP basic authentication.
     basic: Secret,
@@ -80,7 +81,7 @@ impl OAuth {
         let file = file.or_else(|| options.text("oauth.access.token.location"));
         let source = match (options.secret("oauth.access.token"), file, url) {
             (Some(token), _, _) => TokenSource::Fixed(token),
-            (None, Some(file), _) => TokenSource::File(PathBuf::from(file)),
+            (None, Some(file), _) => TokenSource::File(PathBuf::from(file), keys.1.clone()),
             (None, None, Some(url)) => TokenSource::Endpoint(Endpoint::read(url, keys, jaas)?),
             (None, None, None) => {
                 return Err(keys.invalid(ENDPOINT, "is not set, but OAUTHBEARER needs it to get a token"));
@@ -94,6 +95,14 @@ impl OAuth {
             }
         }
         Ok(Self { source, extensions, cached: Mutex::default() })
+    }
+
+    /// Returns the client id. The user of a given token is known only to the broker.
+    pub(super) fn user(&self) -> &str {
+        match &self.source {
+            TokenSource::Endpoint(endpoint) => &endpoint.client_id,
+            TokenSource::Fixed(_) | TokenSource::File(..) => "an OAuth token",
+        }
     }
 
     pub(super) async fn log_in(&self, exchange: &mut Exchange<'_>) -> Result<(), ClientError> {
@@ -119,8 +128,8 @@ impl OAuth {
     async fn token(&self) -> Result<Secret, String> {
         let endpoint = match &self.source {
             TokenSource::Fixed(token) => return Ok(token.clone()),
-            TokenSource::File(path) => {
-                return Ok(Secret::new(String::from_utf8_lossy(&read_file(path)?).trim()));
+            TokenSource::File(path, owner) => {
+                return Ok(Secret::new(String::from_utf8_lossy(&owner.read_file(path)?).trim()));
             }
             TokenSource::Endpoint(endpoint) => endpoint,
         };
@@ -179,6 +188,7 @@ impl Endpoint {
         Ok(Self {
             tls: url.is_tls.then(|| endpoint_tls(keys, jaas)).transpose()?,
             url,
+            client_id: id.to_owned(),
             client_secret: Secret::new(secret),
             basic: Secret::new(STANDARD.encode(pair)),
             form,
@@ -232,7 +242,7 @@ fn endpoint_tls(keys: Keys<'_>, jaas: &Jaas<'_>) -> Result<Arc<rustls::ClientCon
         ..entry.clone()
     });
     let properties = Properties { entries: entries.collect() };
-    read_settings(Keys(&properties))
-        .and_then(|(config, options)| rustls_config(&config, &options))
+    read_settings(Keys(&properties, keys.1))
+        .and_then(|(config, options)| Ok(rustls_config(&config, &options)?.0))
         .map_err(|error| jaas.invalid(&error.to_string()))
 }

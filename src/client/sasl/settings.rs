@@ -8,7 +8,7 @@ use super::oauth::OAuth;
 use crate::client::config::{Mechanism, Sasl};
 use crate::client::error::ClientError;
 use crate::client::jaas::{Login, LoginModule};
-use crate::client::keys::{Keys, read_file, shown};
+use crate::client::keys::{Keys, SettingsOwner, shown};
 
 const MECHANISM: &str = "sasl.mechanism";
 const INLINE: &str = "sasl.jaas.config";
@@ -26,7 +26,7 @@ pub(super) struct Jaas<'a> {
 }
 
 impl<'a> Jaas<'a> {
-    /// Finds the module. Of several in a file, the one whose class contains `class` is taken.
+    /// Finds the module of the mechanism whose class contains `class`.
     fn find(keys: Keys<'a>, class: &str) -> Result<Self, ClientError> {
         if let Some(text) = keys.text(INLINE) {
             let module = LoginModule::parse(text).map_err(|cause| keys.invalid(INLINE, cause))?;
@@ -34,21 +34,21 @@ impl<'a> Jaas<'a> {
             return Ok(Self { module, keys, file });
         }
         let Some(file) = keys.text(FILE) else {
-            let cause = format!("is not set. Add it, or name a JAAS file: export KAFKA_OPTS={FILE}=FILE");
+            let missing = if keys.1.is_broker() {
+                "is not set for this listener and mechanism, and no JAAS file of the broker is known. Name it"
+            } else {
+                "is not set. Add it, or name a JAAS file"
+            };
+            let cause = format!("{missing}: export KAFKA_OPTS={FILE}=FILE");
             return Err(keys.invalid(INLINE, cause));
         };
         // A second `=` tells Java to use only this file, and the path may be a URL.
         let file = file.trim_start_matches('=').trim_start_matches("file:");
-        let bytes = read_file(Path::new(file)).map_err(|cause| keys.invalid(FILE, cause))?;
+        let bytes = keys.1.read_file(Path::new(file)).map_err(|cause| keys.invalid(FILE, cause))?;
         let read = || {
-            let mut modules = LoginModule::parse_file(&String::from_utf8_lossy(&bytes))?;
-            if modules.is_empty() {
-                return Err("the KafkaClient section has no login module".to_owned());
-            }
-            let index = modules.iter().position(|it| it.class.contains(class));
-            let mut module = modules.swap_remove(index.unwrap_or(0));
+            let mut module = module_in_file(&String::from_utf8_lossy(&bytes), class, keys.1)?;
             module.expand(|name| keys.text(&format!("-D{name}")))?;
-            Ok(module)
+            Ok::<_, String>(module)
         };
         let file = Some(file);
         let module = read().map_err(|cause| invalid(keys, file, &cause))?;
@@ -56,12 +56,29 @@ impl<'a> Jaas<'a> {
     }
 
     pub(super) fn options(&self) -> Keys<'_> {
-        Keys(&self.module.options)
+        Keys(&self.module.options, self.keys.1)
     }
 
     pub(super) fn invalid(&self, cause: &str) -> ClientError {
         invalid(self.keys, self.file, cause)
     }
+}
+
+/// Chooses among the sections and modules of a JAAS file.
+fn module_in_file(text: &str, class: &str, owner: &SettingsOwner) -> Result<LoginModule, String> {
+    let mut modules = match owner {
+        SettingsOwner::Operator => LoginModule::parse_file(text, &["KafkaClient"])?,
+        SettingsOwner::Broker { listener, .. } => {
+            let own = format!("{}.KafkaServer", listener.to_ascii_lowercase());
+            LoginModule::parse_file(text, &[&own, "KafkaServer"])?
+        }
+    };
+    // A broker's section has a module for each mechanism. It sends the first user name, whichever module has it.
+    let takes_first_user = owner.is_broker() && matches!(class, "Plain" | "Scram");
+    let index = modules.iter().position(|module| {
+        if takes_first_user { module.options.get("username").is_some() } else { module.class.contains(class) }
+    });
+    Ok(modules.swap_remove(index.unwrap_or(0)))
 }
 
 fn invalid(keys: Keys<'_>, file: Option<&str>, cause: &str) -> ClientError {

@@ -22,6 +22,7 @@ pub(super) struct Identities(Vec<Identity>);
 #[derive(Debug)]
 struct Identity {
     key: Arc<CertifiedKey>,
+    subject: String,
     /// The issuers of the certificates in its chain.
     issuers: Vec<Name>,
 }
@@ -29,8 +30,12 @@ struct Identity {
 impl Identities {
     /// Loads the keys of `key`. Inline text takes its certificates from `chain`, and so does a second file.
     pub(super) fn load(chain: &Pem, key: &Pem, options: &TlsOptions) -> Result<Self, ClientError> {
-        let source =
-            |content| StoreSource { prefix: KEY_STORE, content, password: options.key_store_password.as_ref() };
+        let source = |content| StoreSource {
+            prefix: KEY_STORE,
+            content,
+            password: options.key_store_password.as_ref(),
+            owner: &options.owner,
+        };
         let mut entries = source(key).open()?.keys;
         if !matches!((chain, key), (Pem::File(one), Pem::File(other)) if one == other) {
             let certificates = source(chain).open()?.into_trusted();
@@ -57,6 +62,12 @@ impl Identities {
         }
         Ok(Self(usable))
     }
+
+    /// Returns the subject of the certificate. Of several, the broker's list of issuers chooses one.
+    pub(super) fn subject(&self) -> Option<String> {
+        let subjects: Vec<&str> = self.0.iter().map(|it| it.subject.as_str()).collect();
+        (!subjects.is_empty()).then(|| subjects.join(" or "))
+    }
 }
 
 impl Identity {
@@ -79,9 +90,10 @@ impl Identity {
                 own.subject
             )));
         }
+        let subject = own.subject.to_string();
         let issuers = chain.into_iter().map(|it| it.issuer).collect();
         let chain = entry.chain.into_iter().map(CertificateDer::from).collect();
-        Ok(Self { key: Arc::new(CertifiedKey::new(chain, key)), issuers })
+        Ok(Self { key: Arc::new(CertifiedKey::new(chain, key)), subject, issuers })
     }
 }
 

@@ -22,7 +22,7 @@ use self::verify::Verifier;
 use super::config::TlsConfig;
 use super::error::ClientError;
 
-/// Builds the rustls configuration.
+/// Builds the rustls configuration. Returns the subject of the client's certificate too, if there is one.
 ///
 /// # Errors
 ///
@@ -30,12 +30,13 @@ use super::error::ClientError;
 pub(super) fn rustls_config(
     config: &TlsConfig,
     options: &TlsOptions,
-) -> Result<Arc<rustls::ClientConfig>, ClientError> {
+) -> Result<(Arc<rustls::ClientConfig>, Option<String>), ClientError> {
     let provider = Arc::new(default_provider());
     let source = config.trust.as_ref().map(|content| StoreSource {
         prefix: TRUST_STORE,
         content,
         password: options.trust_store_password.as_ref(),
+        owner: &options.owner,
     });
     let trusted = match source {
         Some(source) => {
@@ -64,10 +65,12 @@ pub(super) fn rustls_config(
         .map_err(|error| ClientError::Config { key: "ssl.enabled.protocols".to_owned(), cause: error.to_string() })?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
-    Ok(Arc::new(match &config.identity {
-        None => builder.with_no_client_auth(),
-        Some((chain, key)) => builder.with_client_cert_resolver(Arc::new(Identities::load(chain, key, options)?)),
-    }))
+    let Some((chain, key)) = &config.identity else {
+        return Ok((Arc::new(builder.with_no_client_auth()), None));
+    };
+    let identities = Identities::load(chain, key, options)?;
+    let subject = identities.subject();
+    Ok((Arc::new(builder.with_client_cert_resolver(Arc::new(identities))), subject))
 }
 
 /// Returns the rustls error inside a socket error, if there is one.

@@ -6,7 +6,7 @@ use tokio_rustls::rustls::{self, SupportedProtocolVersion};
 
 use crate::client::config::{Pem, TlsConfig};
 use crate::client::error::ClientError;
-use crate::client::keys::{Keys, read_file, shown};
+use crate::client::keys::{Keys, SettingsOwner, shown};
 use crate::client::keystore::{Store, StoreError};
 use crate::client::secret::Secret;
 use crate::terms::shell;
@@ -15,8 +15,9 @@ pub(super) const TRUST_STORE: &str = "ssl.truststore";
 pub(super) const KEY_STORE: &str = "ssl.keystore";
 
 /// The TLS settings that [`TlsConfig`] has no field for.
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub(in crate::client) struct TlsOptions {
+    pub(in crate::client) owner: SettingsOwner,
     pub(super) trust_store_password: Option<Secret>,
     pub(super) key_store_password: Option<Secret>,
     pub(super) key_password: Option<Secret>,
@@ -44,6 +45,7 @@ pub(in crate::client) fn read_settings(keys: Keys<'_>) -> Result<(TlsConfig, Tls
     };
     let config = TlsConfig { trust, identity, check_name: checks_name(keys)? };
     let options = TlsOptions {
+        owner: keys.1.clone(),
         trust_store_password,
         key_store_password: keys.secret("ssl.keystore.password"),
         key_password: keys.secret("ssl.key.password"),
@@ -87,13 +89,14 @@ pub(super) struct StoreSource<'a> {
     pub(super) prefix: &'static str,
     pub(super) content: &'a Pem,
     pub(super) password: Option<&'a Secret>,
+    pub(super) owner: &'a SettingsOwner,
 }
 
 impl StoreSource<'_> {
     pub(super) fn open(self) -> Result<Store, ClientError> {
         let bytes = match self.content {
             Pem::Text(text) => text.expose().as_bytes().to_vec(),
-            Pem::File(path) => read_file(path)
+            Pem::File(path) => (self.owner.read_file(path))
                 .map_err(|cause| ClientError::Config { key: format!("{}.location", self.prefix), cause })?,
         };
         Store::read(&bytes, self.password.map(Secret::expose)).map_err(|error| self.failed(&error))

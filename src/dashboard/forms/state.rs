@@ -12,6 +12,7 @@ use crate::check::step::NextStep;
 use crate::dashboard::action::Action;
 use crate::dashboard::panes::records::state::Viewer;
 use crate::dashboard::state::advice::PlanFacts;
+use crate::dashboard::state::login::BrokerLogin;
 use crate::dashboard::state::world::ShownPlan;
 use crate::plan::{BrokerResult, ChangeRequest, LivePlan};
 
@@ -58,6 +59,7 @@ pub struct DialogsView {
     pub(crate) due_reports: BTreeSet<&'static str>,
     /// Whether krescue may run the commands of the broker's service.
     pub(crate) has_service: bool,
+    pub(crate) broker_login: BrokerLogin,
     /// The id of the newest dialog that starts or stops the broker.
     pub(crate) last_service_form: u64,
     pub(crate) route: RouteView,

@@ -62,6 +62,7 @@ impl Dashboard {
             AppEffect::OpenBroker(index) => {
                 self.chosen = index;
                 self.find_run();
+                self.find_broker_login();
                 self.start_inspection(Purpose::First);
                 list_in_force(&self.context, &self.messages);
             }
@@ -127,7 +128,7 @@ impl Dashboard {
     }
 
     /// Starts or pauses the polling of the cluster.
-    fn watch_cluster(&mut self, looks: bool) {
+    pub(super) fn watch_cluster(&mut self, looks: bool) {
         let candidate = self.candidates.get(self.chosen).cloned();
         let start = || ClusterWatch::start(&self.context, candidate, self.host.as_deref(), &self.messages);
         self.cluster.get_or_insert_with(start).set(looks);

@@ -82,6 +82,7 @@ impl Dashboard {
                 self.on_listed(host, listing);
             }
             Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_deref(), took),
+            Message::BrokerLogin(identity) => self.on_broker_login(identity),
             Message::Offered(offered) => self.offered = offered,
             Message::Check(id, message) => self.on_check_message(id, message),
             Message::ReadyToScan(host) => self.on_inspected_for_scan(host),

@@ -5,6 +5,7 @@ mod changes;
 mod check;
 mod diagnosis;
 mod effects;
+mod login;
 mod messages;
 mod query;
 mod requests;

@@ -56,6 +56,7 @@ impl Dashboard {
             }
             Question::OfferService(id, action) => self.offer_service(id, action),
             Question::RunService(order) => self.run_service(order),
+            Question::UseBrokerLogin => self.use_broker_login(),
             Question::Report(report) => self.run_report(report),
             Question::Copy(text) => terminal::copy(&text),
         }

@@ -9,6 +9,7 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::{cut_middle, fill};
 use crate::dashboard::kit::view::drawn::{Target, clickable};
 use crate::dashboard::kit::view::{Theme, cells};
+use crate::dashboard::state::login::BrokerLogin;
 use crate::dashboard::state::{State, Subject};
 use crate::dashboard::verdict::host::broker_state;
 use crate::plan::version_source::is_guessed;
@@ -16,6 +17,8 @@ use crate::present::text;
 
 /// A host name is shortened to this before the parts beside it are dropped.
 const HOST_WIDTH: u16 = 24;
+/// The same for the name in the broker's login.
+const LOGIN_WIDTH: u16 = 18;
 
 /// A part of the title line. On a narrow screen the highest `drop_order` is dropped first, and 0 never.
 struct Part {
@@ -30,7 +33,7 @@ fn part(text: impl Into<String>, style: ratatui::style::Style, drop_order: u8) -
 
 /// Draws the first line: the broker on the left, the mode and the clock on the right.
 pub(crate) fn render_title(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (left, right) = (identity(state, theme, area.width), mode(state, theme));
+    let (left, right) = (identity(state, theme, area.width), mode(state, theme, area.width));
     let line = |parts: &[Part], keep: u8| -> Line<'static> {
         let kept = parts.iter().filter(|part| part.drop_order <= keep);
         let spaced = kept.flat_map(|part| [Span::raw(" "), part.span.clone(), Span::raw(" ")]);
@@ -63,7 +66,7 @@ fn identity(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
     parts
 }
 
-fn mode(state: &State, theme: &Theme) -> Vec<Part> {
+fn mode(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
     let clock = |at| text::clock(at, &state.setup.zone);
     let mut parts = Vec::new();
     if let Some(frozen) = &state.frozen {
@@ -72,6 +75,9 @@ fn mode(state: &State, theme: &Theme) -> Vec<Part> {
     // A temporary setting on the cluster must be restored, whatever else the screen shows.
     if state.emergency_settings().next().is_some() {
         parts.push(part("EMERGENCY SETTING", theme.warn, 0));
+    }
+    if let BrokerLogin::InUse(name) = &state.view.dialogs.broker_login {
+        parts.push(part(format!("as {}", cut_middle(name, LOGIN_WIDTH.max(width / 5))), theme.warn, 0));
     }
     parts.push(match state.session.forbidden() {
         _ if state.setup.subject == Subject::Recording => part("REPLAY", theme.busy, 0),

@@ -4,6 +4,7 @@ pub(crate) mod advice;
 pub(crate) mod boot;
 pub(crate) mod event_clock;
 pub(crate) mod lifecycle;
+pub(crate) mod login;
 pub(crate) mod logs;
 pub(crate) mod notice;
 pub(crate) mod plan_request;

@@ -12,6 +12,7 @@ use crate::dashboard::forms::{
 use crate::dashboard::kit::cursor;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::{mirror, overview, records, recovery, replicas, segments, volumes};
+use crate::dashboard::query::Question;
 use crate::dashboard::recording::known;
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
@@ -20,6 +21,7 @@ use crate::dashboard::verdict::details::{VERDICT_KEY, details};
 use crate::present::deleted::SAVE_KEY;
 use crate::present::records::Grain;
 use crate::present::service::ServiceAction;
+use crate::terms::broker_login::LOGIN_KEY;
 
 /// Handles an action without regard to open dialogs.
 pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects) {
@@ -46,6 +48,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
             state.view.overlays.push(dialog);
         }
         Action::Choose(SAVE_KEY) => tasks::save(state, Vec::new(), effects),
+        Action::Choose(LOGIN_KEY) => effects.push(AppEffect::Ask(Question::UseBrokerLogin)),
         Action::Choose('M') => tasks::run(state, command::tasks::Task::Mouse, effects),
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),

@@ -181,6 +181,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
         },
         is_remote: world.broker.is_none(),
         has_hidden_topics: world.cluster.hidden.affects_verdict(),
+        login_offer: state.view.dialogs.broker_login.offer(),
         in_sync_in: local_broker(state).map(|broker| broker.eta),
         replicas: world.cluster.facts.as_ref().map(|it| &*it.rows).unwrap_or_default(),
         volumes: world.cluster.facts.as_ref().map(|it| &*it.volumes).unwrap_or_default(),

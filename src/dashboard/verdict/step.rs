@@ -10,6 +10,7 @@ use crate::plan::ClusterRequest;
 use crate::present::next_step::{replica_purpose, replica_task, startup_task, stop_now};
 use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::{bytes, plural};
+use crate::terms::broker_login::{LOGIN_KEY, PURPOSE};
 use crate::terms::{CommandLine, shell};
 
 impl HostVerdict {
@@ -85,6 +86,7 @@ fn with_key(state: &State, step: &NextStep) -> Words {
         StepKind::SeeWhyUnknown => {
             open(PaneId::Replicas, "to see why.", "fix the cause. The verdict then changes by itself.")
         }
+        StepKind::LogIn(_) => press(LOGIN_KEY, &format!("to {PURPOSE}.")),
         StepKind::FreeSpace { is_served: true } => press('F', "to free space."),
         StepKind::FreeSpace { is_served: false } => {
             open(PaneId::Volumes, "to see what fills it.", "press F to free space, or enlarge the volume.")

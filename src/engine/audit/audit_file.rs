@@ -57,6 +57,9 @@ pub(crate) struct AuditRecord {
     pub(crate) entry: AuditEntry,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) loss_account: Option<LossAccount>,
+    /// The user name or certificate subject of the broker, if the change was sent with its login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) broker_login: Option<String>,
 }
 
 /// The user and session of an audit entry.

@@ -88,6 +88,7 @@ impl<'a> Audit<'a> {
         self.file.append(&AuditRecord {
             entry: self.entry(AuditAction::End { outcome }),
             loss_account: (!is_refused).then_some(loss),
+            broker_login: None,
         })?;
         self.file.sync()
     }

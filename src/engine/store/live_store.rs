@@ -264,7 +264,7 @@ pub fn audit_live(
         outcome: outcome.to_owned(),
     };
     let about = (hash, plan.restores.clone(), None);
-    audit_change(state_dir, (who, at), about, confirmed, act)
+    audit_change(state_dir, (who, at), about, (confirmed, None), act)
 }
 
 /// Records `act` for the plan `hash`, with the hash of the plan that it undoes.
@@ -272,7 +272,7 @@ pub(crate) fn audit_change(
     state_dir: &Path,
     (who, at): (&Who, Timestamp),
     (hash, undoes, loss): (&str, Option<String>, Option<&LossAccount>),
-    confirmed: Confirmed,
+    (confirmed, broker_login): (Confirmed, Option<&str>),
     act: AuditAction,
 ) -> Result<(), EngineError> {
     let entry = AuditEntry {
@@ -283,7 +283,7 @@ pub(crate) fn audit_change(
         undoes,
         act,
     };
-    let record = AuditRecord { entry, loss_account: loss.cloned() };
+    let record = AuditRecord { entry, loss_account: loss.cloned(), broker_login: broker_login.map(str::to_owned) };
     audit_line(state_dir, &record)
 }
 

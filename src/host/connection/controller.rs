@@ -1,32 +1,22 @@
-//! Creates a client of one controller. In each function, `setting` returns a value of the node's configuration.
+//! Creates a client of one controller, for a `node` of this host that is a broker, a controller or both.
 
-use super::client_of;
+use super::login::{Login, uses_broker_login};
 use crate::client::{Address, Client};
 use crate::context::{Context, OpError};
-use crate::settings::read_client_properties;
+use crate::host::Candidate;
+use crate::settings::broker_login::{PeerListener, Peers};
 
-pub(crate) fn controller_client<'a>(
-    context: &Context,
-    setting: impl Fn(&str) -> Option<&'a str>,
-    address: &Address,
-) -> Result<Client, OpError> {
-    let properties = match &context.command_config {
-        Some(path) if !is_plaintext(setting) => Some(read_client_properties(path)?),
-        _ => None,
-    };
-    Ok(client_of(vec![address.clone()], properties.as_ref())?)
+/// Returns a client of the controller at `address`, which must come from the node's configuration or metadata log.
+pub(crate) fn controller_client(context: &Context, node: &Candidate, address: &Address) -> Result<Client, OpError> {
+    let login = if is_plaintext(node) { Login::Anonymous } else { Login::of(context, Some(node), Peers::Controllers)? };
+    Ok(login.connector(context)?.client(vec![address.clone()]))
 }
 
-/// Checks whether the controller listener needs client settings, and none were given.
-pub(crate) fn lacks_controller_login<'a>(context: &Context, setting: impl Fn(&str) -> Option<&'a str>) -> bool {
-    !is_plaintext(setting) && context.command_config.is_none()
+/// Checks whether the controller listener needs a login, and the operator has chosen none.
+pub(crate) fn lacks_controller_login(context: &Context, node: &Candidate) -> bool {
+    !is_plaintext(node) && context.command_config.is_none() && !uses_broker_login(context)
 }
 
-/// Kafka's default for the controller listener is plaintext.
-fn is_plaintext<'a>(setting: impl Fn(&str) -> Option<&'a str>) -> bool {
-    let list = |key| setting(key).unwrap_or_default().split(',').map(str::trim);
-    let name = list("controller.listener.names").next().unwrap_or_default();
-    let mut protocols = list("listener.security.protocol.map").filter_map(|pair| pair.split_once(':'));
-    let protocol = protocols.find(|(listener, _)| listener.trim().eq_ignore_ascii_case(name));
-    protocol.is_none_or(|(_, protocol)| protocol.trim().eq_ignore_ascii_case("PLAINTEXT"))
+fn is_plaintext(node: &Candidate) -> bool {
+    PeerListener::of(&node.broker, Peers::Controllers).is_plaintext()
 }

@@ -1,8 +1,10 @@
 //! Creates the client of the running cluster from the command line and this host's broker.
 
+mod broker_login;
 mod controller;
 mod hidden;
 mod identity;
+mod login;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,8 +14,11 @@ pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
 pub(crate) use self::controller::{controller_client, lacks_controller_login};
 pub(crate) use self::hidden::partitions_in;
+#[cfg(feature = "tui")]
+pub(crate) use self::login::broker_identity;
+pub(crate) use self::login::{Login, connector_of, login_offer, uses_broker_login};
 use crate::client::KafkaError;
-use crate::client::{Address, Client, ClientError, FindBrokers, network};
+use crate::client::{Address, Client, ClientError, Connector, FindBrokers, network};
 use crate::cluster::MetadataImage;
 use crate::context::{Context, ErrorCode, Exit, OpError};
 use crate::format::properties::Properties;
@@ -21,9 +26,10 @@ use crate::host::cluster::peers;
 use crate::host::launch::{enter_container_of, expand};
 use crate::host::old_listeners::derive_listeners;
 use crate::host::{Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate};
-use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::read_text;
-use crate::settings::{BrokerListener, jvm_properties, read_client_properties};
+use crate::settings::BrokerListener;
+use crate::settings::broker_login::{Peers, is_requested};
+use crate::terms::broker_login::step as login_step;
 use crate::terms::{CommandLine, shell};
 
 /// How long a listener on this host may take to accept a connection.
@@ -81,59 +87,129 @@ pub(crate) fn live_client_with(
 ) -> Result<LiveClient, OpError> {
     refuse_in_demo(&[])?;
     let expected = ExpectedCluster::of(context, candidate.as_ref());
-    let properties = match &context.command_config {
-        Some(path) => Some(read_client_properties(path)?),
-        None => None,
-    };
     let is_in_container = candidate.as_ref().is_ok_and(enter_container_of);
     let host = candidate.as_ref().ok().and_then(host_broker);
     let node_id = host.as_ref().map(|host| host.node_id);
-    let find_peers = match (&context.bootstrap, &candidate, &host) {
-        (None, Ok(candidate), Some(host)) => {
-            Some(peer_finder(context.clone(), candidate.clone(), host.clone(), image.clone()))
+    let (mut node, not_found) = match candidate {
+        Ok(node) => (Some(node), None),
+        Err(error) if is_requested() && uses_broker_login(context) => {
+            return Err(error.hint("--broker-login needs the broker whose login it uses."));
         }
+        Err(error) => (None, Some(error)),
+    };
+    if let Some(node) = &mut node {
+        let version = choose_version(&context.settings, node, None).version;
+        derive_listeners(&mut node.broker.properties, version);
+    }
+    let login = Login::of(context, node.as_ref(), Peers::Brokers)?;
+    let find_peers = match (&context.bootstrap, &node, &host) {
+        (None, Some(node), Some(host)) => Some(peer_finder(context.clone(), node.clone(), host.clone(), image.clone())),
         _ => None,
     };
-    let listed = properties.as_ref().and_then(|file| file.get("bootstrap.servers"));
-    let (list, found_by) = match (&context.bootstrap, listed) {
-        (Some(list), _) => (parse(list, "--bootstrap")?, "--bootstrap".to_owned()),
-        (None, Some(list)) => (parse(list, "bootstrap.servers")?, "bootstrap.servers".to_owned()),
-        (None, None) => {
-            let mut candidate = candidate?;
-            let version = choose_version(&context.settings, &candidate, None).version;
-            derive_listeners(&mut candidate.broker.properties, version);
-            let (mut list, mut found_by) = local_listener(&candidate, properties.as_ref(), is_in_container)?;
-            if let Some(host) = &host
-                && !list.iter().any(is_listening)
-                && let Some(others) = other_brokers(context, &candidate, host, image)
-            {
-                list.extend(others);
-                found_by.push_str(if candidate.broker.uses_zookeeper() {
-                    ", and the other brokers from ZooKeeper"
-                } else {
-                    ", and the other brokers from its metadata log"
-                });
+    let named = context.bootstrap.as_deref().map(|list| (list, "--bootstrap"));
+    let (connector, list, found_by) =
+        match (named.or(login.bootstrap_servers().map(|it| (it, "bootstrap.servers"))), &node) {
+            (Some((list, option)), _) => {
+                let list = parse(list, option)?;
+                (connector_for_named(context, &login, &list, image)?, list, option.to_owned())
             }
-            (list, found_by)
-        }
-    };
+            (None, Some(node)) => {
+                let (listener, path) = local_listener(node, &login, is_in_container)?;
+                let connector = login.connector(context)?;
+                let mut list = listener_addresses(context, &login, &connector, &listener, image.clone())?;
+                let mut found_by = format!("listener {} of {}", listener.name, path.display());
+                if let Some(host) = &host
+                    && !list.iter().any(is_listening)
+                    && let Some(others) = other_brokers(context, node, host, image)
+                {
+                    list.extend(others);
+                    found_by.push_str(if node.broker.uses_zookeeper() {
+                        ", and the other brokers from ZooKeeper"
+                    } else {
+                        ", and the other brokers from its metadata log"
+                    });
+                }
+                (connector, list, found_by)
+            }
+            (None, None) => return Err(not_found.unwrap_or_else(unknown_listeners)),
+        };
     refuse_in_demo(&list)?;
-    let client =
-        client_of(list, properties.as_ref()).map_err(|error| config_error(&error, context.command_config.as_ref()))?;
-    Ok(LiveClient { client: Arc::new(expected.restrict(client.with_fallback(find_peers))), found_by, node_id, host })
+    let client = connector.client(list).with_fallback(find_peers);
+    Ok(LiveClient { client: Arc::new(expected.restrict(client)), found_by, node_id, host })
+}
+
+/// Returns the credentials for addresses that the operator has named.
+///
+/// A login comes before the cluster id can be compared. So the broker's password goes only to addresses that the broker
+/// itself would send it to, and the `broker.login` setting does not apply to any other.
+fn connector_for_named(
+    context: &Context,
+    login: &Login<'_>,
+    list: &[Address],
+    image: Option<Arc<MetadataImage>>,
+) -> Result<Connector, OpError> {
+    let Login::Broker(node, listener) = login else {
+        return login.connector(context);
+    };
+    let own = BrokerListener::all_of(&node.broker).into_iter().filter(|it| login.fits(&it.name, &it.protocol));
+    let mut known: Vec<Address> = own.flat_map(|it| it.addresses).filter_map(|it| Address::parse(&it).ok()).collect();
+    if !list.iter().all(|it| known.contains(it)) {
+        known.extend(stored_image(context, node, image).iter().flat_map(|it| login.registered(it, |_| true)));
+    }
+    let Some(stranger) = list.iter().find(|it| !known.contains(it)) else {
+        return login.connector(context);
+    };
+    if !is_requested() {
+        return Login::Anonymous.connector(context);
+    }
+    let connector = login.connector(context)?;
+    if !connector.reveals_secret() {
+        return Ok(connector);
+    }
+    Err(OpError::refused(format!(
+        "the broker's password is not sent to {stranger}, because no broker of this cluster is known to have listener {} there",
+        listener.name
+    ))
+    .code(ErrorCode::ClusterMismatch)
+    .hint("Leave out --bootstrap, or name a broker by its advertised address. For any other, pass --command-config FILE."))
+}
+
+/// Returns the addresses at which krescue tries a listener of this host's broker.
+fn listener_addresses(
+    context: &Context,
+    login: &Login<'_>,
+    connector: &Connector,
+    listener: &BrokerListener,
+    image: Option<Arc<MetadataImage>>,
+) -> Result<Vec<Address>, OpError> {
+    if let Login::Broker(node, _) = login
+        && connector.checks_host_name()
+    {
+        // The certificate need only have the name that the peers use. Without one in the settings, Kafka takes the host's.
+        let registered = || {
+            let id = host_broker(node)?.node_id;
+            login.registered(&*stored_image(context, node, image)?, |it| it == id).pop()
+        };
+        let configured = |key: &str| {
+            let mut entries = node.broker.properties.get(key)?.split(',').filter_map(|it| it.trim().split_once("://"));
+            Some(entries.find(|(name, _)| name.eq_ignore_ascii_case(&listener.name))?.1)
+        };
+        let advertised = configured("advertised.listeners").or_else(|| configured("listeners"));
+        if let Some(address) = advertised.and_then(|it| Address::parse(it).ok()).or_else(registered) {
+            return Ok(vec![address]);
+        }
+    }
+    parse(&listener.addresses.join(","), "the broker's listener")
+}
+
+/// Returns the `known` cluster metadata, or else reads the one that `node` has.
+fn stored_image(context: &Context, node: &Candidate, known: Option<Arc<MetadataImage>>) -> Option<Arc<MetadataImage>> {
+    known.or_else(|| cluster_topic_settings(&context.settings, node, &node.broker.log_dirs.value).ok()?.image)
 }
 
 /// Refuses in a demo, unless its recorded cluster answers for all of `addresses`.
 fn refuse_in_demo(addresses: &[Address]) -> Result<(), OpError> {
     network::refusal(addresses).map_or(Ok(()), |reason| Err(OpError::refused(reason)))
-}
-
-/// Returns a client of the brokers in `list`, with the security of `properties`.
-pub(crate) fn client_of(list: Vec<Address>, properties: Option<&Properties>) -> Result<Client, ClientError> {
-    let mut all = jvm_properties();
-    all.entries.extend(properties.iter().flat_map(|file| file.entries.iter().cloned()));
-    // A broker that does not answer is itself a finding, so the default timeouts are shorter than a producer's.
-    Client::of_properties(list, &all, SAMPLE_TIMEOUT)
 }
 
 impl BlockingClient {
@@ -230,8 +306,7 @@ fn other_brokers(
     image: Option<Arc<MetadataImage>>,
 ) -> Option<Vec<Address>> {
     host.cluster_id.as_ref()?;
-    let read = || cluster_topic_settings(&context.settings, candidate, &host.log_dirs).ok()?.image;
-    let others = peers(context, image.or_else(read).as_deref()?, host.node_id);
+    let others = peers(context, candidate, &*stored_image(context, candidate, image)?, host.node_id);
     (!others.is_empty()).then_some(others)
 }
 
@@ -249,27 +324,32 @@ fn parse(list: &str, option: &str) -> Result<Vec<Address>, OpError> {
     Address::parse_list(list).map_err(|cause| OpError::usage(format!("{option}: {cause}")))
 }
 
-/// Returns the addresses and a description of the local listener that matches the client's security protocol.
-fn local_listener(
-    candidate: &Candidate,
-    properties: Option<&Properties>,
+fn unknown_listeners() -> OpError {
+    OpError::usage("cannot connect to this host's broker: its listeners are unknown")
+        .code(ErrorCode::BrokerNotFound)
+        .hint("Pass the address of a broker with --bootstrap HOST:PORT.")
+}
+
+/// Returns the listener of this host's broker that `login` is meant for, and the file that configures it.
+fn local_listener<'a>(
+    candidate: &'a Candidate,
+    login: &Login<'_>,
     is_in_container: bool,
-) -> Result<(Vec<Address>, String), OpError> {
-    let unknown = || {
-        OpError::usage("cannot connect to this host's broker: its listeners are unknown")
-            .code(ErrorCode::BrokerNotFound)
-            .hint("Pass the address of a broker with --bootstrap HOST:PORT.")
-    };
-    let path = candidate.broker.path.as_ref().ok_or_else(unknown)?;
+) -> Result<(BrokerListener, &'a Path), OpError> {
+    let path = candidate.broker.path.as_deref().ok_or_else(unknown_listeners)?;
     let listeners = BrokerListener::all_of(&candidate.broker);
-    let wanted = properties.and_then(|file| file.get("security.protocol")).unwrap_or("PLAINTEXT");
-    let matching = listeners.iter().filter(|listener| listener.protocol.eq_ignore_ascii_case(wanted.trim()));
+    let wanted = match login {
+        Login::Broker(_, listener) => &listener.name,
+        Login::Anonymous | Login::File(..) => login.protocol(),
+    };
+    let matching = listeners.iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
     // The other listeners of a container are often for clients outside, whose addresses need not work here.
     let between_brokers = candidate.broker.properties.get("inter.broker.listener.name").map_or(wanted, String::as_str);
     let matching = matching.min_by_key(|it| is_in_container && !it.name.eq_ignore_ascii_case(between_brokers));
     let Some(listener) = matching else {
         let error = OpError::usage(format!("the broker configured in {} has no {wanted} listener", path.display()))
-            .code(ErrorCode::BrokerNotFound);
+            .code(ErrorCode::BrokerNotFound)
+            .hint(login_step().unwrap_or_default());
         let list = listeners.iter().map(|listener| {
             let (name, protocol) = (&listener.name, &listener.protocol);
             let options = match client_properties_beside(path, Some(protocol)) {
@@ -283,8 +363,7 @@ fn local_listener(
         });
         return Err(list.fold(error, OpError::hint));
     };
-    let addresses = listener.addresses.join(",");
-    Ok((parse(&addresses, "the broker's listener")?, format!("listener {} of {}", listener.name, path.display())))
+    Ok((listener.clone(), path))
 }
 
 /// Returns a file in the directory of `config` with a client's settings for `protocol`, or for any secured protocol if that
@@ -304,11 +383,6 @@ pub(crate) fn client_properties_beside(config: &Path, protocol: Option<&str>) ->
             None => !named.eq_ignore_ascii_case("PLAINTEXT"),
         })
     })
-}
-
-fn config_error(error: &ClientError, file: Option<&PathBuf>) -> OpError {
-    let place = file.map_or_else(String::new, |file| format!("{}: ", file.display()));
-    OpError::usage(format!("{place}{}", error.in_one_line())).code(ErrorCode::from(error))
 }
 
 impl From<ClientError> for OpError {
@@ -354,6 +428,14 @@ impl From<ClientError> for OpError {
             _ => Exit::Failed,
         };
         let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
+        let may_lack_login = match &error {
+            ClientError::Refused { code, .. } => code.is_denial(),
+            ClientError::Broken { .. } | ClientError::NotKafka { .. } => true,
+            _ => false,
+        };
+        if may_lack_login && let Some(step) = login_step() {
+            this = this.hint(step);
+        }
         if let Some(source) = std::error::Error::source(&error) {
             this = this.because(source);
         }

@@ -1,17 +1,24 @@
 //! Finds the controllers of a node, and fetches their metadata log.
 
-use crate::client::{Address, Client};
+use crate::client::Address;
 use crate::context::{Context, OpError};
+use crate::host::Host;
 use crate::host::connection::{controller_client, lacks_controller_login, runtime};
 use crate::plan::metadata::{LocalNode, LogFiles, configured_endpoints};
 
 /// Returns the committed log of the quorum's leader, or else the error of each controller.
-pub(crate) fn fetch_committed(context: &Context, node: &LocalNode) -> Result<Result<LogFiles, Vec<String>>, OpError> {
-    if lacks_controller_login(context, |key| node.property(key)) {
-        return Ok(Err(vec!["the controller listener needs client settings from --command-config".to_owned()]));
+pub(crate) fn fetch_committed(
+    context: &Context,
+    host: &Host,
+    node: &LocalNode,
+) -> Result<Result<LogFiles, Vec<String>>, OpError> {
+    if lacks_controller_login(context, &host.candidate) {
+        return Ok(Err(vec![
+            "the controller listener needs client settings from --command-config, or --broker-login".to_owned(),
+        ]));
     }
     let fetch = async |address: &Address| -> Result<LogFiles, OpError> {
-        let client = client_for(context, node, address)?;
+        let client = controller_client(context, &host.candidate, address)?;
         let quorum = client.quorum().await?;
         Ok(client.metadata_log(address, &node.cluster_id(), &quorum).await?)
     };
@@ -23,10 +30,6 @@ pub(crate) fn fetch_committed(context: &Context, node: &LocalNode) -> Result<Res
         }
     }
     Ok(Err(errors))
-}
-
-pub(crate) fn client_for(context: &Context, node: &LocalNode, address: &Address) -> Result<Client, OpError> {
-    controller_client(context, |key| node.property(key), address)
 }
 
 pub(crate) fn parsed(addresses: Vec<String>) -> impl Iterator<Item = Address> {

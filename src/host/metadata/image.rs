@@ -11,7 +11,7 @@ use crate::host::Host;
 pub(crate) fn committed_image(context: &Context, host: &Host) -> Option<MetadataImage> {
     let fetch = || {
         let node = read_node(host).ok()?;
-        fetch_committed(context, &node).ok()?.ok()
+        fetch_committed(context, host, &node).ok()?.ok()
     };
     // The caller may be a task of another runtime, whose thread must not block on this one.
     let files = std::thread::scope(|scope| scope.spawn(fetch).join().ok()?)?;

@@ -8,8 +8,8 @@ use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
 use super::metadata::configured_metadata_dir;
 use crate::disk::{LogDirListing, Storage as _};
 use crate::format::file_name::META_PROPERTIES;
-use crate::host::Host;
-use crate::host::launch::{BrokerService, Standing};
+use crate::host::launch::{BrokerService, Launch, Standing};
+use crate::host::{Candidate, Host};
 use crate::observe::unit_setting;
 use crate::plan::preflight::StartupUser;
 
@@ -20,7 +20,7 @@ impl Host {
             self.launch
                 .container_user()
                 .or_else(|| self.process_user())
-                .or_else(|| self.supervisor_user())
+                .or_else(|| self.launch.supervisor_user(&self.candidate))
                 .or_else(|| self.file_owner())
         };
         self.reads.broker_user.get_or_init(find).as_ref()
@@ -30,41 +30,6 @@ impl Host {
         let pid = self.candidate.pid?;
         let stat = std::fs::metadata(format!("/proc/{pid}")).ok()?;
         Some(user_with_id(stat.uid(), format!("the user of process {pid}")))
-    }
-
-    fn supervisor_user(&self) -> Option<StartupUser> {
-        // The unit of a container names the user of Docker's client.
-        if self.launch.is_in_container() {
-            return None;
-        }
-        match &self.launch.service {
-            Some(BrokerService::Supervisord(program)) => {
-                named_user(program.user.as_ref()?, format!("user= of the supervisord program {}", program.name))
-            }
-            Some(BrokerService::Systemd(unit)) => self.unit_user(unit),
-            _ => self.unit_user(self.candidate.unit.as_ref()?),
-        }
-    }
-
-    fn unit_user(&self, unit: &str) -> Option<StartupUser> {
-        let setting = |key: &str| unit_setting(Path::new("/"), unit, key);
-        let Some(name) = setting("User") else {
-            // Any other command than Kafka's own script may change the user, and so may a drop-in that was not read.
-            let command = setting("ExecStart")?.value;
-            let program = Path::new(command.split_whitespace().next()?).file_stem()?;
-            let stays_root = program == "kafka-server-start"
-                && self.launch.standing == Standing::Intended
-                && setting("DynamicUser").is_none();
-            return stays_root.then(|| user_with_id(0, format!("systemd's default, as {unit} sets no User=")));
-        };
-        let mut user = named_user(&name.value, name.source("User"))?;
-        if let Some(primary) = setting("Group").and_then(|group| group_id(&group.value)) {
-            user.gids.insert(0, primary);
-        }
-        if let Some(groups) = setting("SupplementaryGroups") {
-            user.gids.extend(groups.value.split_whitespace().filter_map(group_id));
-        }
-        Some(user)
     }
 
     /// Returns the user whose log dirs have the most partitions. Root counts last, because it sets up every new disk.
@@ -99,6 +64,44 @@ impl Host {
         let mut user = user_with_id(stat.uid, format!("the owner of {}", path.display()));
         if user.gids.is_empty() {
             user.gids.push(stat.gid);
+        }
+        Some(user)
+    }
+}
+
+impl Launch {
+    /// Returns the user that the broker's unit or supervisord program names.
+    pub(in crate::host) fn supervisor_user(&self, candidate: &Candidate) -> Option<StartupUser> {
+        // The unit of a container names the user of Docker's client.
+        if self.is_in_container() {
+            return None;
+        }
+        match &self.service {
+            Some(BrokerService::Supervisord(program)) => {
+                named_user(program.user.as_ref()?, format!("user= of the supervisord program {}", program.name))
+            }
+            Some(BrokerService::Systemd(unit)) => self.unit_user(unit),
+            _ => self.unit_user(candidate.unit.as_ref()?),
+        }
+    }
+
+    fn unit_user(&self, unit: &str) -> Option<StartupUser> {
+        let setting = |key: &str| unit_setting(Path::new("/"), unit, key);
+        let Some(name) = setting("User") else {
+            // Any other command than Kafka's own script may change the user, and so may a drop-in that was not read.
+            let command = setting("ExecStart")?.value;
+            let program = Path::new(command.split_whitespace().next()?).file_stem()?;
+            let stays_root = program == "kafka-server-start"
+                && self.standing == Standing::Intended
+                && setting("DynamicUser").is_none();
+            return stays_root.then(|| user_with_id(0, format!("systemd's default, as {unit} sets no User=")));
+        };
+        let mut user = named_user(&name.value, name.source("User"))?;
+        if let Some(primary) = setting("Group").and_then(|group| group_id(&group.value)) {
+            user.gids.insert(0, primary);
+        }
+        if let Some(groups) = setting("SupplementaryGroups") {
+            user.gids.extend(groups.value.split_whitespace().filter_map(group_id));
         }
         Some(user)
     }

@@ -130,7 +130,8 @@ impl Apply<'_> {
         };
         let cluster_id = plan.cluster_id().map(str::to_owned);
         let action = AuditAction::Live { cluster_id, what, line: self.kafka_command.to_owned(), outcome };
-        audit_change(self.state_dir, (&self.who, clock::now()), (&plan.hash, undoes, loss), self.confirmed, action)
+        let authority = (self.confirmed, self.gate.client.broker_login());
+        audit_change(self.state_dir, (&self.who, clock::now()), (&plan.hash, undoes, loss), authority, action)
     }
 
     /// The brokers' error matters more than a failure to audit it, which is therefore ignored.

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use super::apply::{ApplyResult, MoveEnd};
 use super::turns;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, Recipient};
-use crate::engine::{BalanceLock, Confirmed, SavedThrottle, audit_live, saved_throttles};
+use crate::engine::{AuditAction, BalanceLock, Confirmed, SavedThrottle, audit_change, saved_throttles};
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError, clock};
@@ -102,12 +102,18 @@ pub(crate) async fn remove_saved(context: &Context, client: &Client, broker: i32
     };
     let text = remove(client, &lock, &saved).await?;
     // The removal is the last step of the plan that the operator confirmed.
-    audit_live(
+    let action = AuditAction::Live {
+        cluster_id: saved.plan.cluster_id.clone(),
+        what: saved.plan.description(),
+        line: removal_command(context, broker),
+        outcome: format!("interrupted; {text}"),
+    };
+    audit_change(
         &context.state_dir()?.value,
         (&context.who(), clock::now()),
-        (&saved.plan.hash(), &saved.plan),
-        Confirmed::ByHash,
-        (&removal_command(context, broker), &format!("interrupted; {text}")),
+        (&saved.plan.hash(), saved.plan.restores.clone(), None),
+        (Confirmed::ByHash, client.broker_login()),
+        action,
     )?;
     Ok(Some(text))
 }
@@ -158,6 +164,9 @@ fn start_guard(context: &Context, client: &Client, broker: i32) -> Result<Child,
     }
     if let Some(file) = &context.command_config {
         command.arg("--command-config").arg(file);
+    }
+    if client.broker_login().is_some() {
+        command.arg("--broker-login");
     }
     command.args(["balance", "--remove-throttle", "--as-guard"]);
     command.arg(format!("--broker={broker}"));

@@ -2,7 +2,7 @@
 
 use crate::client::Client;
 use crate::ops::Context;
-use crate::ops::cluster::connection::bootstrap_list;
+use crate::ops::cluster::connection::{bootstrap_list, uses_broker_login};
 use crate::ops::offline::planning_options;
 use crate::terms::{CommandLine, shell};
 
@@ -13,7 +13,10 @@ pub(crate) fn client_options(context: &Context, client: &Client) -> String {
 
 /// Returns the options with which Kafka's own tools connect to the brokers in `bootstrap`.
 pub fn kafka_options(context: &Context, bootstrap: &str) -> String {
-    format!("--bootstrap-server {bootstrap}{}", command_config_option(context), bootstrap = shell::quote(bootstrap))
+    // Kafka's tools cannot use the broker's login, so the operator has to name a file.
+    let login =
+        if uses_broker_login(context) { " --command-config FILE".to_owned() } else { command_config_option(context) };
+    format!("--bootstrap-server {}{login}", shell::quote(bootstrap))
 }
 
 /// Returns the command for this run's cluster whose quoted `arguments` a released type holds as text.

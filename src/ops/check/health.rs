@@ -27,6 +27,7 @@ use crate::present::admin::report::readable_description;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::replicas::report::ReplicaReport;
 use crate::terms::Timestamp;
+use crate::terms::broker_login::LoginOffer;
 
 /// How long a check waits for the cluster's answer about the replicas. A frozen peer costs 5 s for each request.
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(25);
@@ -48,6 +49,7 @@ pub(super) struct ProcessSample {
     dirs: Vec<DirSample>,
     catch_up: Option<CatchUp>,
     cluster: Option<Result<Answer, String>>,
+    login_offer: LoginOffer,
     emergency_settings: Vec<EmergencySetting>,
     pub(super) diagnosed: DiagnosisRun,
 }
@@ -75,6 +77,7 @@ impl ProcessSample {
             dirs: dirs.collect(),
             catch_up: None,
             cluster: None,
+            login_offer: host.login_offer(),
             emergency_settings: settings
                 .map(|it| EmergencySetting {
                     plan: it.hash.clone(),
@@ -121,6 +124,7 @@ impl ProcessSample {
                 None => ClusterAnswer::Awaited,
             },
             has_hidden_topics: answer.is_some_and(|it| it.has_hidden_topics),
+            login_offer: self.login_offer,
             replicas: answer.map(|it| &*it.facts.rows).unwrap_or_default(),
             volumes: answer.map(|it| &*it.facts.volumes).unwrap_or_default(),
             diagnoses: &self.diagnosed.diagnoses,

@@ -14,6 +14,7 @@ use crate::plan::preflight::{
     CheckSource, CheckSources, DirState, LogDirFacts, Problem, ProblemKind, SourceState, StartupFacts, not_checked,
 };
 use crate::present::leaders::brokers;
+use crate::terms::broker_login::{LoginOffer, general_step};
 use crate::terms::{CommandLine, TopicPartition, rights};
 
 /// `facts` has the results of the rules, of the scan and of the comparison with the cluster.
@@ -100,7 +101,12 @@ fn leaders(host: &Host, startup: &StartupFacts) -> SourceState {
     if let Some(topic) = hidden_topic(host, &partitions) {
         return SourceState::missing(
             format!("The cluster does not describe topic {topic} to krescue, so its leaders were not asked."),
-            "Pass --command-config FILE with a login that has the Describe permission on all topics.",
+            match host.login_offer() {
+                LoginOffer::Nothing => {
+                    "Pass --command-config FILE with a login that has the Describe permission on all topics.".to_owned()
+                }
+                LoginOffer::Permissions | LoginOffer::Connection => general_step(),
+            },
         );
     }
     let silent = silent_brokers(host, &partitions);
@@ -109,6 +115,8 @@ fn leaders(host: &Host, startup: &StartupFacts) -> SourceState {
     }
     let next = if host.has_cluster_answer() {
         format!("Run {} to see the state of the leaders, then check again.", CommandLine::replicas())
+    } else if host.login_offer() == LoginOffer::Connection {
+        general_step()
     } else {
         "Name a running broker with --bootstrap HOST:PORT, and add --command-config FILE if it needs a login."
             .to_owned()
@@ -144,7 +152,7 @@ fn hidden_topic(host: &Host, partitions: &[&TopicPartition]) -> Option<String> {
     let unlisted: BTreeSet<_> = unlisted.map(|partition| partition.topic.clone()).collect();
     let first = unlisted.first()?.clone();
     let names = Vec::from_iter(unlisted);
-    let answer = cluster.ask_again(host.context(), |client| async move { client.metadata(Some(&names)).await });
+    let answer = cluster.ask_again(|client| async move { client.metadata(Some(&names)).await });
     let Some(Ok(answer)) = answer else {
         return Some(first);
     };

@@ -1,5 +1,6 @@
 //! Chooses the next step after a sample of replicas.
 
+use crate::check::step::StepKind;
 use crate::check::step::{ClusterStep, NextStep, RestoreCondition};
 use crate::client::{Client, OffsetSpec};
 use crate::engine::{ActiveChange, LiveStore};
@@ -16,6 +17,8 @@ use crate::plan::DeletionTimes;
 use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{leader_repair, missing_fact};
+use crate::terms::broker_login;
+use crate::terms::command_line::Subcommand;
 
 use super::sampler::ReplicaScope;
 
@@ -72,6 +75,9 @@ fn for_problems(report: &ReplicaReport) -> Option<NextStep> {
     }
     if let Some((&id, _)) = report.sample.brokers.iter().find(|(_, broker)| broker.failure.is_some()) {
         return step("no_answer", ClusterStep::CheckSilentBroker { id, is_here: is_here(id) });
+    }
+    if !report.hidden.is_empty() && broker_login::step().is_some() {
+        return Some(NextStep::from(StepKind::LogIn(Subcommand::Replicas)).with_code(HIDDEN_TOPICS));
     }
     if !report.hidden.is_empty() {
         return step(HIDDEN_TOPICS, ClusterStep::AllowHiddenTopics);

@@ -23,7 +23,7 @@ pub(crate) fn ask<T: Send>(
         let live = live_client(context, Ok(host.candidate.clone())).ok()?;
         return runtime().ok()?.block_on(question(&live.client));
     }
-    host.cluster()?.ask_again(context, |client| async move { question(&client).await })?
+    host.cluster()?.ask_again(|client| async move { question(&client).await })?
 }
 
 /// Returns the space of the running brokers that report their volumes, unless only the `own` one does.

@@ -296,7 +296,7 @@ impl Broker<'_> {
             return Default::default();
         }
         let topics = topic_names(partitions.iter().map(|(partition, _)| *partition));
-        let lists = cluster.ask_again(self.context, |client| async move { client.elr_lists(Some(&topics)).await });
+        let lists = cluster.ask_again(|client| async move { client.elr_lists(Some(&topics)).await });
         let lists = lists.and_then(Result::ok).unwrap_or_default();
         let found = partitions.into_iter().map(|(partition, known)| {
             let role = match lists.get(partition) {
@@ -309,7 +309,7 @@ impl Broker<'_> {
         let mut found: Vec<_> = found.collect();
         let led = found.iter().filter(|it| it.role != Role::Follower);
         let led: Vec<_> = led.map(|it| it.partition.clone()).collect();
-        let answers = cluster.ask_again(self.context, |client| async move {
+        let answers = cluster.ask_again(|client| async move {
             let logs = replica_logs(&client, metadata, &led).await;
             (removed_replicas(&client, metadata, &led).await, logs)
         });
@@ -398,6 +398,5 @@ pub(crate) fn propose_election(
     (problems, code): (&[Problem], &str),
 ) -> Option<NextStep> {
     let request = election_for(problems)?;
-    host.cluster()?
-        .ask_again(context, |client| async move { Route::new(context, &client).propose(&request, code).await })?
+    host.cluster()?.ask_again(|client| async move { Route::new(context, &client).propose(&request, code).await })?
 }

@@ -142,7 +142,7 @@ fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec
     let (source, mut errors) = if is_stopped {
         (BackupSource::StoppedNode, Vec::new())
     } else {
-        match fetch_committed(context, node)?.map(|files| Backup::new(origin(BackupSource::Quorum), files)) {
+        match fetch_committed(context, host, node)?.map(|files| Backup::new(origin(BackupSource::Quorum), files)) {
             Ok(Some(backup)) => return Ok((backup, Vec::new())),
             Ok(None) => (BackupSource::RunningNode, vec!["the leader's log is damaged".to_owned()]),
             Err(errors) => (BackupSource::RunningNode, errors),

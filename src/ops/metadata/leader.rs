@@ -8,7 +8,7 @@ use crate::client::{Address, Client, Quorum};
 use crate::cluster::inspection::{LogEnd, read_from};
 use crate::cluster::{FoldFinding, fold_dir};
 use crate::host::Host;
-use crate::host::metadata::controllers::{client_for, other_controllers, parsed};
+use crate::host::metadata::controllers::{other_controllers, parsed};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};
@@ -83,14 +83,14 @@ fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
     };
     error.causes = vec![errors.join("; ")];
     error.causes.retain(|cause| !cause.is_empty());
-    error.hint("If the quorum is healthy, name a running broker with --bootstrap HOST:PORT, and the client settings with --command-config FILE.")
+    error.hint("If the quorum is healthy, name a running broker with --bootstrap HOST:PORT, and the login with --broker-login or --command-config FILE.")
 }
 
 /// Asks the controllers, and else a broker, which cannot supply the log. The error has one text for each try.
 async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result<Leader, Vec<String>> {
     let mut errors = Vec::new();
     for address in parsed(other_controllers(node)) {
-        match ask_controller(context, node, &address).await {
+        match ask_controller(context, host, node, &address).await {
             Ok(leader) => return Ok(leader),
             Err(error) => errors.push(format!("controller {address}: {}", error.in_one_line())),
         }
@@ -104,8 +104,13 @@ async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result
     Err(errors)
 }
 
-async fn ask_controller(context: &Context, node: &LocalNode, address: &Address) -> Result<Leader, OpError> {
-    let client = client_for(context, node, address)?;
+async fn ask_controller(
+    context: &Context,
+    host: &Host,
+    node: &LocalNode,
+    address: &Address,
+) -> Result<Leader, OpError> {
+    let client = crate::host::connection::controller_client(context, &host.candidate, address)?;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let files = client.metadata_log(address, &node.cluster_id(), &quorum).await?;
     let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();

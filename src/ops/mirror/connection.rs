@@ -8,7 +8,7 @@ use crate::client::{Address, Client, ClientError};
 use crate::format::properties::Properties;
 use crate::mirror::{ClusterFacts, DetailRequest, FactFinding, Facts, Thinning, client_properties};
 use crate::observe::mirror::{LiveRequest, read_details, read_live_facts};
-use crate::ops::cluster::connection::{BlockingClient, client_of};
+use crate::ops::cluster::connection::{BlockingClient, connector_of};
 use crate::ops::mirror::ClusterSource;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::text::duration;
@@ -89,7 +89,7 @@ fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Proper
         }
         (None, None) => (None, String::new()),
     };
-    let client: Result<Client, ClientError> = client_of(list, properties.as_ref());
+    let client = connector_of(properties.as_ref()).map(|connector| connector.client(list));
     client.map_err(|error| OpError::usage(format!("{file}: {}", error.in_one_line())))
 }
 

@@ -161,7 +161,7 @@ impl Advisor<'_> {
         if self.context.bootstrap.is_some() || !host.has_cluster_answer() {
             return None;
         }
-        let peers = peers(&self.context, host.topics().image.as_ref()?, host.node_id()?);
+        let peers = peers(&self.context, &host.candidate, host.topics().image.as_ref()?, host.node_id()?);
         let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
         Some(peers.join(",")).filter(|it| !it.is_empty())
     }

@@ -240,7 +240,7 @@ impl Books<'_> {
         } else {
             (GroupCommits::skipped(), false)
         };
-        let leader_ends = cluster_losses::leader_ends(self.context, self.host, account, &commits);
+        let leader_ends = cluster_losses::leader_ends(self.host, account, &commits);
         let ends = offsets_of(plan, |log| log.log_end_offset);
         let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
         account.name_groups(&commits, is_complete, end_of);
@@ -371,7 +371,7 @@ pub(crate) fn consumer_commits(
     partitions: &[TopicPartition],
     reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
-    let asked = match cluster_losses::commits(context, host, partitions) {
+    let asked = match cluster_losses::commits(host, partitions) {
         Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
         asked => asked.unwrap_or_default(),
     };

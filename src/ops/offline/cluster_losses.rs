@@ -10,7 +10,6 @@ use crate::client::OffsetSpec;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::format::file_name::DirName;
 use crate::host::Host;
-use crate::ops::Context;
 use crate::ops::admin::groups_below::group_commits;
 use crate::ops::cluster::forecast::is_stray;
 use crate::plan::cleanup::GroupCommits;
@@ -66,11 +65,11 @@ pub(super) fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: 
 }
 
 /// Returns the commits of all groups in `partitions`, or `None` if the cluster does not answer.
-pub(crate) fn commits(context: &Context, host: &Host, partitions: &[TopicPartition]) -> Option<GroupCommits> {
+pub(crate) fn commits(host: &Host, partitions: &[TopicPartition]) -> Option<GroupCommits> {
     let cluster = host.cluster()?;
     let ask = || {
-        let asked = cluster
-            .ask_again(context, |client| async move { timeout(TIMEOUT, group_commits(&client, partitions)).await });
+        let asked =
+            cluster.ask_again(|client| async move { timeout(TIMEOUT, group_commits(&client, partitions)).await });
         asked?.ok()?.ok()
     };
     let (asked, known) = cluster.commits.get_or_init(|| (partitions.iter().cloned().collect(), ask()));
@@ -80,12 +79,7 @@ pub(crate) fn commits(context: &Context, host: &Host, partitions: &[TopicPartiti
 /// Returns the leader's log end offset of each partition that `account` truncates to its leader.
 ///
 /// Clients have gone on since the inspection, so a leader is asked again if one of `commits` is after its end.
-pub(super) fn leader_ends(
-    context: &Context,
-    host: &Host,
-    account: &LossAccount,
-    commits: &GroupCommits,
-) -> HashMap<String, Offset> {
+pub(super) fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCommits) -> HashMap<String, Offset> {
     let mut ends = HashMap::new();
     let Some(cluster) = host.cluster() else {
         return ends;
@@ -105,7 +99,7 @@ pub(super) fn leader_ends(
         }
     }
     for (leader, partitions) in outdated {
-        let answers = cluster.ask_again(context, |client| async move {
+        let answers = cluster.ask_again(|client| async move {
             timeout(TIMEOUT, client.offsets(leader, OffsetSpec::LogEnd, &partitions)).await.ok()?.ok()
         });
         let answers = answers.flatten().into_iter().flatten();

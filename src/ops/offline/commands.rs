@@ -7,7 +7,7 @@ use crate::engine::{JobSpec, PlanStore};
 use crate::ops::Context;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::command_line::{command_of, short_hash};
-use crate::settings::{Source, Sourced};
+use crate::settings::{Source, Sourced, broker_login};
 use crate::terms::{CommandLine, GlobalOptions, KafkaVersion};
 
 /// Returns the options of this run that a new plan needs to come out the same.
@@ -15,6 +15,7 @@ use crate::terms::{CommandLine, GlobalOptions, KafkaVersion};
 /// Besides selecting the broker, they name the running cluster, which is a source of settings and of evidence.
 pub(crate) fn planning_options(context: &Context) -> GlobalOptions {
     let options = context.bootstrap.iter().fold(repeated_options(context), GlobalOptions::bootstrap);
+    let options = if broker_login::is_requested() { options.broker_login() } else { options };
     context.command_config.iter().map(|it| it.display()).fold(options, GlobalOptions::command_config)
 }
 

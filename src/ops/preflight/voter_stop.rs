@@ -52,9 +52,9 @@ pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
             let text = format!(
                 "It is unknown whether enough controllers would remain, because krescue could not check {who}."
             );
-            let next = "Check the other controllers. If the cluster needs a login, pass --command-config FILE.";
+            let next = "Check the other controllers. If the cluster needs a login, pass --broker-login or --command-config FILE.";
             // A missing login is no sign of a fault, so it does not change the exit code.
-            let lacks_login = lacks_controller_login(host.context(), |key| setting(host, key));
+            let lacks_login = lacks_controller_login(host.context(), &host.candidate);
             let severity = if lacks_login { Severity::Routine } else { Severity::Warning };
             (None, SourceState::Missing(Box::new(not_checked(text).severity(severity).next(next))))
         }
@@ -99,14 +99,13 @@ fn stop_effect(host: &Host) -> StopEffect {
 /// Asks all voters at once for the state of the quorum. The active controller answers with it, and the others refuse.
 fn ask_voters(host: &Host, addresses: &[(i32, String)], voters: &mut Voters) {
     let Ok(runtime) = runtime() else { return };
-    let setting = |key: &str| setting(host, key);
     let mut requests = JoinSet::new();
-    if lacks_controller_login(host.context(), setting) {
+    if lacks_controller_login(host.context(), &host.candidate) {
         return;
     }
     for (id, address) in addresses.iter().cloned() {
         let Ok(address) = Address::parse(&address) else { continue };
-        let Ok(client) = controller_client(host.context(), setting, &address) else {
+        let Ok(client) = controller_client(host.context(), &host.candidate, &address) else {
             continue;
         };
         let request = async move { (id, tokio::time::timeout(ANSWER_TIMEOUT, client.quorum()).await.ok()) };
@@ -123,8 +122,4 @@ fn ask_voters(host: &Host, addresses: &[(i32, String)], voters: &mut Voters) {
         }
     }
     voters.leader_view = views.into_iter().max_by_key(|quorum| quorum.epoch);
-}
-
-fn setting<'a>(host: &'a Host, key: &str) -> Option<&'a str> {
-    host.candidate.broker.properties.get(key).map(String::as_str)
 }

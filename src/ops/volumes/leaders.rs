@@ -82,7 +82,7 @@ pub(super) fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: 
 }
 
 /// Gives the busiest replicas of a volume that is not served the rates and the limits that the cluster has now.
-pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Host) {
+pub(super) fn add_outage(volume: &mut ListedVolume, host: &Host) {
     let busiest: BTreeSet<_> = volume.load.busiest().iter().take(MAX_REPLICAS).map(|it| it.path.clone()).collect();
     let Some(cluster) = busiest.first().and_then(|_| host.cluster()) else { return };
     let topics: BTreeSet<_> = volume.replicas().map(|it| ConfigResource::Topic(it.0.topic.clone())).collect();
@@ -92,7 +92,7 @@ pub(super) fn add_outage(volume: &mut ListedVolume, context: &Context, host: &Ho
             wanted.entry(copy.leader).or_default().push(partition.clone());
         }
     }
-    let answer = cluster.ask_again(context, |client| async move {
+    let answer = cluster.ask_again(|client| async move {
         let (mut sizes, mut settings) = (LeaderSizes::new(), BTreeMap::new());
         let requests = async {
             settings = client.configs(Recipient::Any, &Vec::from_iter(topics), &LIMITS).await.unwrap_or_default();

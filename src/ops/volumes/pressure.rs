@@ -68,7 +68,7 @@ pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -
             let cleaned_up = std::cell::LazyCell::new(|| cleaned_up_topics(context, host));
             for volume in &mut volumes {
                 if may_wait && !volume.load.is_served {
-                    add_outage(volume, context, host);
+                    add_outage(volume, host);
                 } else if let Some(image) = topics.image.as_ref().filter(|_| may_wait) {
                     add_catch_ups(volume, context, host, image);
                 }

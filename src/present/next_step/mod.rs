@@ -52,6 +52,10 @@ impl NextStep {
             }
             StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
             StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),
+            StepKind::LogIn(command) => {
+                let command = CommandLine::from(*command).with(&self.options.clone().broker_login());
+                format!("{}: {command}", capitalized(crate::terms::broker_login::PURPOSE))
+            }
             StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
             StepKind::RepairDisk { .. } => {
                 run("Repair or replace the disk. See the cause", CommandLine::volumes().build())

@@ -19,8 +19,12 @@ pub(super) fn resolve<'a>(
     setting: &dyn Fn(&str) -> Option<&'a str>,
     on_host: OnHost<'_>,
 ) -> Result<String, Unresolved> {
-    let providers =
-        Providers { setting: &|key| setting(key).map(str::to_owned), variable: &|_| None, cwd: None, on_host };
+    let providers = Providers {
+        setting: &|key| setting(key).map(str::to_owned),
+        variable: &|_| None,
+        cwd: None,
+        read: &|path| provider::read(&on_host(path)),
+    };
     replace(value, |name, address| match providers.look_up(name, address) {
         Ok(found) => Ok(Some(found)),
         Err(provider::Unresolved::Undeclared | provider::Unresolved::MissingKey { .. }) => Ok(None),

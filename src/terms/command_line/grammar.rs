@@ -136,6 +136,11 @@ impl Subcommand {
     }
 }
 
+impl GlobalOptions {
+    // The table has only the options that can all be given together.
+    method!(broker_login "--broker-login");
+}
+
 impl Builder<MetadataPlan> {
     /// Adds the one flag that only `metadata repair` has among the subcommands of this builder.
     pub(crate) fn refetch(self) -> Self {

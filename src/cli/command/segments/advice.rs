@@ -6,11 +6,11 @@ use serde::Serialize;
 
 use crate::cli::output;
 use crate::ops::Context;
+use crate::ops::admin::workflow::kafka_options;
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
 use crate::plan::retention::{LogRetention, RetainedLog};
 use crate::present::retention::advice::Advice;
-use crate::terms::shell;
 
 /// The cause of an unexpected verdict or of a compacted partition's size, and the steps that change it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -38,12 +38,7 @@ impl Explanation {
 
     pub(super) fn new(context: &Context, advice: Advice) -> Self {
         let options = planning_options(context);
-        let address = context.bootstrap.as_deref().unwrap_or("HOST:PORT");
-        let mut client = shell::option("--bootstrap-server", address);
-        if let Some(file) = &context.command_config {
-            client.extend(shell::option("--command-config", file.display()));
-        }
-        let client = shell::join(client);
+        let client = kafka_options(context, context.bootstrap.as_deref().unwrap_or("HOST:PORT"));
         let steps = advice
             .steps
             .into_iter()

@@ -69,6 +69,10 @@ impl ClusterWatch {
         self.demand.send_if_modified(|demand| std::mem::replace(&mut demand.is_watching, is_watching) != is_watching);
     }
 
+    pub(crate) fn is_watching(&self) -> bool {
+        self.demand.borrow().is_watching
+    }
+
     /// Adds the rest of the cluster to the samples, or leaves it out again.
     pub(crate) fn widen(&self, is_widened: bool) {
         self.demand.send_if_modified(|demand| std::mem::replace(&mut demand.is_widened, is_widened) != is_widened);
@@ -101,19 +105,25 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
         }
     };
     runtime.block_on(async {
-        let (mut reported, mut refreshes) = (HiddenTopics::default(), 0);
+        // An earlier thread may have reported hidden topics, so the first answer is always sent.
+        let (mut reported, mut refreshes) = (None, 0);
         // A closed channel means that the dashboard has ended.
         while let Ok(demand) = demands.wait_for(|it| it.is_watching).await.map(|it| *it) {
             if is_stopped || stored > StoredExtent::Nothing {
                 stored.extend(demand, &sampler, messages);
             }
             let is_refresh = std::mem::replace(&mut refreshes, demand.refreshes) != demand.refreshes;
-            let (pause, event) = match sampler.sample(demand, is_refresh).await {
+            let answer = sampler.sample(demand, is_refresh).await;
+            // Another thread has taken over, with another login.
+            if demands.has_changed().is_err() {
+                return;
+            }
+            let (pause, event) = match answer {
                 Ok((facts, hidden)) => {
                     stored = StoredExtent::Replaced;
                     // This goes first, so that no frame shows the visible replicas as all in sync.
-                    if hidden != reported {
-                        reported = hidden.clone();
+                    if reported.as_ref() != Some(&hidden) {
+                        reported = Some(hidden.clone());
                         send(AppEvent::HiddenTopics(hidden));
                     }
                     (pause_after(&facts.rows), AppEvent::Cluster(Box::new(facts)))

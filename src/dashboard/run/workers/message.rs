@@ -26,6 +26,8 @@ pub(crate) enum Message {
     Inspection(u64, Box<Message>),
     /// The inspection has reported everything.
     InspectionEnded,
+    /// The name in the broker's login, which an anonymous one lacks, or why that login cannot be used.
+    BrokerLogin(Result<Option<String>, String>),
     /// The broker was inspected.
     Inspected(Arc<Host>),
     /// The inspection began with this configuration and these files.

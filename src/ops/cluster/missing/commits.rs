@@ -46,7 +46,7 @@ pub(super) fn report(
     }
     // Without a suspicion, the disk is worth only a short read.
     let commits = if old.is_empty() {
-        cluster_losses::commits(broker.context, broker.host, &partitions)
+        cluster_losses::commits(broker.host, &partitions)
             .unwrap_or_else(|| broker.host.commit_reader(broker.context, Some(CommitReach::Newest))())
     } else {
         commits_within(broker.context, broker.host, &partitions, CommitReach::Recent).0

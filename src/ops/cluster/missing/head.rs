@@ -73,7 +73,7 @@ fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicP
         }
     }
     let cluster = broker.host.cluster().filter(|_| !requests.is_empty())?;
-    cluster.ask_again(broker.context, |client| async move {
+    cluster.ask_again(|client| async move {
         let ask = async {
             let mut kept = BTreeMap::new();
             for ((leader, since), partitions) in requests {

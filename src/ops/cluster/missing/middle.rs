@@ -45,7 +45,7 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
 /// Returns for each gap whether the leader has records in it, or `None` without an answer. It fetches one batch for each.
 fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<Option<bool>>> {
     let cluster = broker.host.cluster().filter(|_| !gaps.is_empty())?;
-    cluster.ask_again(broker.context, |client| async move {
+    cluster.ask_again(|client| async move {
         let (deadline, mut answers) = (Instant::now() + TIMEOUT, Vec::new());
         for (replica, gap) in gaps {
             let ask = async {

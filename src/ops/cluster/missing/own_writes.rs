@@ -49,7 +49,7 @@ pub(super) fn problem(
         requests.entry(leader).or_default().push(request);
     }
     requests.first_key_value()?;
-    let (partition, ours, theirs) = cluster.ask_again(broker.context, |client| async move {
+    let (partition, ours, theirs) = cluster.ask_again(|client| async move {
         let deadline = Instant::now() + TIMEOUT;
         for (leader, asked) in requests {
             let answers = timeout_at(deadline, client.epoch_ends(leader, &asked)).await.ok()?.unwrap_or_default();

@@ -14,6 +14,7 @@ use crate::present::replicas::cluster::{features_text, truncation_text};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, UNKNOWN, eta_text, hidden_text, quorum};
 use crate::present::text::{age, bytes, clock, count, plural, rate, recent_age};
+use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 
 /// A sample older than this is not called live.
 const LIVE_MS: i64 = 60_000;
@@ -80,13 +81,28 @@ pub(crate) fn connection(state: &State) -> Vec<Note> {
             let since = clock(*since, &state.setup.zone);
             let reason = format!("No broker has answered since {since}: {cause}");
             let next = "Press r to retry now. To ask other brokers, start krescue with --bootstrap HOST:PORT.";
-            let next = (!is_replay).then(|| Tone::Next.note(next));
+            let next = match state.view.dialogs.broker_login.offer() {
+                LoginOffer::Connection => Some(login_note()),
+                LoginOffer::Permissions | LoginOffer::Nothing => (!is_replay).then(|| Tone::Next.note(next)),
+            };
             [Tone::Warn.note(reason)].into_iter().chain(next).collect()
         }
         None if cluster.facts.is_some() => Vec::new(),
         None if is_replay => vec![Tone::Plain.note("The recording has no replica data so far.")],
         None => vec![Tone::Busy.note("Connecting to the brokers.")],
     }
+}
+
+/// Returns how to see the topics that ACLs hide.
+fn hidden_topics_remedy(state: &State) -> Note {
+    match state.view.dialogs.broker_login.offer() {
+        LoginOffer::Nothing => Tone::Next.note(HIDDEN_TOPICS_REMEDY),
+        LoginOffer::Permissions | LoginOffer::Connection => login_note(),
+    }
+}
+
+pub(crate) fn login_note() -> Note {
+    Tone::Next.note(format!("Press {LOGIN_KEY} to {PURPOSE}. That login is usually a super user."))
 }
 
 /// Returns a lag in bytes, or in records if the bytes are unknown. `~` marks an estimate and `>` a partial sum.
@@ -300,7 +316,7 @@ impl<'a> Sample<'a> {
         notes.push(self.health());
         notes.extend(self.risks());
         if !state.shown().cluster.hidden.is_empty() {
-            notes.push(Tone::Next.note(HIDDEN_TOPICS_REMEDY));
+            notes.push(hidden_topics_remedy(state));
         }
         if let Some((_, broker)) = state.view.replicas.selected_broker() {
             notes.extend(

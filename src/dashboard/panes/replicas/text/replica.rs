@@ -5,7 +5,7 @@ use crate::dashboard::panes::replicas::state::history::TotalLag;
 use crate::dashboard::panes::replicas::state::table::{ReplicaPage, ReplicaScope};
 use crate::observe::cluster::{Cause, ReplicaRow};
 use crate::present::admin;
-use crate::present::replicas::{Advice, HIDDEN_TOPICS_REMEDY, advice, log_text, remedy, remedy_here};
+use crate::present::replicas::{Advice, advice, log_text, remedy, remedy_here};
 use crate::present::text::count;
 
 impl Sample<'_> {
@@ -91,7 +91,7 @@ impl Sample<'_> {
         let (reason, next) = match (view.page(), view.scope) {
             _ if view.filter.is_active() => ("No replica matches the filter.", "Press Esc to clear it."),
             _ if !self.state.shown().cluster.hidden.is_empty() => {
-                return vec![self.health(), Tone::Next.note(HIDDEN_TOPICS_REMEDY)];
+                return vec![self.health(), super::hidden_topics_remedy(self.state)];
             }
             (_, ReplicaScope::Cluster) if self.facts.is_partial() => return vec![self.health()],
             (ReplicaPage::Broker(_), _) => ("The broker has no replicas.", "Press Esc to go back."),

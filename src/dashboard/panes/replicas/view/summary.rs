@@ -8,9 +8,11 @@ use super::tables::{ReplicaList, Tables, trend_cell};
 use super::{chart, notes};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, Prose, Row, Rows, Theme, cells};
 use crate::dashboard::panes::replicas::state::history::Points;
+use crate::dashboard::panes::replicas::text::login_note;
 use crate::dashboard::panes::replicas::text::{Note, Sample, Tone, connection, freshness, lag_size};
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
+use crate::terms::broker_login::LoginOffer;
 
 /// The lines that the chart gets if there is space.
 const CHART_HEIGHT: u16 = 8;
@@ -81,7 +83,8 @@ impl Summary for ReplicasSummary {
 /// Says why there is no current answer. The pane itself has the cause.
 fn status(state: &State) -> Vec<Note> {
     if state.shown().cluster.lost.is_some() {
-        return vec![Tone::Warn.note("No broker answers.")];
+        let lacks_login = state.view.dialogs.broker_login.offer() == LoginOffer::Connection;
+        return [Tone::Warn.note("No broker answers.")].into_iter().chain(lacks_login.then(login_note)).collect();
     }
     connection(state)
 }

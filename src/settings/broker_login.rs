@@ -1,0 +1,213 @@
+//! The login with which a broker connects to its peers, and the operator's choice to use it.
+//!
+//! The choice holds for the whole process, because the public settings have no field for it.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::path::Path;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::broker::trim;
+use super::client::mapped_protocol;
+use super::provider::{Providers, Unresolved};
+use super::{BrokerConfig, SettingsError, Source, decode_properties};
+use crate::format::properties::{Properties, Property};
+use crate::terms::limits;
+
+const PLAINTEXT: &str = "PLAINTEXT";
+const PROTOCOLS: [&str; 4] = [PLAINTEXT, "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+
+/// The TLS settings of a client. A listener's prefix overrides each by itself.
+const TLS_KEYS: [&str; 10] = [
+    "ssl.enabled.protocols",
+    "ssl.endpoint.identification.algorithm",
+    "ssl.key.password",
+    "ssl.keystore.certificate.chain",
+    "ssl.keystore.key",
+    "ssl.keystore.location",
+    "ssl.keystore.password",
+    "ssl.truststore.certificates",
+    "ssl.truststore.location",
+    "ssl.truststore.password",
+];
+/// The SASL settings that a broker reads only with the prefix of both the listener and the mechanism.
+const MECHANISM_KEYS: [&str; 2] = ["sasl.jaas.config", "sasl.login.callback.handler.class"];
+/// The SASL settings that may also have only the listener's prefix, or none.
+const SASL_KEYS: [&str; 11] = [
+    "sasl.kerberos.service.name",
+    "sasl.login.connect.timeout.ms",
+    "sasl.login.read.timeout.ms",
+    "sasl.login.retry.backoff.max.ms",
+    "sasl.login.retry.backoff.ms",
+    "sasl.oauthbearer.client.credentials.client.id",
+    "sasl.oauthbearer.client.credentials.client.secret",
+    "sasl.oauthbearer.header.urlencode",
+    "sasl.oauthbearer.jwt.retriever.class",
+    "sasl.oauthbearer.scope",
+    "sasl.oauthbearer.token.endpoint.url",
+];
+
+static IS_REQUESTED: AtomicBool = AtomicBool::new(false);
+
+/// Records that the operator has asked for the broker's login, with the option or the dashboard's key.
+pub(crate) fn request() {
+    IS_REQUESTED.store(true, Ordering::Relaxed);
+}
+
+pub(crate) fn is_requested() -> bool {
+    IS_REQUESTED.load(Ordering::Relaxed)
+}
+
+/// Returns the `broker.login` setting.
+pub(crate) fn is_remembered() -> bool {
+    // Unit tests must not depend on the settings of the machine.
+    static IS_ON: LazyLock<bool> = LazyLock::new(|| !cfg!(test) && super::session::is_on("broker.login"));
+    *IS_ON
+}
+
+/// The nodes that a broker or a controller connects to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Peers {
+    Brokers,
+    Controllers,
+}
+
+/// The listener on which a node reaches its peers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PeerListener {
+    /// The name, in upper case.
+    pub(crate) name: String,
+    protocol: String,
+    /// The SASL mechanism, which counts only with a SASL protocol.
+    mechanism: String,
+}
+
+impl PeerListener {
+    pub(crate) fn of(broker: &BrokerConfig, peers: Peers) -> Self {
+        let setting = |key: &str| broker.properties.get(key).map(String::as_str).filter(|it| !it.is_empty());
+        let (name, mechanism) = match peers {
+            Peers::Brokers => (
+                setting("inter.broker.listener.name").or_else(|| setting("security.inter.broker.protocol")),
+                setting("sasl.mechanism.inter.broker.protocol"),
+            ),
+            Peers::Controllers => (
+                setting("controller.listener.names").and_then(|names| names.split(',').next()),
+                setting("sasl.mechanism.controller.protocol"),
+            ),
+        };
+        let name = name.unwrap_or(PLAINTEXT).trim().to_ascii_uppercase();
+        let mapped = mapped_protocol(setting("listener.security.protocol.map").unwrap_or_default(), &name);
+        // Kafka's default map gives each protocol's name to itself, and plaintext to a controller listener.
+        let default = if PROTOCOLS.contains(&name.as_str()) { &name } else { PLAINTEXT };
+        let protocol = mapped.unwrap_or_else(|| default.to_owned());
+        Self { name, protocol, mechanism: mechanism.unwrap_or("GSSAPI").to_owned() }
+    }
+
+    pub(crate) fn is_plaintext(&self) -> bool {
+        self.protocol == PLAINTEXT
+    }
+
+    fn prefix(&self) -> String {
+        format!("listener.name.{}.", self.name.to_ascii_lowercase())
+    }
+}
+
+/// What a broker's JVM reads its login from.
+pub(crate) struct LoginSources<'a> {
+    pub(crate) config_path: &'a Path,
+    pub(crate) config: &'a [u8],
+    pub(crate) overrides: &'a [(String, String)],
+    /// The broker's environment. That of krescue must not reach a configuration that another user can write.
+    pub(crate) variables: &'a BTreeMap<String, String>,
+    /// Opens a file by the broker's path of it, which may be relative.
+    pub(crate) open: &'a dyn Fn(&Path) -> io::Result<File>,
+}
+
+impl LoginSources<'_> {
+    /// Returns the properties of a client that connects to `listener` as the broker does.
+    pub(crate) fn client_properties(&self, listener: &PeerListener) -> Result<Properties, SettingsError> {
+        let mut config = decode_properties(self.config_path, self.config)?;
+        let unwritten = |key: &str, value: &str| Property { key: key.to_owned(), value: value.to_owned(), line: 0 };
+        config.entries.extend(self.overrides.iter().map(|(key, value)| unwritten(key, value)));
+        let of_listener = listener.prefix();
+        let of_mechanism = format!("{of_listener}{}.", listener.mechanism.to_ascii_lowercase());
+        let find = |key: &str, prefixes: &[&str]| {
+            prefixes.iter().find_map(|prefix| config.property(&format!("{prefix}{key}")))
+        };
+
+        let mut wanted: Vec<(&str, Vec<&str>)> = Vec::new();
+        if matches!(listener.protocol.as_str(), "SSL" | "SASL_SSL") {
+            let factory = find("ssl.engine.factory.class", &[&of_listener, ""]);
+            if let Some(class) =
+                factory.filter(|it| !matches!(trim(&it.value).rsplit('.').next(), Some("" | "DefaultSslEngineFactory")))
+            {
+                return Err(SettingsError::Value {
+                    key: class.key.clone(),
+                    value: super::visible(trim(&class.value)),
+                    origin: Box::new(self.source_of(class)),
+                    cause: "this Java class supplies the broker's keys, and krescue cannot run it".to_owned(),
+                });
+            }
+            wanted.extend(TLS_KEYS.map(|key| (key, vec![of_listener.as_str(), ""])));
+        }
+        if matches!(listener.protocol.as_str(), "SASL_PLAINTEXT" | "SASL_SSL") {
+            wanted.extend(MECHANISM_KEYS.map(|key| (key, vec![of_mechanism.as_str()])));
+            wanted.extend(SASL_KEYS.map(|key| (key, vec![of_mechanism.as_str(), of_listener.as_str(), ""])));
+        }
+
+        let providers = Providers {
+            setting: &|key| config.get(key).map(|it| trim(it).to_owned()),
+            variable: &|name| self.variables.get(name).cloned(),
+            cwd: Some(Path::new("")),
+            read: &|path| self.provider_file(path),
+        };
+        let mut entries =
+            vec![unwritten("security.protocol", &listener.protocol), unwritten("sasl.mechanism", &listener.mechanism)];
+        for (key, prefixes) in wanted {
+            if let Some(found) = find(key, &prefixes) {
+                let value = providers.resolve(&found.key, &found.value, &self.source_of(found))?;
+                entries.push(Property { key: key.to_owned(), value, line: found.line });
+            }
+        }
+        // Such a listener never asks for the certificate, so the key is not needed and names nobody.
+        if listener.protocol == "SSL" && ignores_certificates(&config, listener) {
+            entries.retain(|it| !it.key.starts_with("ssl.key"));
+        }
+        Ok(Properties { entries })
+    }
+
+    fn source_of(&self, found: &Property) -> Source {
+        match found.line {
+            0 => Source::Detected { how: format!("--override {} of the broker's command line", found.key) },
+            line => Source::File { path: self.config_path.to_owned(), key: found.key.clone(), line },
+        }
+    }
+
+    fn provider_file(&self, path: &Path) -> Result<Option<Vec<u8>>, Unresolved> {
+        match (self.open)(path).and_then(read_settings_file) {
+            Ok(bytes) => Ok(Some(bytes)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(Unresolved::OutOfReach(format!("cannot read {}: {error}", path.display()))),
+        }
+    }
+}
+
+/// Checks whether this node has `listener` itself, and lets its clients connect without asking who they are.
+fn ignores_certificates(config: &Properties, listener: &PeerListener) -> bool {
+    let mut own = config.get("listeners").unwrap_or_default().split(',').filter_map(|it| it.split_once("://"));
+    let auth = config.get(&format!("{}ssl.client.auth", listener.prefix())).or_else(|| config.get("ssl.client.auth"));
+    own.any(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name))
+        && auth.is_none_or(|it| trim(it).eq_ignore_ascii_case("none"))
+}
+
+/// Reads an open properties file, up to the limit of such files.
+pub(crate) fn read_settings_file(file: File) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    file.take(limits::PROPERTIES_FILE.bytes() + 1).read_to_end(&mut bytes)?;
+    if bytes.len() > limits::PROPERTIES_FILE.len() {
+        return Err(io::Error::other(format!("the file is larger than the limit of {}", limits::PROPERTIES_FILE)));
+    }
+    Ok(bytes)
+}

@@ -1,0 +1,47 @@
+//! The offer to connect as the broker does to its peers, whose words differ between the front ends.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The dashboard's key that takes the offer.
+pub(crate) const LOGIN_KEY: char = 'L';
+/// What the offer is for, as a command in lower case.
+pub(crate) const PURPOSE: &str = "connect as the broker does to its peers";
+
+static STEP: OnceLock<String> = OnceLock::new();
+static IS_OPEN: AtomicBool = AtomicBool::new(false);
+
+/// What the broker's own login would add to a connection that has none.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum LoginOffer {
+    /// The broker has no login, krescue may not use it, or a login is in use already.
+    #[default]
+    Nothing,
+    /// It adds what ACLs deny the anonymous user of the plaintext listener.
+    Permissions,
+    /// No listener accepts a client without a login.
+    Connection,
+}
+
+/// Sets the sentence that tells the operator how to take the offer, for the rest of this process.
+pub(crate) fn set_step(sentence: String) {
+    STEP.get_or_init(|| sentence);
+}
+
+/// Records the offer of the broker that this process has last connected to.
+pub(crate) fn set_offer(offer: LoginOffer) {
+    IS_OPEN.store(offer != LoginOffer::Nothing, Ordering::Relaxed);
+}
+
+/// Returns the next step after an error that a login would avoid. It is `None` if the broker has none to offer.
+pub(crate) fn step() -> Option<&'static str> {
+    if !IS_OPEN.load(Ordering::Relaxed) {
+        return None;
+    }
+    STEP.get().map(String::as_str)
+}
+
+/// Returns the next step for a report, which may be stored and so must not repeat this run's arguments.
+pub(crate) fn general_step() -> String {
+    format!("To {PURPOSE}, pass --broker-login, or press {LOGIN_KEY} in the dashboard.")
+}
