@@ -1,7 +1,7 @@
 //! Decides the verdict on a starting or running broker.
 
 use super::all_clear::without_problems;
-use super::controller::QuorumCause;
+use super::controller::{NoLeaderView, QuorumCause};
 use super::diagnosis::{Diagnosis, Harm, is_replaced};
 use super::facts::Known;
 use super::progress::startup_stall;
@@ -17,6 +17,7 @@ use crate::observe::cluster::{self, BrokerVolume, Cause, InSyncIn};
 use crate::observe::server_log::BootPhase;
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::{DirState, Pressure};
+use crate::terms::broker_login::LoginOffer;
 
 /// What a rule is about. The problems of one area follow from each other, so only the worst is named.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -87,6 +88,13 @@ impl Health {
         Self {
             unreachable,
             node_kind: facts.node_kind.clone(),
+            lacks_login: match cause {
+                HealthCause::Unreachable => facts.login_offer == LoginOffer::Connection,
+                HealthCause::HiddenTopics | HealthCause::Quorum(QuorumCause::Unknown(NoLeaderView::NeedsLogin)) => {
+                    facts.login_offer != LoginOffer::Nothing
+                }
+                _ => false,
+            },
             needs_attention: cause.is_local_danger()
                 || facts.is_serving() && filling(known, Pressure::is_tight).is_some(),
             label,

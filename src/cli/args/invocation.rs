@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::{ColorChoice, Parser};
 
 use super::command::Command;
+use super::login::LoginArgs;
 use super::{GlobalArgs, OutputArgs};
 use crate::cli::output::{Colored, Console, Heartbeat, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
@@ -22,6 +23,8 @@ pub(in crate::cli) struct Invocation {
     /// This is needed only on a host with several. A command for the cluster needs no choice if they all belong to it.
     #[arg(long, global = true, value_name = "NAME", help_heading = "Global options")]
     pub(in crate::cli) node: Option<String>,
+    #[command(flatten)]
+    pub(in crate::cli) login: LoginArgs,
     #[command(flatten)]
     pub(in crate::cli) output: OutputArgs,
     /// Without a command, the dashboard opens.

@@ -5,6 +5,7 @@ use crate::format::quantity::short_list;
 use crate::host::Host;
 use crate::host::ports::has_role;
 use crate::log::{FindingCode, Severity};
+use crate::ops::cluster::connection::lacks_controller_login;
 use crate::ops::diagnosis::quorum::ask_through_broker;
 use crate::ops::quorum::VoterClients;
 use crate::plan::preflight::{Problem, SourceState, StartupEffect, StopObjection, StopVerdict, not_checked};
@@ -45,9 +46,9 @@ pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
             let text = format!(
                 "It is unknown whether enough controllers would remain, because krescue could not check {who}."
             );
-            let next = "Check the other controllers. If the cluster needs a login, pass --command-config FILE.";
+            let next = "Check the other controllers. If the cluster needs a login, pass --broker-login or --command-config FILE.";
             // A missing login is no sign of a fault, so it does not change the exit code.
-            let lacks_login = VoterClients::new(host.context(), &host.candidate).lacks_login();
+            let lacks_login = lacks_controller_login(host.context(), &host.candidate);
             let severity = if lacks_login { Severity::Routine } else { Severity::Warning };
             (None, SourceState::Missing(Box::new(not_checked(text).severity(severity).next(next))))
         }

@@ -42,24 +42,16 @@ impl VoterClients {
         }
     }
 
-    pub(crate) fn lacks_login(&self) -> bool {
-        lacks_controller_login(&self.context, |key| self.setting(key))
-    }
-
     /// Asks all `voters` at once. Each has its id and its address.
     pub(crate) fn ask(&mut self, voters: &[(i32, String)]) -> VoterAnswers {
         let without_answer = |why| VoterAnswers { leader_view: Err(why), silent: Vec::new() };
-        if self.lacks_login() {
+        if lacks_controller_login(&self.context, &self.candidate) {
             return without_answer(NoLeaderView::NeedsLogin);
         }
         match self.send(voters) {
             Ok(answers) => self.combine(answers),
             Err(cause) => without_answer(NoLeaderView::Failed(cause)),
         }
-    }
-
-    fn setting(&self, key: &str) -> Option<&str> {
-        self.candidate.broker.properties.get(key).map(String::as_str)
     }
 
     fn send(&mut self, voters: &[(i32, String)]) -> Result<Vec<Answer>, String> {
@@ -69,7 +61,7 @@ impl VoterClients {
             let Ok(parsed) = Address::parse(&address) else { continue };
             let client = match self.clients.remove(&address) {
                 Some(client) => client,
-                None => controller_client(&self.context, |key| self.setting(key), &parsed)
+                None => controller_client(&self.context, &self.candidate, &parsed)
                     .map(Arc::new)
                     .map_err(|error| error.in_one_line())?,
             };
