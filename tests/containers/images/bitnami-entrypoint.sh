@@ -2,6 +2,9 @@
 # Before a broker starts, this writes server.properties from a mounted file or the KAFKA_CFG_* variables, and formats the log dirs.
 set -e
 [[ $* == */run.sh* ]] || exec "$@"
+# Like the vendor's script, this one takes a while and does not end on SIGTERM. Kafka would inherit an empty trap.
+trap : TERM
+sleep 10
 config=/opt/bitnami/kafka/config/server.properties
 if [ -f /bitnami/kafka/config/server.properties ]; then
   cat /bitnami/kafka/config/server.properties >$config
