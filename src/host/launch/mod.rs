@@ -64,8 +64,8 @@ pub(crate) struct Launch {
     pub(crate) overrides: Vec<(String, String)>,
     /// The service that may start the broker with other log dirs than this launch has.
     pub(crate) unclear_service: Option<String>,
-    cwd: Option<PathBuf>,
-    variables: BTreeMap<String, String>,
+    pub(super) cwd: Option<PathBuf>,
+    pub(super) variables: BTreeMap<String, String>,
     pid: Option<u32>,
     unit: Option<String>,
     /// The directories that hold the broker's jars and plug-ins.
