@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::observe::Attempt;
+use crate::observe::container_engine::PendingStart;
 use crate::plan::preflight::Problem;
 use crate::terms::Timestamp;
 
@@ -51,6 +52,8 @@ pub(crate) struct FailureSeries {
     pub(crate) written_at: Option<Timestamp>,
     /// Whether a supervisor is about to start the broker again.
     pub(crate) is_restarting: bool,
+    /// How far that start is, if Docker or Podman makes it.
+    pub(crate) pending: Option<PendingStart>,
     /// Whether a limit keeps ending the log recovery.
     pub(crate) is_recovery_killed: bool,
     /// Whether the run before them has logged its own end on a full volume. The host outlived it, and lost no write.

@@ -11,6 +11,7 @@ use crate::check::outline::Outline;
 use crate::check::step::NextStep;
 use crate::check::verdict::{Assessment, Impact, StartVerdict};
 use crate::log::{FindingCode, Severity};
+use crate::observe::container_engine::PendingStart;
 use crate::plan::cleanup::CleanerNeed;
 use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::{Problem, ProblemKind};
@@ -103,6 +104,11 @@ impl HostReport {
     /// Returns the verdict on the broker in its present state.
     pub(crate) fn label(&self) -> Label {
         self.health.as_ref().map_or(Label::Start(self.assessment.verdict), |it| it.label)
+    }
+
+    /// Returns the start that the engine of a stopped broker's container has begun.
+    pub(crate) fn pending_start(&self) -> Option<&PendingStart> {
+        self.last_stop.as_ref()?.series.pending.as_ref()
     }
 
     /// Returns the health, if it reports a problem.

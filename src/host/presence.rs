@@ -129,7 +129,10 @@ pub fn presence_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Presence {
         let how = format!("process {pid} is the broker for these log dirs");
         return Presence::Running { pid: Some(pid), how, locked };
     }
-    if let Some(writer) = writers_in(log_dirs).into_iter().next() {
+    // An entry script formats the log dirs. Its engine shows that a start is pending.
+    let container = std::cell::LazyCell::new(|| Launches::container_of(candidate));
+    let is_entry_script = |pid| container.as_ref().is_some_and(|it| it.is_in_entry_script(pid));
+    if let Some(writer) = writers_in(log_dirs).into_iter().find(|it| !is_entry_script(it.pid)) {
         let how = format!("process {} ({}) has {} open for writing", writer.pid, writer.command, writer.file.display());
         return Presence::Running { pid: Some(writer.pid), how, locked };
     }

@@ -5,6 +5,7 @@
 
 mod boot;
 pub mod cluster;
+pub(crate) mod container_engine;
 #[doc(hidden)]
 pub mod fuzzing;
 mod heap;

@@ -40,6 +40,8 @@ impl fmt::Display for ServiceCommand {
 pub(crate) struct ServiceOffer {
     /// It is `None` if the broker has no known service.
     pub(crate) command: Option<ServiceCommand>,
+    /// Whether krescue kills a container in which Kafka does not run yet, before the command stops it.
+    pub(crate) kills_entry_script: bool,
     /// Why krescue will not run it.
     pub(crate) refusal: Option<String>,
 }

@@ -18,7 +18,12 @@ use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
 
 pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
-    steps.extend(end_crash_loop(facts.report, facts.space.broker).map(Step::Manual));
+    let is_starting = facts.report.pending_start().is_some();
+    match end_crash_loop(facts.report, facts.space.broker) {
+        Some(step) => steps.push(Step::Manual(step)),
+        None if is_starting => return end_with(steps, StepKind::FollowStartup),
+        None => {}
+    }
     make_files_usable(facts, steps)?;
     make_room(facts, steps)?;
     let repaired = repair_and_start(facts, steps);

@@ -4,7 +4,7 @@ import hashlib
 import json
 from pathlib import Path
 
-from kit import MIB, Oracle, run, volume, wait_for
+from kit import CLIENT, MIB, Oracle, run, volume, wait_for
 
 FILE = Path("/srv/shop/compose.yaml")
 SMALL_SEGMENTS = {"segment.bytes": MIB}
@@ -21,7 +21,10 @@ def compose(*arguments):
 def up(*brokers):
     """Starts the brokers, and replaces the container of each whose `service` has changed."""
     FILE.parent.mkdir(exist_ok=True)
-    FILE.write_text(json.dumps({"services": {it.name: it.service for it in brokers}, "volumes": {it.name: {} for it in brokers}}))
+    # Any other volume that a service names exists already.
+    sources = (mount.split(":")[0] for it in brokers for mount in it.service["volumes"])
+    volumes = {name: {"external": True} for name in sources if "/" not in name} | {it.name: it.volume_options for it in brokers}
+    FILE.write_text(json.dumps({"services": {it.name: it.service for it in brokers}, "volumes": volumes}))
     compose("up", "--detach", "--pull", "never")
 
 
@@ -36,31 +39,40 @@ class Broker:
         host = service.get("container_name", name)
         self.oracle = Oracle(f"{host}:29092", self.container)
         self.service = {"image": layout.image, "environment": layout.environment(host, settings), "volumes": [f"{name}:{layout.mount}"], **service}
+        self.volume_options = {}
         if mib:
             run("docker", "volume", "create", f"shop_{name}")
             run("mount", "--move", volume(name, mib, layout), self.volume)
 
+    def up(self):
+        up(self)
+
     def start_with_orders(self, count=3000):
         """Starts this broker alone, and writes records of 1,000 bytes to orders-0."""
-        up(self)
+        self.up()
         self.oracle.wait_until_up()
         self.oracle.create("orders", config=SMALL_SEGMENTS)
         self.oracle.produce("orders", count)
         return self
 
     def inspect(self):
-        return json.loads(run("docker", "inspect", self.container).stdout)[0]
+        return json.loads(run(CLIENT, "inspect", self.container).stdout)[0]
 
     def status(self):
         return self.inspect()["State"]["Status"]
 
     def log(self):
         """Returns the output since the container's last start."""
-        return run("docker", "logs", "--since", self.inspect()["State"]["StartedAt"], self.container).text
+        return run(CLIENT, "logs", "--since", self.inspect()["State"]["StartedAt"], self.container).text
 
     def kill(self):
-        run("docker", "kill", self.container)
-        run("docker", "wait", self.container)
+        run(CLIENT, "kill", self.container)
+        run(CLIENT, "wait", self.container)
+
+    def wait_for_entry_script(self):
+        """Waits until a new run of the container has begun. Its script then needs at least ten seconds."""
+        before = self.inspect()["State"]["StartedAt"]
+        wait_for("the next run", lambda: (state := self.inspect()["State"])["StartedAt"] != before and state["Status"] == "running", timeout=400)
 
     def wait_for_crash_loop(self, restarts=3):
         wait_for(f"{restarts} restarts", lambda: self.inspect()["RestartCount"] >= restarts, timeout=400)

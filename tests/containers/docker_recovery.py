@@ -195,22 +195,3 @@ def drill_compose_down_apache():
 
 def drill_compose_down_bitnami():
     compose_down(BITNAMI)
-
-
-def drill_stop_during_the_start_script():
-    """The script ignores SIGTERM, so the broker that it starts needs a second one."""
-    script = "until [ ! -e /tmp/wait ]; do sleep 1; done; exec /etc/kafka/docker/run"
-    broker = Broker(APACHE, command=["sh", "-c", script]).start_with_orders()
-    run("docker", "exec", broker.container, "touch", "/tmp/wait")
-    run("docker", "restart", "-t", "120", broker.container)
-    with Terminal("krescue") as terminal:
-        terminal.expect("START WITH CARE|SAFE TO START")
-        terminal.press("H")
-        terminal.expect(f"docker stop .*{broker.container}")
-        confirm(terminal)
-        wait_for("the stop", lambda: "docker stop" in run("ps", "-eo", "args").text)
-        run("docker", "exec", broker.container, "rm", "/tmp/wait")
-        wait_for("the exit", lambda: broker.status() == "exited")
-    assert broker.inspect()["State"]["ExitCode"] != 137
-    run("docker", "start", broker.container)
-    broker.check_serves()

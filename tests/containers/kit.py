@@ -1,4 +1,4 @@
-"""What the drills of both engines share. It works only on the private host that `host` starts."""
+"""What the drills of all engines share. It works only on the private host that `host` starts."""
 
 import errno
 import json
@@ -17,6 +17,8 @@ HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parent.parent
 ARCH = os.uname().machine
 MIB = 1 << 20
+# The client that runs single containers. The host of Kubernetes has Docker too.
+CLIENT = "podman" if os.environ.get("CONTAINER_ENGINE") == "podman" else "docker"
 
 if "CONTAINER_ENGINE" not in os.environ or os.uname().nodename != "node":
     sys.exit("Drills need a private host. Start them with tests/containers/run.")
@@ -152,7 +154,7 @@ def grant(rights, namespace="default"):
 class Oracle:
     """Keeps a ledger of the records that Kafka acknowledged, and compares it with what a consumer reads.
 
-    `bootstrap` is HOST:PORT, or a function that returns it. With `container`, the client has that Docker container's network and DNS.
+    `bootstrap` is HOST:PORT, or a function that returns it. With `container`, the client has that container's network and names.
     """
 
     def __init__(self, bootstrap, container=None):
@@ -163,9 +165,9 @@ class Oracle:
     def _call(self, *request):
         command = [sys.executable, HERE / "client.py"]
         if self.container:
-            pid, resolver = run("docker", "inspect", "-f", "{{.State.Pid}} {{.ResolvConfPath}}", self.container).stdout.split()
-            script = 'mount --bind "$0" /etc/resolv.conf && exec "$@"'
-            command = ["nsenter", f"--net=/proc/{pid}/ns/net", "unshare", "--mount", "sh", "-c", script, resolver, *command]
+            pid, *files = run(CLIENT, "inspect", "-f", "{{.State.Pid}} {{.ResolvConfPath}} {{.HostsPath}}", self.container).stdout.split()
+            script = 'mount --bind "$0" /etc/resolv.conf && mount --bind "$1" /etc/hosts && shift && exec "$@"'
+            command = ["nsenter", f"--net=/proc/{pid}/ns/net", "unshare", "--mount", "sh", "-c", script, *files, *command]
         bootstrap = self.bootstrap() if callable(self.bootstrap) else self.bootstrap
         return json.loads(run(*command, input=json.dumps([bootstrap, *request])).stdout)
 

@@ -60,7 +60,7 @@ const COMMANDS: [&str; 42] = [
     "watch",
 ];
 /// Programs that krescue's advice names, apart from itself and Kafka's `*.sh` tools.
-const PROGRAMS: [&str; 15] = [
+const PROGRAMS: [&str; 16] = [
     "chmod",
     "chown",
     "cp",
@@ -70,6 +70,7 @@ const PROGRAMS: [&str; 15] = [
     "lsof",
     "mkdir",
     "mv",
+    "podman",
     "restorecon",
     "rm",
     "sudo",

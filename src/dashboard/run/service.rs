@@ -19,9 +19,10 @@ impl Dashboard {
     pub(super) fn offer_service(&mut self, id: u64, action: ServiceAction) {
         self.with_broker(self.host.clone(), move |context, host| {
             let command = host.as_ref().ok().and_then(|it| control::command(it, action));
+            let kills_entry_script = host.as_ref().is_ok_and(|it| it.launch.engine_container().is_some());
             let checked = host.and_then(|it| control::check(context, &it, action));
             let refusal = checked.err().map(|it| error_text(&it));
-            ServiceEvent::Offered(id, ServiceOffer { command, refusal })
+            ServiceEvent::Offered(id, ServiceOffer { command, kills_entry_script, refusal })
         });
         if action == ServiceAction::Stop {
             // The replicas that are in sync may have changed since the dashboard inspected the broker.

@@ -6,6 +6,7 @@ use crate::check::health::diagnosis::Harm;
 use crate::check::label::{CheckProgress, Label};
 use crate::dashboard::state::lifecycle::Phase;
 use crate::dashboard::state::{State, Subject};
+use crate::observe::container_engine::StartPhase;
 use crate::plan::StopState;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::Presence;
@@ -122,6 +123,12 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let phase = running::phase(state);
     let (text, urgency) = match world.presence()? {
         _ if world.logs.crash_loop().is_some() => ("RESTARTING", Urgency::Danger),
+        Presence::Down if let Some(start) = world.logs.last_stop().and_then(|it| it.series.pending.as_ref()) => {
+            match start.phase {
+                StartPhase::EntryScript => ("STARTING (entry script)", Urgency::Busy),
+                StartPhase::Restarting => ("RESTARTING", Urgency::Danger),
+            }
+        }
         Presence::Down => {
             // A new disk has no marker, but no partition to recover either.
             let is_new = |dir: usize| world.logs.rows().all(|row| row.dir != dir);

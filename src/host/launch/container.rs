@@ -1,4 +1,4 @@
-//! The launch of a broker in a Docker container or in a pod, and what its engine knows about it.
+//! The launch of a broker in a container of Docker or Podman, or in a pod, and what its engine knows about it.
 
 use std::cmp::Reverse;
 use std::io;
@@ -7,16 +7,17 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use nix::unistd::{Gid, getegid, geteuid, getgroups};
 
-use super::docker::{DockerContainer, docker_dir};
+use super::docker::DockerContainer;
 use super::files::ContainerFiles;
 use super::image::{IdleContainer, key_of};
+use super::inventory::has_engine;
 use super::service::console_log_of_process;
 use super::{Launch, Launches, Standing};
 use crate::client::{Address, network};
 use crate::disk::refuse_links_below;
 use crate::host::Candidate;
 use crate::host::pod::Pod;
-use crate::observe::server_log::ContainerExit;
+use crate::observe::container_engine::ContainerEngine;
 use crate::observe::{read_text, server_log_of};
 use crate::plan::preflight::{ClusterIdTrace, StartupUser};
 use crate::settings::BrokerConfig;
@@ -43,19 +44,18 @@ pub(crate) fn enter_container_of(candidate: &Candidate) -> bool {
 
 /// Returns the server log that process `pid` has open, or else the file in which its engine or supervisor keeps its output.
 pub(crate) fn log_of_process(pid: u32) -> io::Result<Option<PathBuf>> {
-    let of_docker = || Some(DockerContainer::of_process(Path::new("/"), pid)?.log_path);
+    let of_docker = || DockerContainer::of_process(Path::new("/"), pid)?.output();
     let output = || Pod::of_session().map(Pod::server_log).or_else(of_docker).filter(|it| it.is_file());
     Ok(server_log_of(Path::new("/proc"), pid)?.or_else(output).or_else(|| console_log_of_process(pid)))
 }
 
 impl Launches {
-    /// Adds the containers in which no broker process is visible. Only root can read Docker's.
+    /// Adds the containers in which no broker process is visible.
     pub(super) fn add_idle_containers(&mut self) {
         let mut docker = DockerContainer::all(&self.root, &mut self.notes);
-        docker
-            .retain(|it| it.is_kafka() && self.found.iter().flat_map(|it| &it.docker).all(|busy| busy.home != it.home));
+        docker.retain(|it| it.is_kafka() && self.found.iter().flat_map(|it| &it.docker).all(|busy| busy.id != it.id));
         // An older container may have the same volume.
-        docker.order_by_cached_key(|it| Reverse((it.is_starting(), it.last_exit().map(|exit| exit.at))));
+        docker.order_by_cached_key(|it| Reverse((it.is_starting(), it.state.finished_at())));
         let pod = Pod::of_session().filter(|_| self.found.is_empty());
         for launch in docker.into_iter().map(of_docker).chain(pod.and_then(of_pod)) {
             if !launch.config.as_os_str().is_empty() {
@@ -67,9 +67,9 @@ impl Launches {
     }
 
     /// Returns the launch of the container that has the log dirs of `candidate`, however that was found.
-    pub(super) fn container_of(candidate: &Candidate) -> Option<Launch> {
+    pub(in crate::host) fn container_of(candidate: &Candidate) -> Option<Launch> {
         let root = Path::new("/");
-        if Pod::of_session().is_none() && !docker_dir(root).join("containers").is_dir() {
+        if Pod::of_session().is_none() && !has_engine(root) {
             return None;
         }
         let mut launches = Self::of_processes(root);
@@ -97,10 +97,9 @@ impl Launches {
 
 fn of_docker(found: DockerContainer) -> Launch {
     let files = ContainerFiles::new(found.mounts(), found.layers().unwrap_or_default());
-    let server_logs = if found.log_path.as_os_str().is_empty() {
-        IMAGE_LOGS.iter().map(|it| files.on_host(Path::new(it))).filter(|it| it.is_file()).collect()
-    } else {
-        vec![found.log_path.clone()]
+    let server_logs = match found.log_file() {
+        Some(file) => vec![file.to_owned()],
+        None => IMAGE_LOGS.iter().map(|it| files.on_host(Path::new(it))).filter(|it| it.is_file()).collect(),
     };
     let idle = IdleContainer {
         written: files.layers.first().cloned(),
@@ -112,7 +111,9 @@ fn of_docker(found: DockerContainer) -> Launch {
     let launch = idle.launch(format!("container {}", found.name()));
     // Other containers of a Kafka image run its tools.
     let is_broker = launch.settings_prefix().is_some();
-    let standing = if is_broker && found.is_starting() { Standing::Intended } else { Standing::Possible };
+    // A log dir on a volume that is not mounted looks as if it had never been used.
+    let may_be_in_use = found.is_starting() || found.volumes().any(|(_, volume)| volume.needs_mount());
+    let standing = if is_broker && may_be_in_use { Standing::Intended } else { Standing::Possible };
     Launch { standing, server_logs, docker: Some(found), ..launch }
 }
 
@@ -140,7 +141,13 @@ impl Launch {
         let inside = self.as_seen_by_broker(&self.config);
         let files = self.container.as_mut()?;
         let found = self.docker.insert(DockerContainer::of_process(root, self.pid?)?);
-        self.server_logs.extend(Some(found.log_path.clone()).filter(|it| it.is_file()));
+        self.server_logs.extend(found.log_file().filter(|it| it.is_file()).map(Path::to_owned));
+        // The engine unmounts a volume with `o=bind` at a stop, so its files are named by their own directory.
+        for (point, dir) in found.volumes().filter_map(|(point, volume)| Some((point, volume.bound_dir()?))) {
+            files.mounts.retain(|(other, _)| other != point);
+            files.mounts.push((point.to_owned(), dir.to_owned()));
+            self.config = files.on_host(&inside);
+        }
         // Docker unmounts the container's root at a stop. The file in the writable layer stays, so the broker is found again.
         let mut layers = found.layers()?;
         layers.truncate(1);
@@ -165,11 +172,12 @@ impl Launch {
     pub(super) fn distrust_links(&self, broker: &BrokerConfig) {
         let places =
             self.container.as_ref().filter(|_| self.pod.is_none()).map(ContainerFiles::places).unwrap_or_default();
-        let volumes = docker_dir(Path::new("/")).join("volumes");
+        let is_volume =
+            |dir: &Path| dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|it| it.ends_with("volumes"));
         let dirs = broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value));
         for dir in dirs.flat_map(|it| it.ancestors()) {
             // A volume outlasts its container.
-            if places.iter().any(|it| it.1 == dir) || dir.ancestors().nth(2) == Some(&volumes) {
+            if places.iter().any(|it| it.1 == dir) || is_volume(dir) {
                 refuse_links_below(dir);
             }
         }
@@ -181,18 +189,19 @@ impl Launch {
         !self.is_in_container() || shares_network || network::is_routed(address)
     }
 
-    /// Checks whether the container's engine can start the broker at any moment. `None` if it has no engine.
-    pub(crate) fn is_start_pending(&self) -> Option<bool> {
-        let by_docker = || Some(self.docker.as_ref()?.now()?.is_starting());
-        self.pod.map(|it| !it.is_held()).or_else(by_docker)
+    /// Returns the names and the mount points of the container's volumes that its engine mounts only while they are in use.
+    pub(crate) fn volumes_to_mount(&self) -> impl Iterator<Item = (&str, &Path)> {
+        let volumes = self.docker.iter().flat_map(DockerContainer::volumes).map(|(_, volume)| volume);
+        volumes.filter(|it| it.needs_mount()).map(|it| (it.name.as_str(), it.mount_point.as_path()))
     }
 
-    /// Returns how the container last ended, and the file with its output.
-    pub(crate) fn last_exit(&self) -> Option<(ContainerExit, PathBuf)> {
-        match self.pod {
-            Some(pod) => Some((pod.last_exit()?, pod.server_log())),
-            None => self.docker.as_ref()?.now().and_then(|it| Some((it.last_exit()?, it.log_path))),
-        }
+    /// Returns the words of a command that keeps `volume` mounted, without starting the broker.
+    pub(crate) fn mount_command(&self, volume: &str) -> Option<(ContainerEngine, Vec<String>)> {
+        let container = self.docker.as_ref()?;
+        let (program, mount, image) =
+            (container.engine.program(), format!("{volume}:/volume"), container.names().image);
+        let words = [program, "run", "-d", "--rm", "-v", &mount, "--entrypoint", "sleep", &image, "86400"];
+        Some((container.engine, words.map(str::to_owned).into()))
     }
 
     /// Returns the container's variable that sets `key`.

@@ -3,9 +3,12 @@
 mod container;
 mod containerd;
 mod docker;
+mod docker_files;
 mod files;
 mod image;
 mod installation;
+mod inventory;
+mod lifecycle;
 mod neighbors;
 mod network;
 mod remembered;
@@ -13,6 +16,7 @@ mod removal;
 mod server_logs;
 mod service;
 mod sources;
+mod volume;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -20,10 +24,14 @@ use std::path::{Path, PathBuf};
 pub(crate) use self::container::{enter_container_of, entered, log_of_process};
 use self::docker::DockerContainer;
 pub(crate) use self::docker::Storage;
-pub(super) use self::docker::{docker_dir, image_versions};
+pub(super) use self::docker_files::image_versions;
 use self::files::ContainerFiles;
 pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
+pub(super) use self::inventory::engine_volumes;
+pub(crate) use self::inventory::is_podman_silent;
+pub(crate) use self::lifecycle::ContainerRun;
+pub(crate) use self::neighbors::LeftVolume;
 pub(super) use self::remembered::LastBroker;
 pub(crate) use self::removal::{Removal, RemovedDir};
 pub(crate) use self::server_logs::DAEMON_OUTPUTS;
@@ -31,6 +39,7 @@ pub(crate) use self::service::BrokerService;
 pub(super) use self::sources::Launches;
 use super::pod::Pod;
 use super::{Candidate, Identity};
+pub(super) use crate::observe::container_engine::docker_dir;
 use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_dir};
 use crate::plan::preflight::BrokerView;
 use crate::settings::{BrokerConfig, Environment, SettingsError, Source, Sourced, own_variable};
@@ -76,6 +85,7 @@ pub(crate) struct Launch {
     /// The files that the broker may log to once it has stopped. They need not exist.
     pub(crate) server_logs: Vec<PathBuf>,
     container: Option<ContainerFiles>,
+    /// Its container, if Docker or Podman runs that.
     docker: Option<DockerContainer>,
     pub(crate) pod: Option<&'static Pod>,
     /// Whether the configuration is no file, but derived from the container's variables. The image may add more settings.

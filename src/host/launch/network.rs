@@ -1,4 +1,4 @@
-//! Reaches a name or an address as the broker's Docker container does, or would if it were running.
+//! Reaches a name or an address as the broker's container does, or would if it were running.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -9,12 +9,13 @@ use serde::Deserialize;
 
 use super::docker::DockerContainer;
 use crate::client::network::{Namespace, NetworkPath};
+use crate::observe::container_engine::ContainerEngine;
 use crate::observe::{is_listening, read_text};
 
 /// Docker's name server in a container. It also knows the containers on the other hosts of a swarm.
 const DOCKER_DNS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
-/// The network on which Docker resolves no names.
-const DEFAULT_BRIDGE: &str = "bridge";
+/// The networks on which Docker and Podman resolve no names.
+const DEFAULT_BRIDGES: [&str; 2] = ["bridge", "podman"];
 
 /// A container's networks by name, and the ports that it publishes.
 #[derive(Clone, Deserialize, Default)]
@@ -46,6 +47,7 @@ impl DockerContainer {
 
     pub(super) fn is_on(&self, network: &str) -> bool {
         self.endpoints().any(|(name, _)| name == network)
+            || network == "host" && self.host_config.network_mode == network
     }
 
     fn publishes(&self, port: u16) -> bool {
@@ -60,7 +62,8 @@ impl DockerContainer {
     fn is_named(&self, host: &str, network: &str, endpoint: &Endpoint) -> bool {
         let short = host.strip_suffix(network).and_then(|it| it.strip_suffix('.')).unwrap_or(host);
         let mut names = endpoint.aliases.iter().flatten().map(String::as_str).chain([self.name(), self.host_name()]);
-        host == endpoint.ip_address || network != DEFAULT_BRIDGE && names.any(|it| it.eq_ignore_ascii_case(short))
+        host == endpoint.ip_address
+            || !DEFAULT_BRIDGES.contains(&network) && names.any(|it| it.eq_ignore_ascii_case(short))
     }
 
     /// Returns the addresses of `host` in the container's `/etc/hosts`, which has those of `--add-host` and `--link`.
@@ -69,12 +72,13 @@ impl DockerContainer {
             let mut words = line.split('#').next()?.split_whitespace();
             words.next()?.parse().ok().filter(|_| words.any(|it| it.eq_ignore_ascii_case(host)))
         };
-        read_text(&self.home.join("hosts")).unwrap_or_default().lines().filter_map(address).collect()
+        read_text(&self.hosts_file()).unwrap_or_default().lines().filter_map(address).collect()
     }
 
     /// Returns the way to `host`, or `None` if only this host's own way is known.
     pub(super) fn route(&self, host: &str, port: u16) -> Option<io::Result<NetworkPath>> {
-        let all = Self::all(&self.root, &mut Vec::new());
+        let mut all = Self::all(&self.root, &mut Vec::new());
+        all.retain(|it| it.engine == self.engine);
         // Compose gives a recreated container the same name.
         let own = all.iter().find(|it| it.name() == self.name()).filter(|it| !it.is_on("host"))?;
         let path = |ips: Vec<IpAddr>, namespace| {
@@ -102,7 +106,7 @@ impl DockerContainer {
                 None => Some(Err(io::Error::other(format!("the container {} is not running", peer.name())))),
             };
         }
-        let namespace = own.namespace().filter(|_| literal.is_none())?;
+        let namespace = own.namespace().filter(|_| literal.is_none() && self.engine == ContainerEngine::Docker)?;
         path(namespace.look_up(DOCKER_DNS, host).ok()?, namespace)
     }
 }

@@ -6,11 +6,13 @@ use super::Launch;
 use super::docker::{DockerContainer, Storage};
 use crate::host::Candidate;
 use crate::observe::ContainerUnit;
+use crate::observe::container_engine::ContainerEngine;
 
 /// What a stop and a start do to a container, beyond restarting the broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Removal {
+    pub(crate) engine: ContainerEngine,
     pub(crate) container: String,
     pub(crate) image: String,
     pub(crate) is_running: bool,
@@ -37,7 +39,7 @@ pub(crate) struct RemovedDir {
 }
 
 impl Launch {
-    /// Returns `None` unless the broker is in a Docker container.
+    /// Returns `None` unless the broker is in a container of Docker or Podman.
     pub(crate) fn removal(&self, candidate: &Candidate) -> Option<Removal> {
         let (container, unit) = (self.docker.as_ref()?, self.container_unit.as_ref());
         let is_automatic = container.is_removed_at_exit();
@@ -71,6 +73,7 @@ impl Launch {
         let metadata_dir = broker.metadata_log_dir.iter().map(|it| &it.value).filter(|it| !configured.contains(it));
         let project = unit.filter(|it| it.runs_project).into_iter().flat_map(|_| others.iter());
         Some(Removal {
+            engine: container.engine,
             container: container.name().to_owned(),
             image: container.names().image,
             is_running: container.pid().is_some(),

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::Launch;
 use super::installation::expand;
+use crate::observe::container_engine::refresh_output;
 use crate::observe::read_text;
 
 /// The names of the server log in Kafka's log4j configuration, and in those of some distributions.
@@ -24,6 +25,9 @@ impl Launch {
     pub(crate) fn logs_of_last_run(&self, config: Option<&Path>) -> Vec<PathBuf> {
         let mut files = self.server_logs.clone();
         if self.is_in_container() {
+            for file in &files {
+                refresh_output(file);
+            }
             return files;
         }
         let config = config.and_then(|it| std::path::absolute(it).ok());

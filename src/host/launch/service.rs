@@ -10,6 +10,7 @@ use super::installation::{expand, snap_unit};
 use super::{Launch, Launches, Standing};
 use crate::host::candidate::real_path;
 use crate::host::pod::Pod;
+use crate::observe::container_engine::ContainerEngine;
 use crate::observe::server_log::LastRun;
 use crate::observe::{ContainerUnit, SupervisedProgram, is_protected};
 
@@ -26,14 +27,14 @@ const SUPERVISORD_FILES: [&str; 5] = [
 pub(crate) enum BrokerService {
     Systemd(String),
     Supervisord(SupervisedProgram),
-    Docker(String),
+    Container(ContainerEngine, String),
     Pod(&'static Pod),
 }
 
 impl BrokerService {
     /// Checks that the manager cannot take the name for an option or a pattern.
     fn has_plain_name(&self) -> bool {
-        let (Self::Systemd(name) | Self::Docker(name) | Self::Supervisord(SupervisedProgram { name, .. })) = self
+        let (Self::Systemd(name) | Self::Container(_, name) | Self::Supervisord(SupervisedProgram { name, .. })) = self
         else {
             return true;
         };
@@ -44,8 +45,10 @@ impl BrokerService {
 }
 
 impl Launch {
-    /// Sets the service of a broker that is or was in a container.
+    /// Sets the service of a broker that is or was in a container, and adds the output that only its engine has.
     pub(super) fn add_container_service(&mut self, root: &Path) {
+        self.server_logs
+            .extend(self.docker.as_ref().filter(|it| it.log_file().is_none()).and_then(DockerContainer::output));
         self.service = self.pod.map(BrokerService::Pod);
         let Some(names) = self.docker.as_ref().map(DockerContainer::names).or_else(|| self.last_container.clone())
         else {
@@ -59,7 +62,7 @@ impl Launch {
             None => true,
         });
         let unit = self.container_unit.as_ref().map(|it| BrokerService::Systemd(it.name.clone()));
-        let container = self.docker.is_some().then_some(BrokerService::Docker(names.name));
+        let container = self.docker.as_ref().map(|it| BrokerService::Container(it.engine, names.name));
         self.service = unit.or(container).filter(BrokerService::has_plain_name);
     }
 }

@@ -125,8 +125,9 @@ impl Launches {
         });
         let mut launch = launches.of_config(config, None);
         // The path of a container's configuration changes when it is recreated, and may change at each start.
-        let is_outdated =
-            !config.is_file() || config.starts_with(docker_dir(&launches.root)) || Pod::of_session().is_some();
+        let is_in_store = config.starts_with(docker_dir(&launches.root))
+            || config.ancestors().any(|dir| dir.ends_with("containers/storage"));
+        let is_outdated = !config.is_file() || is_in_store || Pod::of_session().is_some();
         if is_outdated
             && launch.docker.is_none()
             && launch.pod.is_none()

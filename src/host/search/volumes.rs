@@ -9,7 +9,7 @@ use crate::disk::read_mounts;
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::Candidate;
 use crate::host::identity::read_meta;
-use crate::host::launch::{Launches, docker_dir, expand};
+use crate::host::launch::{Launches, engine_volumes, expand};
 use crate::settings::{BrokerConfig, Source, Sourced};
 
 /// The places on the root file system that are searched like a volume.
@@ -43,7 +43,7 @@ pub(super) fn by_log_dirs(launches: &Launches, notes: &mut Vec<String>) -> Vec<C
     let root = launches.root.as_path();
     let mut starts = launches.unconfigured_volumes();
     starts.extend(DATA_DIRS.iter().flat_map(|it| expand(root, it, notes)));
-    starts.extend(expand(&docker_dir(root), "/volumes/*/_data", notes));
+    starts.extend(engine_volumes(root, notes).iter().map(|it| it.dir().to_owned()));
     let volumes = read_mounts().into_iter().filter(|it| FILE_SYSTEMS.contains(&it.fs_type.as_str()));
     starts.extend(volumes.map(|it| it.mount_point).filter(|point| is_data_volume(root, point)));
     let mut seen = BTreeSet::new();

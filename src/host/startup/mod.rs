@@ -15,8 +15,11 @@ use crate::client::Address;
 use crate::disk::read_mounts;
 use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::host::Host;
+use crate::host::launch::Launch;
 use crate::host::ports::{controllers, has_role, listeners};
-use crate::observe::{Heap, heap_of, max_map_count, mount_error, named_mounts, open_files_of, unit_setting};
+use crate::observe::{
+    Heap, NamedMount, heap_of, max_map_count, mount_error, named_mounts, open_files_of, unit_setting,
+};
 
 use crate::plan::preflight::LockFacts;
 use crate::plan::preflight::{
@@ -121,7 +124,7 @@ fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
             open_files: open_files(root, unit, host.candidate.pid),
             map_count: max_map_count(root),
             heap: heap.map(|heap| Limit { value: heap.bytes, source: heap.source }),
-            mounts: mounts(root, &dirs),
+            mounts: mounts(root, &host.launch, &dirs),
             // Files that a demo writes get the time of the wall clock, not the demo's.
             clock: (!context.now_given && context.whose == crate::context::DataOrigin::Broker).then_some(context.now),
         },
@@ -214,11 +217,17 @@ fn open_files(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Limit
 }
 
 /// Returns the mounts that the log dirs are expected to be on.
-fn mounts(root: &Path, dirs: &[LogDirFacts]) -> Vec<ExpectedMount> {
+fn mounts(root: &Path, launch: &Launch, dirs: &[LogDirFacts]) -> Vec<ExpectedMount> {
     let present = read_mounts();
     let over_a_dir = |point: &Path| dirs.iter().any(|dir| dir.path.starts_with(point));
+    let of_engine = launch.volumes_to_mount().map(|(name, point)| NamedMount {
+        mount_point: point.to_owned(),
+        source: name.to_owned(),
+        told_by: "a volume of the container".to_owned(),
+    });
     named_mounts(root)
         .into_iter()
+        .chain(of_engine)
         .filter(|mount| over_a_dir(&mount.mount_point))
         .map(|mount| {
             let is_mounted = present.iter().any(|of| of.mount_point == mount.mount_point);

@@ -38,12 +38,22 @@ pub(crate) struct ContainerExit {
     pub(crate) status: Option<i64>,
 }
 
-/// Returns the last lines of Docker's log or of `kubectl logs --timestamps`, with the times that the engine gave them.
+impl ContainerExit {
+    pub(crate) fn was_killed(self) -> bool {
+        self.status == Some(KILLED)
+    }
+}
+
+/// What Podman's log file has between the time and the text of a line.
+const STREAM_TAGS: [&str; 4] = ["stdout F ", "stderr F ", "stdout P ", "stderr P "];
+
+/// Returns the last lines of an engine's log file or of its `logs --timestamps`, with the times that the engine gave them.
 fn output_lines(file: &Path) -> Vec<(Timestamp, String)> {
     let bytes = log_end(file, OUTPUT_BYTES).unwrap_or_default().0.concat();
     let split = |line: &str| {
         let record = serde_json::from_str::<Value>(line).ok();
         let (time, text) = record.as_ref().map(|it| (field(it, "time"), field(it, "log"))).or(line.split_once(' '))?;
+        let text = STREAM_TAGS.iter().find_map(|tag| text.strip_prefix(tag)).unwrap_or(text);
         Some((
             Timestamp(time.parse::<jiff::Timestamp>().ok()?.as_millisecond()),
             without_colors(text.trim_end()).into_owned(),

@@ -14,6 +14,7 @@ use super::rotated;
 use super::symptoms::Symptoms;
 use super::tail::Tail;
 use super::wait::FileWait;
+use crate::observe::container_engine::refresh_output;
 
 /// The bytes of one read of the standard input.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -218,6 +219,9 @@ impl LogSource {
     /// is not the readable log of one broker.
     pub fn take(&mut self, boots: &mut Boots, timeout: Duration) -> io::Result<bool> {
         self.read_rotated(boots);
+        if let Some(path) = self.path() {
+            refresh_output(path);
+        }
         let mut rest = match &self.from {
             LogInput::File(tail, _) => tail.unread()?.max(1),
             LogInput::Input(_) => (MAX_CHUNKS * CHUNK_BYTES) as u64,

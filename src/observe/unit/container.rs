@@ -1,4 +1,4 @@
-//! Finds the systemd unit that runs a Docker container, and what its commands remove.
+//! Finds the systemd unit that runs a container of Docker or Podman, and what its commands remove.
 
 use std::path::{Path, PathBuf};
 
@@ -65,7 +65,7 @@ impl ContainerUnit {
     fn read(root: &Path, dirs: &UnitDirs, name: String, container: &ContainerName) -> Option<Self> {
         let files = UnitFiles::read_in(dirs, &name);
         // The environment files and scripts of other services are not read.
-        let may_run = |text: &str| ["docker", "kafka", &container.name].iter().any(|it| text.contains(it));
+        let may_run = |text: &str| ["docker", "podman", "kafka", &container.name].iter().any(|it| text.contains(it));
         if !may_run(&name) && !files.assignments.iter().any(|it| may_run(&it.value)) {
             return None;
         }
@@ -92,7 +92,9 @@ impl ContainerUnit {
 
     /// Checks whether a stop and a start of the unit replace the container by a new one.
     pub(crate) fn removes_container(&self) -> bool {
-        let removes = |it: &Call| it.has_any(&["rm", "down", "--force-recreate"]) && !it.has_any(&["volume", "image"]);
+        let removes = |it: &Call| {
+            it.has_any(&["rm", "down", "--force-recreate", "--replace"]) && !it.has_any(&["volume", "image"])
+        };
         self.prunes_containers() || self.calls.iter().any(removes)
     }
 
@@ -191,9 +193,10 @@ fn calls_of(root: &Path, service: &Service, line: &str, is_at_stop: bool) -> Vec
     let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
     for command in lines.flat_map(|it| it.split([';', '&', '|'])) {
         let words: Vec<String> = split_words(command).iter().map(|it| shell.expand(it)).collect();
-        let program = words
-            .iter()
-            .position(|it| matches!(it.rsplit('/').next(), Some("docker" | "docker-compose")) && !it.contains('='));
+        let program = words.iter().position(|it| {
+            matches!(it.rsplit('/').next(), Some("docker" | "docker-compose" | "podman" | "podman-compose"))
+                && !it.contains('=')
+        });
         match (program, words.as_slice()) {
             (Some(at), _) => {
                 let is_compose = words.iter().skip(at).take(2).any(|it| it.ends_with("compose"));
@@ -246,6 +249,7 @@ mod tests {
             ("ExecStart=/usr/bin/docker start -a kafka", true),
             ("ExecStart=/usr/bin/docker container run --name=%N -e A=b apache/kafka", true),
             ("Environment=N=kafka\nExecStart=/bin/sh -c 'docker pull x; exec docker run --name $$N x'", true),
+            ("ExecStart=/usr/bin/podman run --replace --name kafka apache/kafka", true),
             ("ExecStart=/k/run.sh", true),
             ("ExecStart=/bin/bash /k/run.sh", true),
             ("WorkingDirectory=/srv/k\nExecStart=/usr/bin/docker compose up -d", true),

@@ -20,10 +20,9 @@ const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
 pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Problem]) {
     let unit = host.candidate.unit.as_deref();
     let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);
-    let by_engine = host
-        .launch
-        .is_start_pending()
-        .filter(|it| *it || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
+    stop.series.pending = host.launch.pending_start();
+    let is_pending = if stop.series.pending.is_some() { Some(true) } else { host.launch.is_start_pending() };
+    let by_engine = is_pending.filter(|it| *it || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
     let by_manager = || match &host.launch.service {
         Some(BrokerService::Supervisord(program)) => is_program_due(program),
         _ => unit.and_then(is_restart_pending),

@@ -3,6 +3,7 @@
 //! A rule reports only a cause that still exists.
 
 mod cleaner;
+mod container;
 mod edited_config;
 mod errors;
 mod followers;
@@ -28,6 +29,7 @@ use crate::disk::unless_hung;
 use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::host::last_run::modified_at;
+use crate::observe::container_engine::refresh_output;
 use crate::observe::server_log::Symptoms;
 use crate::observe::{ProcessIdentity, server_log_of};
 use crate::ops::cluster::connection::BlockingClient;
@@ -44,8 +46,10 @@ type Rule = fn(&RunningFacts<'_>) -> Vec<Diagnosis>;
 /// Of two diagnoses with the same harm, the earlier one gives the verdict.
 const RULES: &[Rule] = &[
     |facts| Vec::from_iter(lost_topics::diagnose(facts)),
+    |facts| Vec::from_iter(container::records_left_behind(facts)),
     |facts| Vec::from_iter(outage::leaderless(facts)),
     |facts| Vec::from_iter(open_files::diagnose(facts)),
+    |facts| Vec::from_iter(container::killed_for_memory(facts)),
     replication,
     |facts| Vec::from_iter(transactions::diagnose(facts)),
     |facts| Vec::from_iter(cleaner::diagnose(facts)),
@@ -73,6 +77,7 @@ impl<'a> RunningFacts<'a> {
         let (proc, pid) = (Path::new("/proc"), host.presence.pid());
         let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
         let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|it| it.is_file()).cloned());
+        let log_file = log_file.inspect(|file| refresh_output(file));
         let (log, log_state) = read_log(host, log_file.as_deref());
         Self {
             context,

@@ -9,8 +9,9 @@ use super::backup_room::check_container_limits;
 use super::copies::check_copies;
 use super::stored::log_dirs_of;
 use super::version::check_version;
-use crate::disk::{BrokerUser, users_in};
+use crate::disk::{BrokerUser, Volume, dirs_mounted_by_containers, users_in};
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
+use crate::host::launch::is_podman_silent;
 use crate::host::{Host, Presence};
 use crate::ops::metadata::check_still_safe;
 use crate::ops::service::hold_line;
@@ -193,14 +194,33 @@ pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
 
 /// Refuses between two starts of a container.
 fn check_stays_down(host: &Host) -> Result<(), OpError> {
-    if host.assumes_stop || host.launch.is_start_pending() != Some(true) {
+    if host.assumes_stop {
         return Ok(());
     }
-    let engine = if host.launch.pod.is_some() { "Kubernetes" } else { "Docker" };
+    if host.launch.is_start_pending() != Some(true) {
+        return check_no_unknown_container(host);
+    }
+    let engine = host.launch.engine_container().map_or("Kubernetes", |(engine, _)| engine.name());
     let command = hold_line(host).map_or_else(|| ".".to_owned(), |line| format!(": {line}"));
     Err(OpError::refused(format!("{engine} can start the broker at any moment"))
         .code(ErrorCode::BrokerRunning)
         .hint(format!("To change its files, keep it down first{command}")))
+}
+
+/// Without Podman's answer, only the mounts of its processes show a container that is about to start Kafka.
+fn check_no_unknown_container(host: &Host) -> Result<(), OpError> {
+    if !is_podman_silent() {
+        return Ok(());
+    }
+    for dir in &host.guarded {
+        let mounted = Volume::of(dir).map(|it| dirs_mounted_by_containers(&it.mount_point)).unwrap_or_default();
+        if mounted.iter().any(|it| it.parent().is_some() && dir.starts_with(it)) {
+            return Err(OpError::refused(format!("Podman does not answer, and a running container has mounted {}", dir.display()))
+                .code(ErrorCode::BrokerStateUnknown)
+                .hint("That container may start the broker at any moment. Find out why `podman ps` fails, and stop the container."));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses to change `dirs` while the broker is running, unless it has taken all of them offline. It has if it holds

@@ -3,12 +3,16 @@
 use crate::host::Host;
 use crate::log::FindingCode;
 use crate::plan::preflight::Problem;
+use crate::terms::shell;
 
 /// Adds to each step about the configuration what the container calls the log dir, and where its settings come from.
 pub(super) fn add_container_advice(host: &Host, problems: &mut [Problem]) {
     let launch = &host.launch;
     if !launch.is_in_container() {
         return;
+    }
+    for problem in problems.iter_mut().filter(|it| it.finding.code == FindingCode::NotMounted) {
+        explain_engine_mount(host, problem);
     }
     for problem in problems.iter_mut().filter(|it| it.fixes.is_empty() && !it.finding.next.is_empty()) {
         let inside = problem.dir.as_ref().map(|dir| launch.as_seen_by_broker(dir));
@@ -29,4 +33,18 @@ pub(super) fn add_container_advice(host: &Host, problems: &mut [Problem]) {
         // A step can end with a command, which must stay last.
         problem.finding.next.insert_str(0, &advice);
     }
+}
+
+/// Only its engine knows how to mount a volume on a disk or a share of its own.
+fn explain_engine_mount(host: &Host, problem: &mut Problem) -> Option<()> {
+    let dir = problem.dir.as_ref()?;
+    let (volume, _) = host.launch.volumes_to_mount().find(|(_, point)| dir.starts_with(point))?;
+    let (engine, command) = host.launch.mount_command(volume)?;
+    problem.finding.text = format!(
+        "{} mounts the volume {volume} only while a container uses it, so krescue cannot check its files.",
+        engine.name()
+    );
+    problem.finding.next =
+        format!("Do not format it. Mount it with a container that only waits: {}", shell::join(command));
+    Some(())
 }

@@ -43,7 +43,10 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     } else if let Some(seconds) = host.launch.pod.and_then(Pod::grace_seconds) {
         stop.grace = Grace::Seconds { seconds, source: "terminationGracePeriodSeconds of the pod".to_owned() };
     } else if let Some((seconds, unit)) = host.launch.container_stop_seconds() {
-        stop.grace = Grace::Seconds { seconds, source: format!("Docker's timeout in {unit}") };
+        stop.grace = Grace::Seconds {
+            seconds,
+            source: format!("{}'s timeout in {unit}", host.launch.engine_container().unwrap_or_default().0.name()),
+        };
     }
     let mut by_rules = stop_risks(&facts, &stop);
     let next_startup = startup_problems(host, &facts);

@@ -3,13 +3,12 @@
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
-use super::removal;
-use crate::disk::{LockState, lock_state};
+use super::{container, removal};
 use crate::engine::{AuditAction, JobState, audit_confirmed};
 use crate::host::launch::BrokerService;
 use crate::host::{Host, Presence, presence_of};
+use crate::observe::container_engine::ContainerEngine;
 use crate::observe::protected_program;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, DataOrigin, OpError, clock, simulation};
@@ -20,7 +19,6 @@ use crate::terms::shell;
 
 /// The most characters of a program's output that are shown and audited.
 const MAX_OUTPUT: usize = 1000;
-const LOCK_POLL: Duration = Duration::from_millis(100);
 
 /// Checks whether this session can start and stop the broker.
 pub(crate) fn is_available(context: &Context, host: &Host) -> bool {
@@ -67,7 +65,7 @@ fn check_service(context: &Context, host: &Host) -> Result<(), OpError> {
     let manager = match &host.launch.service {
         _ if simulation::is_active() => return Ok(()),
         _ if context.whose == DataOrigin::Demo => Err("only the demo itself can start and stop its broker"),
-        None => Err("krescue has found no systemd unit, supervisord program or Docker container for this broker. \
+        None => Err("krescue has found no systemd unit, supervisord program or container for this broker. \
                      It ignores a file of supervisord that another user can change"),
         _ if !host.candidate.has_configured_log_dirs() => {
             Err("the verdict is about --log-dirs, but the service uses the log dirs of its configuration")
@@ -81,7 +79,7 @@ fn check_service(context: &Context, host: &Host) -> Result<(), OpError> {
         Some(BrokerService::Pod(_)) => {
             Err("a pod cannot hold or release itself. Leave the dashboard, and use the plugin's --hold or --release")
         }
-        Some(BrokerService::Docker(_)) => Ok("docker"),
+        Some(BrokerService::Container(engine, _)) => Ok(engine.program()),
     };
     find_program(manager.map_err(OpError::refused)?).map(drop)
 }
@@ -130,9 +128,9 @@ fn run_calls(host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
         return simulation::run(order.action).map(|()| output);
     }
     for words in &order.command.0 {
-        output = match (order.action, &host.launch.service) {
-            (ServiceAction::Stop, Some(BrokerService::Docker(_))) => stop_container(host, words)?,
-            _ => call(words)?,
+        output = match order.action {
+            ServiceAction::Stop => container::stop(host, words, call)?,
+            ServiceAction::Start => call(words)?,
         };
     }
     if order.action == ServiceAction::Stop
@@ -144,32 +142,13 @@ fn run_calls(host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
     Ok(output)
 }
 
-/// A start script ignores SIGTERM as the first process of a container, and Docker would kill the broker that it starts only
-/// after the timeout. So the stop is repeated for that broker.
-fn stop_container(host: &Host, words: &[String]) -> Result<String, OpError> {
-    let has_locks = || host.guarded.iter().any(|dir| matches!(lock_state(dir), Ok(LockState::Held { .. })));
-    let was_up = has_locks();
-    std::thread::scope(|scope| {
-        let first = scope.spawn(|| call(words));
-        while !was_up && !first.is_finished() {
-            if has_locks() {
-                return call(words);
-            }
-            std::thread::sleep(LOCK_POLL);
-        }
-        first.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-    })
-}
-
 fn call(words: &[String]) -> Result<String, OpError> {
     let line = shell::join(words);
-    let ran = Command::new(find_program(words.first().map_or("", String::as_str))?)
+    let mut program = Command::new(find_program(words.first().map_or("", String::as_str))?);
+    let ran = ContainerEngine::keep_local(&mut program)
         .args(words.iter().skip(1))
         // supervisorctl prefers a configuration in the working directory, and loads the code that it names.
         .current_dir("/")
-        // The container was found on this host.
-        .env_remove("DOCKER_HOST")
-        .env("DOCKER_CONTEXT", "default")
         // A closed terminal must not interrupt the program.
         .process_group(0)
         .stdin(Stdio::null())

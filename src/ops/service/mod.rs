@@ -1,5 +1,6 @@
-//! Starts and stops the broker through its service manager. The command line prints the command that the dashboard runs.
+//! Starts and stops the broker through its service manager. The command line prints a command that does what the dashboard does.
 
+mod container;
 pub(crate) mod control;
 pub(crate) mod removal;
 pub(crate) mod unattended;
@@ -10,9 +11,6 @@ use crate::observe::UnitCommands;
 use crate::present::service::{ServiceAction, ServiceCommand};
 use crate::terms::CommandLine;
 
-/// The seconds after which Docker kills a broker that is shutting down. Its default of 10 is too short for Kafka.
-const DOCKER_STOP_SECONDS: &str = "600";
-
 fn save_first() -> String {
     format!("a stop deletes its data, so save that as {} shows", CommandLine::preflight().stop())
 }
@@ -20,7 +18,7 @@ fn save_first() -> String {
 /// Returns the command for `action`, if the broker's service is known and the command costs the broker no log dir. A stop
 /// also ends the manager's restarts.
 pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceCommand> {
-    use BrokerService::{Docker, Pod, Supervisord, Systemd};
+    use BrokerService::{Container, Pod, Supervisord, Systemd};
     use ServiceAction::{Start, Stop};
 
     if removal::obstacle(host, action).is_some() {
@@ -34,14 +32,22 @@ pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceComma
         (Supervisord(program), Stop) => call(&["supervisorctl", "stop", &program.name]),
         (Pod(pod), Start) => vec![pod.plugin_command("--release")],
         (Pod(pod), Stop) => vec![pod.plugin_command("--hold")],
-        (Docker(name), Start) => call(&["docker", "start", name]),
-        (Docker(name), Stop) => call(&["docker", "stop", "-t", DOCKER_STOP_SECONDS, name]),
+        (Container(engine, name), Start) => call(&[engine.program(), "start", name]),
+        (Container(engine, name), Stop) => call(&[engine.program(), "stop", "-t", container::STOP_SECONDS, name]),
     }))
 }
 
 /// Returns [`command`] as a line for a shell.
 pub(crate) fn command_line(host: &Host, action: ServiceAction) -> Option<String> {
-    command(host, action).map(|it| it.to_string())
+    let command = command(host, action)?;
+    Some(match &host.launch.service {
+        Some(BrokerService::Container(engine, name))
+            if action == ServiceAction::Stop && host.launch.may_be_looping(host.context().now) =>
+        {
+            container::stop_line(*engine, name)
+        }
+        _ => command.to_string(),
+    })
 }
 
 /// Returns the line that stops the broker, or else the advice not to stop it unprepared.

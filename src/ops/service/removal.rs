@@ -30,7 +30,7 @@ pub(crate) fn problems(host: &Host) -> Vec<Problem> {
             "A stop removes the container {name}, because it was started with --rm. Its log dirs stay, but krescue cannot \
              start it again."
         );
-        let next = format!("Keep its settings for a new container: docker inspect {name}");
+        let next = format!("Keep its settings for a new container: {} inspect {name}", removal.engine.program());
         problems.push(problem(Severity::Warning, text).next(next));
     }
     if let (Some(unit), false) = (&removal.unit, removal.neighbors.is_empty()) {
@@ -46,13 +46,14 @@ fn problem(severity: Severity, text: String) -> Problem {
 
 fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
     let (name, inside) = (shell::quote(&removal.container), dir.inside.display());
+    let program = removal.engine.program();
     let remover = match &removal.unit {
         Some(unit) if !removal.is_automatic => format!("{unit} removes the container {name}"),
-        _ => format!("Docker removes the container {name}, which was started with --rm"),
+        _ => format!("{} removes the container {name}, which was started with --rm", removal.engine.name()),
     };
     let copy = || {
         let (from, to) = (shell::quote_path(&dir.on_host), shell::quote_path(&dir.inside));
-        let pause = if removal.is_running { format!("docker pause {name}; ") } else { String::new() };
+        let pause = if removal.is_running { format!("{program} pause {name}; ") } else { String::new() };
         format!(
             "Copy it to a lasting directory, and mount the copy in a new container with -v DIR:{to}. This copies it: \
              {pause}cp -aT {from} DIR"
@@ -64,8 +65,7 @@ fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
             let kind = if *is_anonymous { "an anonymous volume".to_owned() } else { format!("the volume {volume}") };
             if dir.is_deleted {
                 let keeper = format!("{}-data", removal.container);
-                let keep =
-                    ["docker", "create", "--name", &keeper, "--volumes-from", &removal.container, &removal.image];
+                let keep = [program, "create", "--name", &keeper, "--volumes-from", &removal.container, &removal.image];
                 let next = format!("Keep the volume by giving it to a second container: {}", shell::join(keep));
                 (
                     format!("It is in {kind}, which is deleted when {remover}."),

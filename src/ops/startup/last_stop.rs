@@ -1,5 +1,6 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
 
+use super::container_exit::{add_engine_cause, is_superseded};
 use super::still_full::{has_cleanup_since, has_room_for_logs, is_still_full};
 use super::unit_failures::UnitFailures;
 use crate::check::verdict::{Impact, is_unreadable};
@@ -11,7 +12,9 @@ use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT}
 use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::last_run::{journal_of, last_logged_run, logged_dirs, modified_at, server_logs};
+use crate::host::launch::ContainerRun;
 use crate::log::{FindingCode, Severity};
+use crate::observe::container_engine::{log_name, refresh_output};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, LoggedLoss, RunEnd, is_about_failed_dir, paths_in};
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, SpaceNeed, StartupFacts};
@@ -28,8 +31,10 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
         return None;
     }
     let mut logged_at = None;
-    let mut stop = match last_run(host) {
+    let mut container = host.launch.container_run();
+    let mut stop = match last_run(host, container.as_ref()) {
         Ok(Some((mut run, source))) => {
+            container.take_if(|it| is_superseded(it.exit.at, run.at));
             logged_at = Path::new(&source).is_file().then_some(run.written_at);
             let written_at = written_by_kafka(context, facts, &run);
             if let Some(at) = written_at.and_then(|_| unlogged_shutdown(facts, &run)) {
@@ -40,11 +45,14 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
                 run.at = run.at.max(alive_at.unwrap_or(run.at));
             }
             let now = cause_now(&run, written_at, host, facts, problems);
-            LastStop::of(&run, source, &now, &jiff::tz::TimeZone::system())
+            LastStop::of(&run, log_name(Path::new(&source)), &now, &jiff::tz::TimeZone::system())
         }
         Ok(None) => LastStop::without_log(),
         Err((file, error)) => LastStop::unreadable(file.display().to_string(), &error),
     };
+    if let Some(container) = &container {
+        add_engine_cause(&mut stop, container, problems);
+    }
     let mut found = Vec::from_iter(stop.problem.clone());
     if let Some(unit) = UnitFailures::read(host) {
         found.extend(unit.timeout(facts, logged_at, &mut stop));
@@ -111,23 +119,30 @@ impl FailureWatch {
     pub(super) fn poll(&mut self, host: &Host) -> Option<PathBuf> {
         let before = self.logs.iter().map(|(_, at)| *at).max()?;
         for (file, at) in &mut self.logs {
+            refresh_output(file);
             *at = modified_at(file);
         }
         self.logs.iter().find(|(_, at)| *at > before)?;
-        let (run, source) = last_run(host).ok()??;
+        let (run, source) = last_run(host, host.launch.container_run().as_ref()).ok()??;
         let has_failed = matches!(run.end, RunEnd::Error(_)) && Some(run.written_at) > before;
         Some(PathBuf::from(source)).filter(|file| has_failed && file.is_file())
     }
 }
 
 /// Returns the last run of this broker, and the name of the log that shows it.
-fn last_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+fn last_run(
+    host: &Host,
+    container: Option<&ContainerRun>,
+) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let logged = last_logged_run(host)?;
-    if let Some((exit, output)) = host.launch.last_exit()
+    let of_engine = container.map(|it| (it.exit, it.output.clone().unwrap_or_default()));
+    if let Some((exit, output)) = of_engine.or_else(|| host.launch.pod_exit())
+        && logged.as_ref().is_none_or(|(run, _)| !is_superseded(exit.at, run.at))
         && let Some(failed) = FailedStart::of_container(exit, &output)
         && logged.as_ref().is_none_or(|(run, _)| run.end == RunEnd::Silent || run.at < failed.started_at)
     {
-        return Ok(Some((failed.run, output.display().to_string())));
+        let source = if output.as_os_str().is_empty() { "the container's log".into() } else { output };
+        return Ok(Some((failed.run, source.display().to_string())));
     }
     let Some(unit) = &host.candidate.unit else {
         return Ok(logged);

@@ -8,6 +8,7 @@ pub(crate) mod background;
 mod broker;
 pub(crate) mod catch_up;
 mod causes;
+pub(crate) mod container_exit;
 mod first_pass;
 pub(crate) mod follow;
 pub(crate) mod last_stop;

@@ -25,7 +25,8 @@ pub(super) fn is_still_full(host: &Host, volume: &SpaceNeed, since: Timestamp) -
 pub(super) fn has_room_for_logs(host: &Host) -> bool {
     let logs = server_logs(host);
     let mut spaces = logs.iter().filter_map(|log| VolumeSpace::of(log).ok());
-    spaces.all(|space| space.free >= freed_threshold(space.total))
+    // The copy of a container's output is in memory, which has no size.
+    spaces.all(|space| space.total == 0 || space.free >= freed_threshold(space.total))
 }
 
 fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {

@@ -26,7 +26,7 @@ impl UnitFailures {
     pub(super) fn read(host: &Host) -> Option<Self> {
         if matches!(
             host.launch.service,
-            Some(BrokerService::Supervisord(_) | BrokerService::Docker(_) | BrokerService::Pod(_))
+            Some(BrokerService::Supervisord(_) | BrokerService::Container(..) | BrokerService::Pod(_))
         ) {
             return None;
         }

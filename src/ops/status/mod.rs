@@ -32,7 +32,7 @@ use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
 use crate::present::health::unreachable_text;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::summary::status_boot;
-use crate::present::status::situation::{failure, state_text};
+use crate::present::status::situation::{failure, pending_text, state_text};
 use crate::present::status::{
     KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata, segment_bytes,
 };
@@ -89,6 +89,7 @@ pub(crate) fn inspect(
         (_, Some(pid)) if report.diagnoses.iter().any(|it| it.code == FROZEN) => {
             (format!("The broker is frozen (pid {pid})."), None)
         }
+        _ if let Some(start) = report.pending_start() => (pending_text(start), None),
         _ => (state_text(&host.presence.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
@@ -114,6 +115,7 @@ pub(crate) fn inspect(
         crash_cost_bytes: total(crash_cost(&facts, host.presence.is_running())),
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
         booting: checked.probe.is_starting(),
+        container_state: report.pending_start().map(|it| it.phase),
         boot: progress,
         not_seen: not_checked(host, report, &facts, ends.is_some()),
         metadata: metadata(host),

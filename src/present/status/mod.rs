@@ -50,6 +50,9 @@ pub(crate) struct Status {
     pub(crate) undecided_asks: Option<u64>,
     /// Whether the broker is starting.
     pub(crate) booting: Option<bool>,
+    /// What the broker's container does before Kafka runs in it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) container_state: Option<crate::observe::container_engine::StartPhase>,
     /// The progress of the startup.
     pub(crate) boot: Option<StatusBoot>,
     /// What could not be checked, and why.

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use crate::format::file_name::DirName;
 use crate::log::Severity;
+use crate::observe::container_engine::{PendingStart, StartPhase};
 use crate::plan::preflight::Problem;
 use crate::plan::{PartitionPlan, RecoveryPlan, StopState};
 use crate::present::facts::Presence;
@@ -29,6 +30,19 @@ pub(crate) fn state_text(presence: &Presence, listing: &RecoveryPlan, unreadable
             with_period(&format!("It is unknown whether the broker is running: {why}"))
         }
         (Presence::Down, None) => stopped_text(listing),
+    }
+}
+
+/// Describes a broker that is neither stopped nor running.
+pub(crate) fn pending_text(start: &PendingStart) -> String {
+    let name = &start.container;
+    match start.phase {
+        StartPhase::EntryScript => {
+            format!("The container {name} is running its entry script. Kafka has not started yet.")
+        }
+        StartPhase::Restarting => {
+            format!("The container {name} has exited, and {} is about to restart it.", start.engine.name())
+        }
     }
 }
 

@@ -16,6 +16,7 @@ mod backup_room;
 mod broker_user;
 mod choices;
 mod containerd;
+mod engine_clients;
 mod engines;
 mod host;
 mod layouts;

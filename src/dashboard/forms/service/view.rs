@@ -27,6 +27,10 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
             let text = "The broker serves no clients now. A stop also ends its automatic restarts.";
             dialog.body.blank();
             dialog.body.text(text, theme.title);
+            if form.offer.as_ref().is_some_and(|it| it.kills_entry_script) {
+                let text = "Until Kafka runs, krescue kills the container's entry script. Kafka gets a clean shutdown.";
+                dialog.body.text(text, theme.text);
+            }
         }
     }
     (dialog.scroll, dialog.essential) = (form.scroll, 1);

@@ -1,0 +1,205 @@
+//! Where a broker's container is between two runs of Kafka, and how its last run ended.
+
+use std::path::{Path, PathBuf};
+
+use super::Launch;
+use super::docker::DockerContainer;
+use crate::host::pod::command::has_start_script;
+use crate::observe::container_engine::{ContainerEngine, EndedRun, PendingStart, StartPhase, is_dockerd_running};
+use crate::observe::server_log::ContainerExit;
+use crate::observe::{Script, find_brokers};
+use crate::terms::Timestamp;
+
+/// Podman restarts a container at once, so one that has waited for this many ms stays down.
+const MAX_CLEANUP_MS: i64 = 60_000;
+/// A kill within this many ms after a restart is how an operator ends a crash loop.
+const INTERRUPTED_RUN_MS: i64 = 60_000;
+/// A run that ends within this many ms is a turn of a crash loop.
+const SHORT_RUN_MS: i64 = 600_000;
+/// The bit of SIGTERM in a signal mask of `/proc/PID/status`.
+const SIGTERM_BIT: u64 = 1 << 14;
+
+/// What the engine knows about the last run of a broker's container.
+#[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct ContainerRun {
+    pub(crate) engine: ContainerEngine,
+    pub(crate) container: String,
+    pub(crate) exit: ContainerExit,
+    pub(crate) is_out_of_memory: bool,
+    /// The container's limit in bytes, as it is now.
+    pub(crate) memory_limit: Option<u64>,
+    /// How often the engine has restarted the container since an operator last started it.
+    pub(crate) restarts: u64,
+    pub(crate) is_start_pending: bool,
+    /// The file with the container's output.
+    pub(crate) output: Option<PathBuf>,
+}
+
+impl ContainerRun {
+    /// Checks whether the run is known to have been too short for a broker that has served.
+    pub(crate) fn was_short(&self) -> bool {
+        self.exit.started_at.is_some_and(|at| self.exit.at.0 - at.0 < SHORT_RUN_MS)
+    }
+}
+
+/// The first process of a running container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ContainerProcess {
+    pub(crate) pid: u32,
+    /// It is `false` only if the container is known to have no JVM of Kafka that would act on SIGTERM.
+    pub(crate) may_have_kafka: bool,
+}
+
+fn now_ms() -> i64 {
+    jiff::Timestamp::now().as_millisecond()
+}
+
+impl DockerContainer {
+    /// Returns how far it is with a start of the broker. This does not change once Kafka runs.
+    pub(super) fn start_phase(&self) -> Option<StartPhase> {
+        let state = &self.state;
+        // The process may be hidden from this user.
+        let is_running = self.pid().is_some() || self.is_answer && state.running && !state.restarting;
+        if is_running {
+            // An operator may also run a shell in it, to keep the broker down.
+            let command = self.command();
+            let starts_broker = self.restart_count > 0
+                || has_start_script(&command)
+                || Script::of_container(&command, &self.variables()).is_some();
+            return starts_broker.then_some(StartPhase::EntryScript);
+        }
+        let is_restarting = match self.engine {
+            ContainerEngine::Docker => {
+                state.restarting && (is_dockerd_running(&self.root) || self.root.join("run/docker.sock").exists())
+            }
+            // Podman has no state for a restart. A container is `exited` only once Podman has decided against one.
+            ContainerEngine::Podman => {
+                matches!(state.status.as_str(), "stopped" | "initialized")
+                    && self.host_config.has_restart_policy()
+                    && state.finished_at().is_some_and(|at| now_ms() - at.0 < MAX_CLEANUP_MS)
+            }
+        };
+        is_restarting.then_some(StartPhase::Restarting)
+    }
+
+    pub(super) fn is_starting(&self) -> bool {
+        self.start_phase().is_some()
+    }
+
+    /// Returns the last run as its state shows it. A new start overwrites the exit code.
+    fn run_in_state(&self) -> Option<EndedRun> {
+        let at = self.state.finished_at()?;
+        let started_at = self.state.started_at().filter(|it| *it <= at);
+        let exit = ContainerExit { started_at, at, status: started_at.map(|_| self.state.exit_code) };
+        let is_out_of_memory = self.state.oom_killed && (exit.status.is_none() || exit.was_killed());
+        Some(EndedRun { exit, is_out_of_memory })
+    }
+
+    /// Returns the run that shows why the broker went down.
+    fn last_run(&self) -> Option<EndedRun> {
+        let last = self.run_in_state()?;
+        if self.restart_count == 0 {
+            return last.exit.status.map(|_| last);
+        }
+        let ended_runs = || if self.is_answer { self.engine.ended_runs(&self.id, last.exit.at) } else { Vec::new() };
+        let Some(started_at) = last.exit.started_at else {
+            // Without its status, only repeated restarts show that the run has failed.
+            let of_state = (self.restart_count > 1 || last.is_out_of_memory).then_some(last);
+            return ended_runs().pop().or(of_state);
+        };
+        let was_interrupted = last.exit.was_killed()
+            && !last.is_out_of_memory
+            && !self.is_starting()
+            && last.exit.at.0 - started_at.0 < INTERRUPTED_RUN_MS;
+        if !was_interrupted {
+            return Some(last);
+        }
+        ended_runs().into_iter().rfind(|run| run.exit.at <= started_at).or(Some(last))
+    }
+
+    fn process(&self) -> Option<ContainerProcess> {
+        let (proc, pid) = (self.root.join("proc"), self.pid()?);
+        let namespace = |pid: u32| proc.join(format!("{pid}/ns/mnt")).read_link().ok();
+        let may_be_inside = |other| namespace(other).zip(namespace(pid)).is_none_or(|(theirs, ours)| theirs == ours);
+        let search = find_brokers(&proc);
+        let has_kafka = search.brokers.iter().any(|it| may_be_inside(it.pid) && may_catch_sigterm(&proc, it.pid));
+        Some(ContainerProcess { pid, may_have_kafka: has_kafka || search.hidden > 0 })
+    }
+}
+
+/// A JVM installs its handler before it runs any code of Kafka. Until then, the first process of a container ignores SIGTERM.
+fn may_catch_sigterm(proc: &Path, pid: u32) -> bool {
+    let status = std::fs::read_to_string(proc.join(format!("{pid}/status"))).unwrap_or_default();
+    let caught = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigCgt:")?.trim(), 16).ok());
+    caught.is_none_or(|mask| mask & SIGTERM_BIT != 0)
+}
+
+impl Launch {
+    /// Returns the engine and the name of the broker's container.
+    pub(crate) fn engine_container(&self) -> Option<(ContainerEngine, &str)> {
+        self.docker.as_ref().map(|it| (it.engine, it.name()))
+    }
+
+    /// Checks whether the container's engine can start the broker at any moment. `None` if it has no engine.
+    pub(crate) fn is_start_pending(&self) -> Option<bool> {
+        let by_engine = || Some(self.docker.as_ref()?.now()?.is_starting());
+        self.pod.map(|it| !it.is_held()).or_else(by_engine)
+    }
+
+    /// Returns the start that Docker or Podman has begun. The broker must be known to be down.
+    pub(crate) fn pending_start(&self) -> Option<PendingStart> {
+        let container = self.docker.as_ref()?.now()?;
+        let phase = container.start_phase()?;
+        Some(PendingStart { engine: container.engine, container: container.name().to_owned(), phase })
+    }
+
+    /// Checks whether the container may be in a crash loop, where Kafka and the entry script take turns within seconds.
+    pub(crate) fn may_be_looping(&self, now: Timestamp) -> bool {
+        self.docker.as_ref().is_some_and(|it| {
+            let is_young = it.state.started_at().is_some_and(|at| now.0 - at.0 < SHORT_RUN_MS);
+            let restarts = it.restart_count > 0 || it.host_config.has_restart_policy();
+            it.is_starting() && (self.pid.is_none() || is_young && restarts)
+        })
+    }
+
+    /// Returns the first process of the container, if that is running at this moment.
+    pub(crate) fn container_process(&self) -> Option<ContainerProcess> {
+        self.docker.as_ref()?.now()?.process()
+    }
+
+    /// Checks whether process `pid` belongs to the container, while that runs its entry script.
+    pub(in crate::host) fn is_in_entry_script(&self, pid: u32) -> bool {
+        let Some(own) = &self.docker else { return false };
+        DockerContainer::of_process(&own.root, pid).is_some_and(|it| {
+            it.id == own.id && it.is_starting() && it.process().is_some_and(|process| !process.may_have_kafka)
+        })
+    }
+
+    /// Returns how the container of Docker or Podman last ended.
+    pub(crate) fn container_run(&self) -> Option<ContainerRun> {
+        let container = self.docker.as_ref()?.now()?;
+        let EndedRun { exit, is_out_of_memory } = container.last_run()?;
+        Some(ContainerRun {
+            engine: container.engine,
+            container: container.name().to_owned(),
+            exit,
+            is_out_of_memory,
+            memory_limit: Some(container.host_config.memory).filter(|bytes| *bytes > 0),
+            restarts: container.restart_count,
+            is_start_pending: container.is_starting(),
+            output: container.output(),
+        })
+    }
+
+    /// Checks whether the engine had restarted the container by itself when the broker was opened.
+    pub(crate) fn was_restarted(&self) -> bool {
+        self.docker.as_ref().is_some_and(|it| it.restart_count > 0)
+    }
+
+    /// Returns how the pod's container last ended, and the file with its output.
+    pub(crate) fn pod_exit(&self) -> Option<(ContainerExit, PathBuf)> {
+        let pod = self.pod?;
+        Some((pod.last_exit()?, pod.server_log()))
+    }
+}

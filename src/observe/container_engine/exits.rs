@@ -1,0 +1,84 @@
+//! Reads how a container's recent runs ended, from its engine's events. A restart overwrites that in the container's state.
+
+use serde_json::Value;
+
+use super::ContainerEngine;
+use crate::observe::server_log::ContainerExit;
+use crate::terms::Timestamp;
+
+/// The events of this many seconds before the last exit are read.
+const WINDOW_SECONDS: i64 = 3600;
+
+/// One run of a container.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct EndedRun {
+    pub(crate) exit: ContainerExit,
+    /// Whether the kernel killed it for lack of memory.
+    pub(crate) is_out_of_memory: bool,
+}
+
+impl ContainerEngine {
+    /// Returns the runs of the container `id` up to its exit at `last`, oldest first. Docker keeps only its last 256 events.
+    pub(crate) fn ended_runs(self, id: &str, last: Timestamp) -> Vec<EndedRun> {
+        let since = format!("--since={}", last.0 / 1000 - WINDOW_SECONDS);
+        let [end, format] = match self {
+            Self::Docker => ["--until=0s", "--format={{json .}}"],
+            Self::Podman => ["--stream=false", "--format=json"],
+        };
+        runs_in(&self.ask(&["events", &since, end, format, &format!("--filter=container={id}")]).unwrap_or_default())
+    }
+}
+
+fn runs_in(events: &str) -> Vec<EndedRun> {
+    let mut runs = Vec::new();
+    let mut started_at = None;
+    let mut has_oom = false;
+    for event in events.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+        let Some(at) = time(&event) else { continue };
+        match event.get("Action").or(event.get("Status")).and_then(Value::as_str) {
+            Some("start") => (started_at, has_oom) = (Some(at), false),
+            Some("oom") => has_oom = true,
+            Some("die" | "died") => {
+                let of_docker = || event.pointer("/Actor/Attributes/exitCode")?.as_str()?.parse().ok();
+                // Podman leaves out a status of 0.
+                let status = of_docker().or_else(|| event.get("ContainerExitCode")?.as_i64()).or(Some(0));
+                let exit = ContainerExit { started_at: started_at.take(), at, status };
+                // The kernel may have killed another process of the container, which went on.
+                runs.push(EndedRun { exit, is_out_of_memory: has_oom && exit.was_killed() });
+            }
+            _ => {}
+        }
+    }
+    runs
+}
+
+fn time(event: &Value) -> Option<Timestamp> {
+    let of_podman_4 = || Some(event.get("Time")?.as_str()?.parse::<jiff::Timestamp>().ok()?.as_millisecond());
+    let nanoseconds = event.get("timeNano").and_then(Value::as_i64);
+    nanoseconds.map(|it| it / 1_000_000).or_else(of_podman_4).map(Timestamp)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_events_of_both_engines_give_each_exit() {
+        let docker = r#"{"Action":"oom","timeNano":1000000000}
+            {"Action":"die","Actor":{"Attributes":{"exitCode":"137"}},"timeNano":2000000000}
+            {"Action":"start","timeNano":3000000000}
+            {"Action":"oom","timeNano":4000000000}
+            {"Action":"die","Actor":{"Attributes":{"exitCode":"1"}},"timeNano":5000000000}
+            {"Action":"start","timeNano":6000000000}"#;
+        let podman = r#"{"Status":"start","Time":"1970-01-01T01:00:03+01:00"}
+            {"ContainerExitCode":1,"Status":"died","Time":"1970-01-01T00:00:05Z"}
+            {"Status":"died","Time":"1970-01-01T00:00:07Z"}"#;
+        let summary = |events| -> Vec<_> {
+            let runs = runs_in(events).into_iter();
+            runs.map(|it| (it.exit.started_at.map(|at| at.0), it.exit.at.0, it.exit.status, it.is_out_of_memory))
+                .collect()
+        };
+        assert_eq!(summary(docker), [(None, 2000, Some(137), true), (Some(3000), 5000, Some(1), false)]);
+        assert_eq!(summary(podman), [(Some(3000), 5000, Some(1), false), (None, 7000, Some(0), false)]);
+    }
+}

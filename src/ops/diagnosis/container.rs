@@ -1,0 +1,134 @@
+//! Finds what only the engine of a running broker's container knows.
+
+use std::path::{Path, PathBuf};
+
+use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::cluster::MetadataImage;
+use crate::disk::refuse_links_below;
+use crate::format::file_name::{DirName, META_PROPERTIES, PartitionFile};
+use crate::format::metadata_record::EndPoint;
+use crate::host::last_run::modified_at;
+use crate::host::launch::LeftVolume;
+use crate::host::{Candidate, Identity, topic_settings};
+use crate::ops::startup::container_exit::out_of_memory;
+use crate::present::text::{bytes, plural};
+use crate::settings::{BrokerConfig, Source, Sourced};
+use crate::terms::{Timestamp, shell};
+
+const HOUR_MS: i64 = 3_600_000;
+/// A kill for lack of memory is reported for this many ms.
+const RECENT_KILL_MS: i64 = HOUR_MS;
+/// Log dirs that are older than this many ms, which is Kafka's default retention, are the ones that the operator wants.
+const NEW_LOG_DIR_MS: i64 = 7 * 24 * HOUR_MS;
+/// With the cluster id of an image, only a volume that was in use this many ms before is taken for the same broker's.
+const SUCCESSION_MS: i64 = HOUR_MS;
+/// The length of the host name that an engine makes up for each container.
+const MADE_UP_HOST_LEN: usize = 12;
+
+/// Reports a broker that serves between two kills.
+pub(super) fn killed_for_memory(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let launch = &facts.host.launch;
+    if !launch.was_restarted() {
+        return None;
+    }
+    let run = launch.container_run()?;
+    if !run.is_out_of_memory || facts.now.0 - run.exit.at.0 > RECENT_KILL_MS {
+        return None;
+    }
+    let (reason, step) = out_of_memory(&run);
+    Some(Diagnosis::new("oom_killed", Harm::Risk, reason, step))
+}
+
+/// Reports a recreated container that has begun a new cluster, while its records are in the volume of the one before it.
+pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let (host, image) = (facts.host, facts.image.as_deref()?);
+    let (engine, name) = host.launch.engine_container()?;
+    let formatted_at = host.log_dirs.iter().filter_map(|dir| modified_at(&dir.join(META_PROPERTIES))).max()?;
+    if facts.now.0 - formatted_at.0 > NEW_LOG_DIR_MS {
+        return None;
+    }
+    let volumes = host.launch.left_volumes(&host.log_dirs).into_iter();
+    let earlier = volumes.filter_map(|volume| Predecessor::of(facts, image, formatted_at, volume));
+    let Predecessor { volume, partitions, size, .. } = earlier.max_by_key(|it| it.used_at)?;
+    let reason = format!(
+        "The container {} was recreated without its records. They are in the volume {}, which no container uses: {} in {}.",
+        shell::quote(name),
+        volume.name,
+        bytes(size),
+        plural(partitions, "partition", "partitions"),
+    );
+    let mount = shell::quote(format!("{}:{}", volume.name, volume.mount_point.display()));
+    let step = format!(
+        "Do not prune volumes. To get the records back, recreate the container with -v {mount}. Records that were written \
+         since then stay in the new volume. If the old records are not needed, run `{} volume rm {}`.",
+        engine.program(),
+        volume.name,
+    );
+    Some(Diagnosis::new("volume_left_behind", Harm::Loss, reason, step))
+}
+
+/// A volume in which this broker ran before its log dirs were formatted.
+struct Predecessor {
+    volume: LeftVolume,
+    used_at: Timestamp,
+    /// The partitions that have records, and their bytes.
+    partitions: u64,
+    size: u64,
+}
+
+impl Predecessor {
+    /// The ids alone are too little evidence, because every container of an image can have the same ones.
+    fn of(
+        facts: &RunningFacts<'_>,
+        image: &MetadataImage,
+        formatted_at: Timestamp,
+        volume: LeftVolume,
+    ) -> Option<Self> {
+        let (host, dir) = (facts.host, &volume.log_dir);
+        refuse_links_below(&volume.dir);
+        let dirs = vec![dir.clone()];
+        if host.identity.cluster_id.is_none() || Identity::read(&dirs) != host.identity {
+            return None;
+        }
+        let used_at = entries(dir).filter_map(|path| modified_at(&path)).max()?;
+        let has_own_id = !host.launch.cluster_id_variables().is_empty();
+        if used_at > formatted_at || !has_own_id && formatted_at.0 - used_at.0 > SUCCESSION_MS {
+            return None;
+        }
+        let source = Source::Detected { how: volume.name.clone() };
+        let candidate = Candidate::new("", BrokerConfig::of_log_dirs(Sourced::new(dirs.clone(), source)));
+        let old = topic_settings(&facts.context.settings, &candidate, &dirs, true).ok()?.image?;
+        let node = host.node_id()?;
+        let is_same_broker = addresses(&old.broker(node)?.endpoints) == addresses(&image.broker(node)?.endpoints);
+        // A cluster that has outlived the container restores its replicas.
+        let is_same_history = old.topics().any(|(_, topic)| image.topic_name(topic.topic_id).is_some());
+        if !is_same_broker || is_same_history {
+            return None;
+        }
+        let sizes: Vec<u64> = entries(dir).map(|path| topic_bytes(&path)).filter(|size| *size > 0).collect();
+        (!sizes.is_empty()).then(|| Self { partitions: sizes.len() as u64, size: sizes.iter().sum(), used_at, volume })
+    }
+}
+
+fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    let entries = dir.read_dir().into_iter().flatten().flatten();
+    entries.filter(|it| it.file_type().is_ok_and(|kind| !kind.is_symlink())).map(|it| it.path())
+}
+
+/// Returns the size of the segments in `dir`, if that is a partition of a topic that is not Kafka's own.
+fn topic_bytes(dir: &Path) -> u64 {
+    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    if name(dir).starts_with("__") || !matches!(DirName::parse(&name(dir)), DirName::Normal(_)) {
+        return 0;
+    }
+    let segments = entries(dir).filter(|path| PartitionFile::parse(&name(path)).is_log());
+    segments.filter_map(|path| Some(path.metadata().ok()?.len())).sum()
+}
+
+/// Returns the advertised listeners, without a host name that changes with each container.
+fn addresses(endpoints: &[EndPoint]) -> Vec<(&str, &str, u16)> {
+    let is_made_up = |host: &str| host.len() == MADE_UP_HOST_LEN && host.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let all = endpoints.iter();
+    all.map(|it| (it.name.as_str(), if is_made_up(&it.host) { "" } else { it.host.as_str() }, it.port)).collect()
+}

@@ -1,0 +1,124 @@
+//! Stops a broker's container at once if Kafka does not run in it, and cleanly if it does.
+//!
+//! An entry script ignores SIGTERM, so a stop that waits lets it start Kafka once more. Until Kafka's JVM runs, there is
+//! nothing to shut down. A JVM that starts between the check and the kill needs seconds before it opens a log dir.
+
+use std::path::Path;
+use std::time::Duration;
+
+use crate::disk::{LockState, lock_state};
+use crate::host::Host;
+use crate::host::launch::BrokerService;
+use crate::observe::container_engine::ContainerEngine;
+use crate::ops::OpError;
+use crate::terms::shell;
+
+/// The seconds after which the engine kills a broker that is shutting down. Its default of 10 is too short for Kafka.
+pub(super) const STOP_SECONDS: &str = "600";
+const POLL: Duration = Duration::from_millis(100);
+/// Podman misses a stop that comes between two runs of a container, so the stop is tried this often.
+const MAX_ATTEMPTS: usize = 10;
+
+/// Runs a program with its arguments, and returns what it has printed.
+pub(super) type Call = fn(&[String]) -> Result<String, OpError>;
+
+/// Returns a line for a shell that makes the same choice when it is pasted, which can be several turns of a crash loop later.
+///
+/// With `-z`, grep takes the list of processes as one line. It fails if that names Kafka, and also if there is no list.
+pub(super) fn stop_line(engine: ContainerEngine, name: &str) -> String {
+    let (program, name) = (engine.program(), shell::quote(name));
+    format!(
+        "{program} top {name} | grep -qvz kafka.Kafka && {program} stop -t 0 {name} || {program} stop -t {STOP_SECONDS} {name}"
+    )
+}
+
+/// Runs `words`, which stop the broker's container or its unit, until the container stays down.
+pub(super) fn stop(host: &Host, words: &[String], call: Call) -> Result<String, OpError> {
+    let Some((engine, name)) = host.launch.engine_container() else {
+        return call(words);
+    };
+    let mut watch = EntryScriptWatch { host, engine, name, call, spared: None, has_killed: false };
+    for _ in 0..MAX_ATTEMPTS {
+        // The check comes first, so that a Kafka which it finds gets the signal of the stop.
+        watch.check();
+        let result = std::thread::scope(|scope| {
+            let stop = scope.spawn(|| call(words));
+            while !stop.is_finished() {
+                std::thread::sleep(POLL);
+                if !stop.is_finished() && watch.check() {
+                    let _ = watch.signal("TERM");
+                }
+            }
+            stop.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        });
+        let is_of_unit = !matches!(host.launch.service, Some(BrokerService::Container(..)));
+        match (result, host.launch.is_start_pending()) {
+            (Ok(_), Some(true)) if !is_of_unit => {}
+            (Ok(_), _) if watch.has_killed => return Ok(watch.summary()),
+            // The kill has removed a container that was started with `--rm`.
+            (Err(_), None) if watch.has_killed && !is_of_unit => return Ok(watch.summary()),
+            (result, _) => return result,
+        }
+    }
+    Err(OpError::failed(format!("{} starts the container {name} again after each stop", engine.name()))
+        .hint("Find what starts it, such as a systemd unit, and stop that."))
+}
+
+struct EntryScriptWatch<'a> {
+    host: &'a Host,
+    engine: ContainerEngine,
+    name: &'a str,
+    call: Call,
+    /// The first process of the run in which Kafka was seen. Its script may have work to do after Kafka has ended.
+    spared: Option<u32>,
+    has_killed: bool,
+}
+
+impl EntryScriptWatch<'_> {
+    /// Kills the container if it runs without Kafka. Returns whether it has found a Kafka that it had not seen before.
+    fn check(&mut self) -> bool {
+        if self.spared.is_some_and(|pid| Path::new("/proc").join(pid.to_string()).exists()) {
+            return false;
+        }
+        let Some(process) = self.host.launch.container_process() else {
+            return false;
+        };
+        // The locks also show a Kafka with an unknown command line.
+        let are_locks_free = self.host.guarded.iter().all(|dir| matches!(lock_state(dir), Ok(LockState::Free)));
+        if process.may_have_kafka || !are_locks_free {
+            self.spared = Some(process.pid);
+            return true;
+        }
+        // This fails if the container has ended meanwhile.
+        self.has_killed |= self.signal("KILL").is_ok();
+        false
+    }
+
+    fn signal(&self, signal: &str) -> Result<String, OpError> {
+        (self.call)(&[self.engine.program(), "kill", "--signal", signal, self.name].map(str::to_owned))
+    }
+
+    fn summary(&self) -> String {
+        format!("Kafka was not running in {}, so krescue killed its entry script.", self.name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_printed_line_kills_only_a_container_that_shows_no_kafka() {
+        for (processes, seconds) in [
+            ("PID CMD\\n7 bash /etc/kafka/docker/run\\n8 java kafka.docker.KafkaDockerWrapper setup\\n", "0"),
+            ("PID CMD\\n7 tini\\n8 java -cp a.jar kafka.Kafka server.properties\\n", "600"),
+            ("", "600"),
+        ] {
+            // The function stands in for the client.
+            let client = format!("docker() {{ if [ $1 = top ]; then printf '{processes}'; else echo \"$*\"; fi; }}");
+            let script = format!("{client}; {}", stop_line(ContainerEngine::Docker, "broker"));
+            let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+            assert_eq!(String::from_utf8(output.stdout).unwrap(), format!("stop -t {seconds} broker\n"));
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Judges the end of a broker's container that Kafka's log does not show.
+
+use jiff::tz::TimeZone;
+
+use crate::check::verdict::Impact;
+use crate::host::launch::ContainerRun;
+use crate::log::{FindingCode, Severity};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::present::startup::last_stop::LastStop;
+use crate::present::text::{bytes, date_time};
+use crate::terms::{Timestamp, shell};
+
+/// Kafka's log and the engine can disagree by this many ms about the end of a run.
+const SLACK_MS: i64 = 2_000;
+/// The engine has restarted a container at least this often in a crash loop.
+const MIN_RESTARTS: u64 = 2;
+
+/// Checks whether Kafka has run after the exit at `exit_at`, because its log goes on until `logged_at`.
+pub(super) fn is_superseded(exit_at: Timestamp, logged_at: Timestamp) -> bool {
+    logged_at.0 > exit_at.0 + SLACK_MS
+}
+
+/// Adds to `stop` what only the engine knows. `problems` are those of the preflight rules.
+pub(super) fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem]) {
+    let is_explained =
+        stop.problem.is_some() || stop.is_cause_gone || problems.iter().any(|it| Impact::of(it) == Impact::Fatal);
+    let (text, next) = if run.is_out_of_memory {
+        out_of_memory(run)
+    } else if run.is_start_pending && run.restarts >= MIN_RESTARTS && !is_explained {
+        unexplained_restarts(run)
+    } else {
+        return;
+    };
+    if stop.outcome != "startup_killed" && run.is_out_of_memory {
+        stop.outcome = "killed";
+    }
+    stop.at = Some(run.exit.at.rfc3339());
+    stop.source = Some(format!("{}'s state of the container {}", run.engine.name(), run.container));
+    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, &text).severity(Severity::Warning);
+    stop.problem = Some(Problem { rule: ProblemKind::LastStop.name(), ..problem.next(&next) });
+    // The restart of a broker that has served for long is no loop that the operator must end.
+    stop.next = (run.was_short() || !run.is_start_pending).then_some(next);
+    stop.brief = Some(text.clone());
+    stop.text = text;
+    stop.exception = None;
+    stop.is_cause_gone = false;
+}
+
+/// Returns the description of a kill for lack of memory, and the remedy.
+pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
+    let (program, name) = (run.engine.program(), shell::quote(&run.container));
+    let at = date_time(run.exit.at, &TimeZone::system());
+    let event = format!("The kernel killed the container {name} for lack of memory at {at} (OOMKilled).");
+    match run.memory_limit {
+        Some(limit) => (
+            format!("{event} Its memory limit is now {}.", bytes(limit)),
+            format!(
+                "Make sure that the limit is well above the heap in KAFKA_HEAP_OPTS. To raise it, run \
+                 `{program} update --memory SIZE --memory-swap SIZE {name}`."
+            ),
+        ),
+        None => (
+            format!("{event} It has no memory limit now."),
+            "Free memory on this host, or lower the heap in KAFKA_HEAP_OPTS.".to_owned(),
+        ),
+    }
+}
+
+fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
+    let (engine, name) = (run.engine, shell::quote(&run.container));
+    let status = run.exit.status.map(|status| format!(" with status {status}")).unwrap_or_default();
+    let text = format!(
+        "{} has restarted the container {name} {} times. It last exited{status} at {}.",
+        engine.name(),
+        run.restarts,
+        date_time(run.exit.at, &TimeZone::system())
+    );
+    let next = if run.exit.was_killed() {
+        "Find what kills the container. If it is the kernel's OOM killer, dmesg shows that.".to_owned()
+    } else {
+        format!("Find the cause with `{} logs {name}`.", engine.program())
+    };
+    (text, next)
+}

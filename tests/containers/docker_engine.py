@@ -1,0 +1,96 @@
+"""What only Docker knows about a broker's container, with Docker's defaults and without them."""
+
+import os
+import signal
+import subprocess
+from pathlib import Path
+
+import scenarios
+from compose import Broker, compose, krescue
+from docker_recovery import NO_CHECKPOINT, RECOVER
+from kit import APACHE, BITNAMI, run, volume, wait_for
+
+
+def dockerd() -> int:
+    return int(Path("/run/docker.pid").read_text())
+
+
+def move_data_root(path: str) -> None:
+    """Starts dockerd again with --data-root, as Ubuntu's snap does. No file names that directory."""
+    command = Path(f"/proc/{dockerd()}/cmdline").read_text().split("\0")[:-1]
+    os.kill(dockerd(), signal.SIGTERM)
+    wait_for("the end of dockerd", lambda: not Path("/run/docker.pid").exists())
+    wait_for("the move", lambda: run("mount", "--mkdir", "--move", "/var/lib/docker", path))
+    with open("/var/log/dockerd.log", "a") as log:
+        subprocess.Popen([*command, "--data-root", path], stdout=log, stderr=log, start_new_session=True)
+    wait_for("dockerd", lambda: run("docker", "version"))
+
+
+def drill_data_root() -> None:
+    move_data_root("/srv/engine")
+    broker = Broker(APACHE, settings=NO_CHECKPOINT, restart="always")
+    broker.log_dir = Path("/srv/engine/volumes/shop_kafka/_data")
+    scenarios.crash_loop(broker)
+
+    # A daemon that hangs can go on at any moment, and its files show that the container has not been stopped.
+    broker.service["environment"]["KAFKA_OPTS"] = scenarios.BAD_OPTION
+    broker.up()
+    broker.wait_for_entry_script()
+    os.kill(dockerd(), signal.SIGSTOP)
+    scenarios.printed_stop(krescue(*RECOVER, codes=(4,), timeout=60).text)
+    os.kill(dockerd(), signal.SIGCONT)
+
+
+def drill_local_log_driver() -> None:
+    scenarios.crash_loop(Broker(BITNAMI, settings=NO_CHECKPOINT, restart="unless-stopped", logging={"driver": "local"}))
+
+
+def drill_bind_volume() -> None:
+    broker = Broker(APACHE, settings=NO_CHECKPOINT)
+    broker.log_dir = volume("events", layout=APACHE)
+    broker.volume_options = {"driver_opts": {"type": "none", "o": "bind", "device": str(broker.log_dir)}}
+    scenarios.bind_volume(broker)
+
+
+def drill_volume_on_a_disk() -> None:
+    """Only Docker mounts this disk, so the printed command must make its files visible."""
+    disk = volume("events", layout=APACHE)
+    device = run("losetup", "--find", "--show", "/var/lib/events.ext4").stdout.strip()
+    try:
+        run("umount", disk)
+        broker = Broker(APACHE, settings=NO_CHECKPOINT)
+        broker.volume_options = {"driver_opts": {"type": "ext4", "device": device}}
+        broker.start_with_orders().kill()
+        wait_for("the unmount", lambda: not any(broker.volume.iterdir()))
+        report = krescue("preflight", codes=(3,)).text
+        assert "kafka-storage" not in report and "only while a container uses it" in " ".join(report.split())
+        run("sh", "-c", report[report.rindex("docker run") :].splitlines()[0], show=True)
+        krescue(*RECOVER)
+        run("docker", "start", broker.container)
+        broker.check_serves()
+    finally:
+        # The kernel detaches the device when its last mount has ended.
+        run("losetup", "--detach", device)
+
+
+def drill_stop_by_key() -> None:
+    scenarios.stop_by_key(Broker(APACHE, restart="always"))
+
+
+def drill_out_of_memory() -> None:
+    scenarios.out_of_memory(Broker(APACHE))
+
+
+def drill_out_of_memory_while_serving() -> None:
+    """The broker is up again at once, and only Docker knows why it was down."""
+    broker = Broker(APACHE, restart="always", mem_limit="1g", memswap_limit="1g").start_with_orders()
+    Path(f"/proc/{broker.inspect()['State']['Pid']}/oom_score_adj").write_text("1000")
+    run("docker", "exec", broker.container, "bash", "-c", "x=a; while :; do x=$x$x; done", codes=None)
+    broker.wait_for_crash_loop(restarts=1)
+    broker.check_serves()
+    wait_for("the verdict", lambda: "DEGRADED" in krescue("status", codes=None).text)
+    assert "OOMKilled" in krescue("status", codes=(3,)).text
+
+
+def drill_recreated() -> None:
+    scenarios.recreated(Broker(APACHE), lambda: compose("down"))
