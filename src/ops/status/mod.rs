@@ -34,7 +34,7 @@ use crate::present::controller::ControllerStatus;
 use crate::present::health::unreachable_text;
 use crate::present::start_verdict::start_headline;
 use crate::present::startup::summary::status_boot;
-use crate::present::status::situation::{failure, state_text};
+use crate::present::status::situation::{failure, pending_text, state_text};
 use crate::present::status::{
     KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata, segment_bytes,
 };
@@ -93,6 +93,7 @@ pub(crate) fn inspect(
             (format!("The {} is frozen (pid {pid}).", if is_controller { "controller" } else { "broker" }), None)
         }
         (_, Some(pid)) if is_controller => (format!("The controller is running (pid {pid})."), None),
+        _ if let Some(start) = report.pending_start() => (pending_text(start), None),
         _ => (state_text(&host.presence.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
@@ -118,6 +119,7 @@ pub(crate) fn inspect(
         crash_cost_bytes: total(crash_cost(&facts, host.presence.is_running())),
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
         booting: checked.probe.is_starting(),
+        container_state: report.pending_start().map(|it| it.phase),
         boot: progress,
         not_seen: not_checked(host, report, &facts, ends.is_some()),
         metadata: metadata(host),
