@@ -1,8 +1,12 @@
 //! The ranks of the rules, on facts that are built by hand.
 
+use std::sync::Arc;
+
 use serde_json::json;
 
 use super::cluster::{ClusterHealth, Membership};
+use super::controller::tests::{LEADER, sample};
+use super::controller::{ControllerSample, NoLeaderView, NodeKind};
 use super::diagnosis::{Diagnosis, Harm};
 use super::startup::{Hazard, Reach, StartupCheck, count_losses};
 use super::{
@@ -239,4 +243,21 @@ fn a_cause_is_gone_only_once_the_facts_show_it() {
     let full = &["java.io.IOException: No space left on device"; 3];
     let still_full = vec![Hazard { reason: String::new(), reach: Reach::Whole }];
     assert!(health_step(&startup(BootPhase::CatchingUp, 101, full, still_full)).is_stop());
+}
+
+#[test]
+fn a_dedicated_controller_is_healthy_only_with_its_leaders_answer_and_its_own_files() {
+    let in_sync = sample(2, &[LEADER, (2, 500, 0, 0), (3, 500, 0, 0)], &[]);
+    let without_login = ControllerSample { leader_view: Err(NoLeaderView::NeedsLogin), ..in_sync.clone() };
+    let read = || Some(CheckSources::read(HEALTH_SOURCES));
+    for (sample, sources, label) in [
+        (Some(&in_sync), read(), Label::Healthy),
+        (Some(&in_sync), Some(CheckSources::default()), Label::Unknown),
+        (Some(&in_sync), None, Label::Checking),
+        (Some(&without_login), read(), Label::Unknown),
+        (None, read(), Label::Checking),
+    ] {
+        let node_kind = NodeKind::Controller(sample.cloned().map(Arc::new));
+        assert_eq!(judge_process(&HealthFacts { node_kind, sources, ..HealthFacts::default() }, None).label, label);
+    }
 }

@@ -3,6 +3,7 @@
 //! No event loop runs. The verdict on a stopped broker is that of `check::judge`: see [`fixtures::end_check`].
 
 mod cluster_volumes;
+mod controller;
 pub(super) mod facts;
 mod fixtures;
 mod flow;
