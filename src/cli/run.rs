@@ -6,7 +6,6 @@ use std::io::{self, IsTerminal as _, Write};
 use super::args::GlobalArgs;
 use super::args::command::Command;
 use super::args::invocation::Invocation;
-use super::args::login;
 use super::choices::list_choices;
 use super::command::dump::DumpDepth;
 use super::command::metadata::args::{MetadataArgs, MetadataCommand};
@@ -59,7 +58,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
         Box::new(TextWriter(stdout))
     };
     let heartbeat = invocation.heartbeat().map(status_line::start);
-    let result = login::prepare(&invocation, &words).and_then(|()| execute(&mut invocation, &mut out));
+    let result = execute(&mut invocation, &words, &mut out);
     drop(heartbeat);
     let exit = result.unwrap_or_else(|error| {
         if invocation.ends_in_summary() {
@@ -91,7 +90,7 @@ fn print_usage_error(error: &clap::Error, words: &[OsString]) {
     };
 }
 
-fn execute(invocation: &mut Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
+fn execute(invocation: &mut Invocation, words: &[OsString], out: &mut dyn Write) -> Result<Exit, OpError> {
     let log_file = invocation.output.log_file.as_deref();
     output::start_logging(log_file, invocation.console())?;
     if invocation.console() == output::Console::Text {
@@ -109,6 +108,7 @@ fn execute(invocation: &mut Invocation, out: &mut dyn Write) -> Result<Exit, OpE
         pid = std::process::id(),
         "Starting"
     );
+    invocation.login.prepare(&invocation.global, invocation.console(), words)?;
     let unreported = check_options(invocation)?;
     let is_terminal = io::stdout().is_terminal();
     let exit = narrow(invocation).and_then(|()| match &invocation.command {

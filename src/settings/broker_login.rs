@@ -171,7 +171,7 @@ impl LoginSources<'_> {
                 entries.push(Property { key: key.to_owned(), value, line: found.line });
             }
         }
-        // Such a listener never asks for the certificate, so the key is not needed and names nobody.
+        // Such a listener never asks for the certificate, so the client is anonymous and needs no key.
         if listener.protocol == "SSL" && ignores_certificates(&config, listener) {
             entries.retain(|it| !it.key.starts_with("ssl.key"));
         }

@@ -16,6 +16,11 @@ pub(crate) fn provide_input(path: &Path, bytes: Vec<u8>) {
     PIPES.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned(), bytes);
 }
 
+/// Returns the content of `path` if it was provided, or was read from a pipe.
+pub(crate) fn input_in_memory(path: &Path) -> Option<Vec<u8>> {
+    PIPES.lock().unwrap_or_else(PoisonError::into_inner).get(path).cloned()
+}
+
 /// Reads at most `limit` bytes as text; see [`decode`]. The path `-` means standard input.
 pub(crate) fn read_input_text(path: &Path, limit: usize) -> io::Result<String> {
     decode(&read_input(path, limit)?, limit).map_err(invalid)

@@ -41,6 +41,11 @@ pub(crate) fn step() -> Option<&'static str> {
     STEP.get().map(String::as_str)
 }
 
+/// Returns the next step for a topic that the cluster does not list. It is empty if the broker has no login to offer.
+pub(crate) fn step_for_hidden_topic() -> String {
+    step().map(|step| format!("ACLs may hide the topic from the anonymous user. {step}")).unwrap_or_default()
+}
+
 /// Returns the next step for a report, which may be stored and so must not repeat this run's arguments.
 pub(crate) fn general_step() -> String {
     format!("To {PURPOSE}, pass --broker-login, or press {LOGIN_KEY} in the dashboard.")

@@ -14,6 +14,7 @@ use crate::plan::preflight::freed_threshold;
 use crate::plan::preflight::{CheckSources, Problem, ProblemKind, is_exhausted};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::terms::Timestamp;
+use crate::terms::broker_login::LoginOffer;
 
 /// A JVM that has shown no startup after this many ms is judged like any running broker.
 pub(crate) const MAX_LAUNCH_MS: i64 = 120_000;
@@ -91,7 +92,7 @@ pub(crate) struct HealthFacts<'a> {
     /// Whether only a cluster is known, and no broker on this host.
     pub(crate) is_remote: bool,
     pub(crate) has_hidden_topics: bool,
-    pub(crate) login_offer: crate::terms::broker_login::LoginOffer,
+    pub(crate) login_offer: LoginOffer,
     /// The time until this broker's replicas are in sync, from many samples.
     pub(crate) in_sync_in: Option<InSyncIn>,
     /// The replicas in the cluster's answer.

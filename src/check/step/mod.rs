@@ -10,6 +10,7 @@ pub(crate) use self::space::{CleanupObstacle, RestartCause, SpaceStep};
 use crate::log::FindingCode;
 use crate::plan::ChangeRequest;
 use crate::terms::GlobalOptions;
+use crate::terms::command_line::Subcommand;
 
 /// What the operator does next.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +59,7 @@ pub(crate) enum StepKind {
     /// Finds out why the state of the replicas is unknown.
     SeeWhyUnknown,
     /// Runs this command again with the login that the broker uses for its peers.
-    LogIn(crate::terms::command_line::Subcommand),
+    LogIn(Subcommand),
     /// Frees a volume for which no step was planned yet. Kafka runs no retention in a log dir that it no longer serves.
     FreeSpace {
         is_served: bool,

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::Args as ClapArgs;
 
-use super::invocation::Invocation;
+use super::GlobalArgs;
 use crate::cli::output::Console;
 use crate::ops::{ErrorCode, OpError};
 use crate::settings::{broker_login, broker_login_ban};
@@ -19,30 +19,37 @@ pub(in crate::cli) struct LoginArgs {
     /// krescue takes the SASL login or the TLS certificate from the broker's configuration. That identity is usually a
     /// super user. The setting broker.login=true makes the choice last.
     #[arg(long, global = true)]
-    pub(in crate::cli) broker_login: bool,
+    broker_login: bool,
 }
 
-/// `words` are the command line, with the program's name first.
-pub(in crate::cli) fn prepare(invocation: &Invocation, words: &[OsString]) -> Result<(), OpError> {
-    if !invocation.login.broker_login {
-        set_step(offer(invocation, words));
-        return Ok(());
+impl LoginArgs {
+    /// Makes the choice for this process. `words` are the command line, with the program's name first.
+    pub(in crate::cli) fn prepare(
+        &self,
+        global: &GlobalArgs,
+        console: Console,
+        words: &[OsString],
+    ) -> Result<(), OpError> {
+        if !self.broker_login {
+            set_step(offer(console, words));
+            return Ok(());
+        }
+        if global.command_config.is_some() {
+            return Err(OpError::usage("--broker-login and --command-config name two different logins")
+                .hint("Leave out one of them."));
+        }
+        if let Some(ban) = broker_login_ban() {
+            return Err(OpError::refused(ban)
+                .code(ErrorCode::ReadOnly)
+                .hint("Pass the client properties of your own login with --command-config FILE."));
+        }
+        broker_login::request();
+        Ok(())
     }
-    if invocation.global.command_config.is_some() {
-        return Err(OpError::usage("--broker-login and --command-config name two different logins")
-            .hint("Leave out one of them."));
-    }
-    if let Some(ban) = broker_login_ban() {
-        return Err(OpError::refused(ban)
-            .code(ErrorCode::ReadOnly)
-            .hint("Pass the client properties of your own login with --command-config FILE."));
-    }
-    broker_login::request();
-    Ok(())
 }
 
-fn offer(invocation: &Invocation, words: &[OsString]) -> String {
-    if invocation.console() == Console::Dashboard {
+fn offer(console: Console, words: &[OsString]) -> String {
+    if console == Console::Dashboard {
         return format!("To {PURPOSE}, press {LOGIN_KEY} in any pane.");
     }
     // A URL can have a password, and a word that is not UTF-8 would not be printed as it is.

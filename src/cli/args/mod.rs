@@ -5,7 +5,7 @@ pub(super) mod command;
 mod global;
 mod guesses;
 pub(super) mod invocation;
-pub(super) mod login;
+mod login;
 mod output;
 pub(crate) mod parse;
 mod printed;

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::check::step::{ClusterStep, NextStep};
+use crate::check::step::{ClusterStep, NextStep, StepKind};
 use crate::cli::admin_run::run_request;
 use crate::cli::args::Answers;
 use crate::cli::output::{self, Align, Style, Table};
@@ -22,6 +22,8 @@ use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::ClusterRequest;
 use crate::present::groups::{CommitState, CutSource, GroupReport, GroupRow};
 use crate::present::text::{count, offset, sentence};
+use crate::terms::broker_login;
+use crate::terms::command_line::Subcommand;
 use crate::terms::{LeaderEpoch, Offset, Order};
 
 pub(super) const HELP: &str = "\
@@ -123,6 +125,10 @@ fn ask_cluster(context: &Context, args: &GroupsArgs) -> Result<(GroupReport, Nex
     let mut report = live.run(on_cluster(context, &live.client, &args.group))?;
     let reset = narrow(&mut report, args)?;
     let next = live.run(after_groups(live.route(context), &report, &reset));
+    if next.is_none() && !report.unknown.is_empty() && broker_login::step().is_some() {
+        let step = NextStep::from(StepKind::LogIn(Subcommand::Groups)).with_code("broker_login");
+        return Ok((report, step.with_options(planning_options(context))));
+    }
     Ok((report, next.unwrap_or(NextStep::NOTHING)))
 }
 

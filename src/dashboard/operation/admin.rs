@@ -16,6 +16,7 @@ use crate::present::confirm::class_word;
 use crate::present::facts::BackupFacts;
 use crate::present::facts::Presence;
 use crate::present::text::with_period;
+use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 use crate::terms::{Offset, TopicPartition};
 
 /// The selection, in the terms of the cluster.
@@ -369,6 +370,9 @@ pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
     }
     if let Some(why) = busy(state) {
         return Some(why);
+    }
+    if world.cluster.lost.is_some() && state.view.dialogs.broker_login.offer() == LoginOffer::Connection {
+        return Some(format!("The cluster needs a login. To {PURPOSE}, press {LOGIN_KEY} in any pane."));
     }
     if let Some((_, cause)) = &world.cluster.lost {
         return Some(with_period(&format!("No broker answers: {cause}")));

@@ -57,7 +57,8 @@ impl Dashboard {
 
     pub(super) fn on_broker_login(&mut self, identity: Result<Option<String>, String>) {
         let name = match identity {
-            Ok(name) => name.unwrap_or_else(|| "ANONYMOUS".to_owned()),
+            Ok(Some(name)) => name,
+            Ok(None) => return,
             Err(text) => return self.tell(Level::Error, text),
         };
         self.tell(Level::Note, format!("This session connects with the broker's login, as {name}."));
@@ -66,7 +67,7 @@ impl Dashboard {
             return;
         }
         broker_login::request();
-        // Everything that has asked the cluster as nobody asks again.
+        // Everything that has asked the cluster without a login asks again.
         if let Some(anonymous) = self.cluster.take() {
             let is_watching = anonymous.is_watching();
             drop(anonymous);

@@ -17,9 +17,8 @@ use crate::host::launch::{Launch, Launches};
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::{BrokerProcess, find_brokers, is_protected};
 use crate::settings::broker_login::{LoginSources, PeerListener, read_settings_file};
-use crate::settings::input::read_input;
+use crate::settings::input::input_in_memory;
 use crate::settings::{broker_jvm_properties, jvm_properties};
-use crate::terms::limits;
 
 const JAAS_FILE: &str = "-Djava.security.auth.login.config";
 /// The JAAS file that Bitnami's entry script passes to the broker if it exists.
@@ -41,10 +40,9 @@ pub(super) fn read(context: &Context, candidate: &Candidate, listener: &PeerList
     let jvm = Jvm::of(&launch, candidate, path).map_err(unusable)?;
     let roots = launch.view().mounts.into_iter().map(|(_, on_host)| on_host).collect();
     let files = ForeignFiles::new(Arc::clone(&jvm.user), roots);
-    let config = if launch.is_config_derived {
-        read_input(&launch.config, limits::PROPERTIES_FILE.len())
-    } else {
-        files.open(&launch.config).and_then(read_settings_file)
+    let config = match input_in_memory(&launch.config) {
+        Some(derived) => Ok(derived),
+        None => files.open(&launch.config).and_then(read_settings_file),
     };
     let config = config.map_err(|error| unusable(format!("cannot read {}: {error}", launch.config.display())))?;
 

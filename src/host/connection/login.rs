@@ -1,4 +1,4 @@
-//! Decides as whom krescue connects: with the operator's client properties, with the broker's own login, or as nobody.
+//! Decides as whom krescue connects: with the operator's client properties, with the broker's own login, or anonymously.
 
 use std::path::Path;
 
@@ -122,11 +122,20 @@ pub(crate) fn login_offer(context: &Context, node: &Candidate) -> LoginOffer {
     }
 }
 
-/// Reads the login of `node`, and returns its user name or the subject of its certificate. An anonymous one has neither.
+/// Reads the login of `node`, and returns its user name or the subject of its certificate. It is `None` if that login
+/// would not be used.
 #[cfg(feature = "tui")]
 pub(crate) fn broker_identity(context: &Context, node: &Candidate) -> Result<Option<String>, OpError> {
-    let connector = broker_login::read(context, node, &PeerListener::of(&node.broker, main_peers(node)))?;
-    Ok(connector.broker_login().map(str::to_owned))
+    let listener = PeerListener::of(&node.broker, main_peers(node));
+    if listener.is_plaintext() {
+        return Ok(None);
+    }
+    if context.bootstrap.is_some() && uses_broker_login(context) {
+        // The named addresses decide whether the login applies.
+        return Ok(super::live_client(context, Ok(node.clone()))?.client.broker_login().map(str::to_owned));
+    }
+    let connector = broker_login::read(context, node, &listener)?;
+    Ok(Some(connector.broker_login().unwrap_or("ANONYMOUS").to_owned()))
 }
 
 /// A node that is only a controller connects to no broker.

@@ -11,6 +11,7 @@ use crate::observe::cluster::MoveMeter;
 use crate::ops::{ErrorCode, OpError, clock};
 use crate::plan::{KeyChange, ProducerQuotas, ReplicaSize};
 use crate::present::admin::report::TopicConfigValue;
+use crate::terms::broker_login;
 use crate::terms::{CommandLine, TopicPartition};
 
 /// The time between two polls of a move.
@@ -121,9 +122,13 @@ pub(crate) async fn replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSi
 
 /// Returns an error for a partition that the cluster does not know.
 pub(crate) fn unknown_partition(partition: &TopicPartition) -> OpError {
-    OpError::failed(format!("the cluster has no partition {partition}")).code(ErrorCode::PartitionNotFound).hint(
-        format!("Check the topic name and the partition number. To list them, run {}", CommandLine::replicas().all()),
-    )
+    OpError::failed(format!("the cluster has no partition {partition}"))
+        .code(ErrorCode::PartitionNotFound)
+        .hint(format!(
+            "Check the topic name and the partition number. To list them, run {}",
+            CommandLine::replicas().all()
+        ))
+        .hint(broker_login::step_for_hidden_topic())
 }
 
 /// Returns the time in milliseconds within which every broker runs a retention check, or `None` if one does not report

@@ -7,6 +7,7 @@ use crate::format::argument::parse_partition;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{ClusterAction, ClusterRequest};
+use crate::terms::broker_login;
 use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the scope of `names`. `a-1` is a partition only if the cluster has it, and has no such topic.
@@ -51,7 +52,8 @@ pub(crate) fn select_for_election(
             Ok(it) if known.contains_key(&it) || of_topic.is_empty() => selected.push(it),
             _ if of_topic.is_empty() => {
                 return Err(OpError::usage(format!("the cluster has no topic or partition named {topic}"))
-                    .code(ErrorCode::PartitionNotFound));
+                    .code(ErrorCode::PartitionNotFound)
+                    .hint(broker_login::step_for_hidden_topic()));
             }
             _ if of_topic.iter().all(|(_, it)| it.leader.is_some()) => {
                 selected.extend(of_topic.into_iter().map(|(it, _)| it.clone()));

@@ -1,7 +1,6 @@
 //! Chooses the next step after a sample of replicas.
 
-use crate::check::step::StepKind;
-use crate::check::step::{ClusterStep, NextStep, RestoreCondition};
+use crate::check::step::{ClusterStep, NextStep, RestoreCondition, StepKind};
 use crate::client::{Client, OffsetSpec};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};

@@ -8,6 +8,7 @@ use crate::client::{Address, Client, Quorum};
 use crate::cluster::inspection::{LogEnd, read_from};
 use crate::cluster::{FoldFinding, fold_dir};
 use crate::host::Host;
+use crate::host::connection::controller_client;
 use crate::host::metadata::controllers::{other_controllers, parsed};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
@@ -110,7 +111,7 @@ async fn ask_controller(
     node: &LocalNode,
     address: &Address,
 ) -> Result<Leader, OpError> {
-    let client = crate::host::connection::controller_client(context, &host.candidate, address)?;
+    let client = controller_client(context, &host.candidate, address)?;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let files = client.metadata_log(address, &node.cluster_id(), &quorum).await?;
     let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();

@@ -11,6 +11,7 @@ pub(crate) use self::host::startup_task;
 use super::text::{bytes, capitalized, duration, sentence};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::terms::CommandLine;
+use crate::terms::broker_login::PURPOSE;
 
 /// The fields of a next step in a JSON summary.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
@@ -54,7 +55,7 @@ impl NextStep {
             StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),
             StepKind::LogIn(command) => {
                 let command = CommandLine::from(*command).with(&self.options.clone().broker_login());
-                format!("{}: {command}", capitalized(crate::terms::broker_login::PURPOSE))
+                format!("{}: {command}", capitalized(PURPOSE))
             }
             StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
             StepKind::RepairDisk { .. } => {

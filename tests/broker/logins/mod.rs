@@ -1,5 +1,6 @@
 //! Every login method against one broker with many listeners. Kafka's own client tries the same files.
 
+mod as_broker;
 mod cases;
 #[path = "../../it/security/fixtures.rs"]
 mod fixtures;

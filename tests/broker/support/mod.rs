@@ -23,6 +23,7 @@ pub(crate) mod namespace;
 pub(crate) mod pack;
 pub(crate) mod preload;
 pub(crate) mod process;
+pub(crate) mod production;
 pub(crate) mod random;
 mod resident;
 #[path = "../../it/support/screen_text.rs"]

@@ -1,5 +1,7 @@
 //! Connections with the client properties that operators have. `tests/broker/logins` repeats them with real brokers.
 
+mod broker_layouts;
+mod broker_login;
 mod certificates;
 mod chains;
 mod fixtures;

@@ -16,6 +16,7 @@ use crate::dashboard::state::{State, Subject};
 use crate::observe::cluster::{BrokerVolume, DirState};
 use crate::present::text;
 use crate::present::volumes::{CAVEAT, TITLES, cells};
+use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 
 /// Keys of the whole cluster's log dirs.
 pub static CLUSTER_VOLUMES: [Binding; 3] = [
@@ -123,6 +124,10 @@ fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
     let complete = cluster.facts.as_ref().filter(|it| !it.is_partial());
     let missing = complete.map(crate::present::replicas::facts::ClusterFacts::without_volumes);
     match (&cluster.lost, missing) {
+        (Some(_), _) if state.view.dialogs.broker_login.offer() == LoginOffer::Connection => {
+            prose.text("The cluster needs a login.", theme.warn);
+            prose.text(format!("Press {LOGIN_KEY} to {PURPOSE}, or v for the volumes of this host."), theme.text);
+        }
         (Some((_, cause)), _) => {
             prose.text(format!("No broker answers: {cause}"), theme.warn);
             prose.text("Press r to try again, or v for the volumes of this host.", theme.text);

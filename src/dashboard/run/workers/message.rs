@@ -26,7 +26,7 @@ pub(crate) enum Message {
     Inspection(u64, Box<Message>),
     /// The inspection has reported everything.
     InspectionEnded,
-    /// The name in the broker's login, which an anonymous one lacks, or why that login cannot be used.
+    /// The name in the broker's login if that login applies, or why it cannot be used.
     BrokerLogin(Result<Option<String>, String>),
     /// The broker was inspected.
     Inspected(Arc<Host>),

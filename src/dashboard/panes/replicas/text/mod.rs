@@ -101,7 +101,7 @@ fn hidden_topics_remedy(state: &State) -> Note {
     }
 }
 
-pub(crate) fn login_note() -> Note {
+fn login_note() -> Note {
     Tone::Next.note(format!("Press {LOGIN_KEY} to {PURPOSE}. That login is usually a super user."))
 }
 

@@ -8,11 +8,10 @@ use super::tables::{ReplicaList, Tables, trend_cell};
 use super::{chart, notes};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, Prose, Row, Rows, Theme, cells};
 use crate::dashboard::panes::replicas::state::history::Points;
-use crate::dashboard::panes::replicas::text::login_note;
 use crate::dashboard::panes::replicas::text::{Note, Sample, Tone, connection, freshness, lag_size};
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
-use crate::terms::broker_login::LoginOffer;
+use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 
 /// The lines that the chart gets if there is space.
 const CHART_HEIGHT: u16 = 8;
@@ -83,8 +82,10 @@ impl Summary for ReplicasSummary {
 /// Says why there is no current answer. The pane itself has the cause.
 fn status(state: &State) -> Vec<Note> {
     if state.shown().cluster.lost.is_some() {
-        let lacks_login = state.view.dialogs.broker_login.offer() == LoginOffer::Connection;
-        return [Tone::Warn.note("No broker answers.")].into_iter().chain(lacks_login.then(login_note)).collect();
+        return vec![Tone::Warn.note(match state.view.dialogs.broker_login.offer() {
+            LoginOffer::Connection => format!("Press {LOGIN_KEY} to {PURPOSE}."),
+            LoginOffer::Permissions | LoginOffer::Nothing => "No broker answers.".to_owned(),
+        })];
     }
     connection(state)
 }
