@@ -62,8 +62,7 @@ pub(super) fn overview(root: &Command) -> StyledStr {
     for arg in root.get_arguments() {
         lines.push(row(&option_name(arg), OPTION_WIDTH, &plain(arg.get_help())));
     }
-    lines.push(row("-h, --help", OPTION_WIDTH, "Print help"));
-    lines.push(row("-V, --version", OPTION_WIDTH, "Print the version"));
+    lines.push(row("-h, --help", OPTION_WIDTH, "Print help (-V or --version: print the version)"));
     lines.push(String::new());
     lines.extend(root.get_after_help().map(|page| page.ansi().to_string()));
     lines.join("\n").into()

@@ -10,10 +10,10 @@ use crate::support::krescue::Answer;
 use crate::support::production::{Node, PeerLogin, ProductionCluster, SECRET};
 use crate::support::terminal::confirm;
 
-/// Returns the words after `krescue` of the command that `answer` offers.
+/// Returns the words after `--broker-login` in the command that `answer` offers.
 #[track_caller]
 fn offered(answer: &Answer) -> &str {
-    let command = answer.text.lines().find_map(|line| line.split_once("krescue --broker-login"));
+    let command = answer.text.lines().find_map(|line| line.split_once("krescue ")?.1.split_once("--broker-login"));
     command.unwrap_or_else(|| panic!("no offer in {}", answer.text)).1
 }
 
