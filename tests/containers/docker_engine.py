@@ -45,6 +45,18 @@ def drill_local_log_driver() -> None:
     scenarios.crash_loop(Broker(BITNAMI, settings=NO_CHECKPOINT, restart="unless-stopped", logging={"driver": "local"}))
 
 
+def drill_kafka_fails_with_the_local_log_driver() -> None:
+    """Kafka itself fails here, so the loop must show in every phase of a turn."""
+    broker = Broker(APACHE, restart="always", logging={"driver": "local"}).start_with_orders()
+    broker.service["environment"]["KAFKA_LISTENERS"] = "INTERNAL://:29092,CONTROLLER://192.0.2.1:9093"
+    broker.up()
+    broker.wait_for_crash_loop(restarts=2)
+    reports = []
+    while broker.inspect()["RestartCount"] < 4:
+        reports.append(krescue("status", codes=(3,)).text)
+    assert any("Cannot assign requested address" in " ".join(it.split()) for it in reports)
+
+
 def drill_bind_volume() -> None:
     broker = Broker(APACHE, settings=NO_CHECKPOINT)
     broker.log_dir = volume("events", layout=APACHE)
@@ -64,7 +76,7 @@ def drill_volume_on_a_disk() -> None:
         wait_for("the unmount", lambda: not any(broker.volume.iterdir()))
         report = krescue("preflight", codes=(3,)).text
         assert "kafka-storage" not in report and "only while a container uses it" in " ".join(report.split())
-        run("sh", "-c", report[report.rindex("docker run") :].splitlines()[0], show=True)
+        run("sh", "-c", report.split("`")[1], show=True)
         krescue(*RECOVER)
         run("docker", "start", broker.container)
         broker.check_serves()
@@ -78,7 +90,19 @@ def drill_stop_by_key() -> None:
 
 
 def drill_out_of_memory() -> None:
-    scenarios.out_of_memory(Broker(APACHE))
+    """The limit is below what the JVM needs, so each startup is killed."""
+    broker = Broker(APACHE).start_with_orders()
+    broker.service["mem_limit"] = broker.service["memswap_limit"] = "48m"
+    broker.up()
+    wait_for("the kill", lambda: broker.status() == "exited")
+    assert broker.inspect()["State"]["OOMKilled"]
+    for command in ("status", "preflight"):
+        report = " ".join(krescue(command, codes=(3,)).text.split())
+        assert "OOMKilled" in report and "48.0 MiB" in report and "docker update --memory" in report
+    del broker.service["mem_limit"], broker.service["memswap_limit"]
+    broker.up()
+    broker.check_serves()
+    assert "OOMKilled" not in krescue("status").text
 
 
 def drill_out_of_memory_while_serving() -> None:

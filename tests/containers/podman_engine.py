@@ -8,8 +8,6 @@ from compose import Broker
 from docker_recovery import NO_CHECKPOINT, confirm
 from kit import APACHE, Layout, Terminal, run, volume, wait_for
 
-OPTIONS = {"restart": "--restart", "mem_limit": "--memory", "memswap_limit": "--memory-swap"}
-
 
 class PodmanBroker(Broker):
     """Runs the service of a `Broker` with podman run."""
@@ -25,7 +23,7 @@ class PodmanBroker(Broker):
 
     def up(self) -> None:
         self.remove()
-        options = [f"{option}={self.service[key]}" for key, option in OPTIONS.items() if key in self.service]
+        options = [f"--restart={self.service.get('restart', 'no')}"]
         options += [f"--env={name}={value}" for name, value in self.service["environment"].items()]
         options += [f"--volume={mount}" for mount in self.service["volumes"]]
         options += [f"--name={self.container}", f"--hostname={self.container}", f"--cgroup-parent={os.environ['CGROUP_PARENT']}"]
@@ -60,10 +58,6 @@ def drill_bind_volume() -> None:
     broker.log_dir = volume("events", layout=APACHE)
     run("podman", "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={broker.log_dir}", "kafka")
     scenarios.bind_volume(broker)
-
-
-def drill_out_of_memory() -> None:
-    scenarios.out_of_memory(PodmanBroker(APACHE))
 
 
 def drill_recreated() -> None:

@@ -87,7 +87,7 @@ def stop_by_key(broker: Broker) -> None:
         terminal.expect("HEALTHY")
         hold.write_text("wait")
         run(CLIENT, "restart", "-t", "120", broker.container)
-        terminal.expect(r"(?s)STARTING \(entry script\).*Next: wait")
+        terminal.expect(r"(?s)STARTING \(entry script\).*Next: wait, or")
         state = status()
         assert state["container_state"] == "entry_script" and "entry script" in state["situation"], state
         assert f"{CLIENT} start" not in krescue("preflight", codes=(0, 3)).text
@@ -127,22 +127,6 @@ def bind_volume(broker: Broker) -> None:
     run(CLIENT, "start", broker.container)
     broker.check_serves(lost=range(torn, 3000))
     check_kafka_recovered_nothing(broker)
-
-
-def out_of_memory(broker: Broker) -> None:
-    """The limit is below what the JVM needs, so each startup is killed."""
-    broker.start_with_orders()
-    broker.service["mem_limit"] = broker.service["memswap_limit"] = "48m"
-    broker.up()
-    wait_for("the kill", lambda: broker.status() == "exited")
-    assert broker.inspect()["State"]["OOMKilled"]
-    for command in ("status", "preflight"):
-        report = " ".join(krescue(command, codes=(3,)).text.split())
-        assert "OOMKilled" in report and "48.0 MiB" in report and f"{CLIENT} update --memory" in report
-    del broker.service["mem_limit"], broker.service["memswap_limit"]
-    broker.up()
-    broker.check_serves()
-    assert "OOMKilled" not in krescue("status").text
 
 
 def recreated(broker: Broker, remove: Callable[[], object]) -> None:

@@ -37,6 +37,11 @@ pub(crate) struct ContainerRun {
 }
 
 impl ContainerRun {
+    /// Checks whether the engine has restarted the container more than once.
+    pub(crate) fn is_repeated(&self) -> bool {
+        self.restarts > 1
+    }
+
     /// Checks whether the run is known to have been too short for a broker that has served.
     pub(crate) fn was_short(&self) -> bool {
         self.exit.started_at.is_some_and(|at| self.exit.at.0 - at.0 < SHORT_RUN_MS)
@@ -92,7 +97,7 @@ impl DockerContainer {
         let at = self.state.finished_at()?;
         let started_at = self.state.started_at().filter(|it| *it <= at);
         let exit = ContainerExit { started_at, at, status: started_at.map(|_| self.state.exit_code) };
-        let is_out_of_memory = self.state.oom_killed && (exit.status.is_none() || exit.was_killed());
+        let is_out_of_memory = self.state.oom_killed && !exit.is_clean();
         Some(EndedRun { exit, is_out_of_memory })
     }
 
@@ -190,11 +195,6 @@ impl Launch {
             is_start_pending: container.is_starting(),
             output: container.output(),
         })
-    }
-
-    /// Checks whether the engine had restarted the container by itself when the broker was opened.
-    pub(crate) fn was_restarted(&self) -> bool {
-        self.docker.as_ref().is_some_and(|it| it.restart_count > 0)
     }
 
     /// Returns how the pod's container last ended, and the file with its output.

@@ -9,11 +9,14 @@ use crate::terms::Timestamp;
 /// The events of this many seconds before the last exit are read.
 const WINDOW_SECONDS: i64 = 3600;
 
+/// A container ends within this many ms of the kill that it cannot do without.
+const MAX_EXIT_MS: i64 = 60_000;
+
 /// One run of a container.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EndedRun {
     pub(crate) exit: ContainerExit,
-    /// Whether the kernel killed it for lack of memory.
+    /// Whether the kernel killed it, or a process that it needed, for lack of memory.
     pub(crate) is_out_of_memory: bool,
 }
 
@@ -32,19 +35,20 @@ impl ContainerEngine {
 fn runs_in(events: &str) -> Vec<EndedRun> {
     let mut runs = Vec::new();
     let mut started_at = None;
-    let mut has_oom = false;
+    let mut oom_at = None;
     for event in events.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
         let Some(at) = time(&event) else { continue };
         match event.get("Action").or(event.get("Status")).and_then(Value::as_str) {
-            Some("start") => (started_at, has_oom) = (Some(at), false),
-            Some("oom") => has_oom = true,
+            Some("start") => (started_at, oom_at) = (Some(at), None),
+            Some("oom") => oom_at = Some(at),
             Some("die" | "died") => {
                 let of_docker = || event.pointer("/Actor/Attributes/exitCode")?.as_str()?.parse().ok();
                 // Podman leaves out a status of 0.
                 let status = of_docker().or_else(|| event.get("ContainerExitCode")?.as_i64()).or(Some(0));
                 let exit = ContainerExit { started_at: started_at.take(), at, status };
-                // The kernel may have killed another process of the container, which went on.
-                runs.push(EndedRun { exit, is_out_of_memory: has_oom && exit.was_killed() });
+                // A script fails if its JVM is killed, but a container can also outlive such a kill.
+                let follows_kill = oom_at.is_some_and(|oom: Timestamp| at.0 - oom.0 < MAX_EXIT_MS);
+                runs.push(EndedRun { exit, is_out_of_memory: follows_kill && !exit.is_clean() });
             }
             _ => {}
         }
@@ -68,8 +72,8 @@ mod tests {
             {"Action":"die","Actor":{"Attributes":{"exitCode":"137"}},"timeNano":2000000000}
             {"Action":"start","timeNano":3000000000}
             {"Action":"oom","timeNano":4000000000}
-            {"Action":"die","Actor":{"Attributes":{"exitCode":"1"}},"timeNano":5000000000}
-            {"Action":"start","timeNano":6000000000}"#;
+            {"Action":"die","Actor":{"Attributes":{"exitCode":"1"}},"timeNano":95000000000}
+            {"Action":"start","timeNano":96000000000}"#;
         let podman = r#"{"Status":"start","Time":"1970-01-01T01:00:03+01:00"}
             {"ContainerExitCode":1,"Status":"died","Time":"1970-01-01T00:00:05Z"}
             {"Status":"died","Time":"1970-01-01T00:00:07Z"}"#;
@@ -78,7 +82,7 @@ mod tests {
             runs.map(|it| (it.exit.started_at.map(|at| at.0), it.exit.at.0, it.exit.status, it.is_out_of_memory))
                 .collect()
         };
-        assert_eq!(summary(docker), [(None, 2000, Some(137), true), (Some(3000), 5000, Some(1), false)]);
+        assert_eq!(summary(docker), [(None, 2000, Some(137), true), (Some(3000), 95000, Some(1), false)]);
         assert_eq!(summary(podman), [(Some(3000), 5000, Some(1), false), (None, 7000, Some(0), false)]);
     }
 }

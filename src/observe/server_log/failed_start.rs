@@ -42,6 +42,11 @@ impl ContainerExit {
     pub(crate) fn was_killed(self) -> bool {
         self.status == Some(KILLED)
     }
+
+    /// Checks whether the container is known to have ended without an error.
+    pub(crate) fn is_clean(self) -> bool {
+        self.status.is_some_and(|it| CLEAN_STATUSES.contains(&it.to_string().as_str()))
+    }
 }
 
 /// What Podman's log file has between the time and the text of a line.
@@ -83,7 +88,7 @@ impl FailedStart {
 
     /// Returns `None` unless the container has exited with an error. `output` is its log.
     pub(crate) fn of_container(exit: ContainerExit, output: &Path) -> Option<Self> {
-        if exit.status.is_some_and(|it| it == KILLED || CLEAN_STATUSES.contains(&it.to_string().as_str())) {
+        if exit.was_killed() || exit.is_clean() {
             return None;
         }
         let started_at = exit.started_at.unwrap_or(Timestamp(exit.at.0 - EXIT_MS));

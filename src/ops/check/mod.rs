@@ -28,7 +28,7 @@ use crate::check::verdict::{Impact, StartVerdict};
 use crate::check::{CheckFacts, judge};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::ops::deleted::diagnose_deleted;
-use crate::ops::diagnosis::unattended_losses;
+use crate::ops::diagnosis::{container_failures, unattended_losses};
 use crate::ops::volumes::pressure::pressures;
 use crate::route::{self, Planned};
 
@@ -183,6 +183,9 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
         host.presence.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
     if let Some(sample) = &sample {
         facts.diagnoses.clone_from(&sample.diagnosed.diagnoses);
+        if !sample.facts(&checked.probe).is_serving() {
+            facts.diagnoses.extend(container_failures(host));
+        }
     }
     checked.judge(&facts, sample.as_ref());
     checked.bans = is_scan.then(|| Bans::record(host, &checked.report)).flatten();

@@ -10,8 +10,9 @@ use crate::format::file_name::{DirName, META_PROPERTIES, PartitionFile};
 use crate::format::metadata_record::EndPoint;
 use crate::host::last_run::modified_at;
 use crate::host::launch::LeftVolume;
-use crate::host::{Candidate, Identity, topic_settings};
-use crate::ops::startup::container_exit::out_of_memory;
+use crate::host::{Candidate, Host, Identity, topic_settings};
+use crate::ops::clock;
+use crate::ops::startup::container_exit::{out_of_memory, unexplained_restarts};
 use crate::present::text::{bytes, plural};
 use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::{Timestamp, shell};
@@ -26,18 +27,21 @@ const SUCCESSION_MS: i64 = HOUR_MS;
 /// The length of the host name that an engine makes up for each container.
 const MADE_UP_HOST_LEN: usize = 12;
 
-/// Reports a broker that serves between two kills.
-pub(super) fn killed_for_memory(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let launch = &facts.host.launch;
-    if !launch.was_restarted() {
+/// Reports a broker that runs between two failures of its container, which Kafka's log need not show.
+pub(crate) fn container_failures(host: &Host) -> Option<Diagnosis> {
+    let run = host.launch.container_run().filter(|it| it.restarts > 0)?;
+    let since_exit = clock::now().0 - run.exit.at.0;
+    if run.is_out_of_memory && since_exit <= RECENT_KILL_MS {
+        let (reason, step) = out_of_memory(&run);
+        return Some(Diagnosis::new("oom_killed", Harm::Risk, reason, step));
+    }
+    // This run is in doubt until it has clearly outlived the last one.
+    let lasted = run.exit.at.0 - run.exit.started_at?.0;
+    if !run.is_repeated() || !run.was_short() || since_exit > 2 * lasted {
         return None;
     }
-    let run = launch.container_run()?;
-    if !run.is_out_of_memory || facts.now.0 - run.exit.at.0 > RECENT_KILL_MS {
-        return None;
-    }
-    let (reason, step) = out_of_memory(&run);
-    Some(Diagnosis::new("oom_killed", Harm::Risk, reason, step))
+    let (reason, step) = unexplained_restarts(&run);
+    Some(Diagnosis::new("container_restarts", Harm::Risk, reason, step))
 }
 
 /// Reports a recreated container that has begun a new cluster, while its records are in the volume of the one before it.
@@ -52,11 +56,11 @@ pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis>
     let earlier = volumes.filter_map(|volume| Predecessor::of(facts, image, formatted_at, volume));
     let Predecessor { volume, partitions, size, .. } = earlier.max_by_key(|it| it.used_at)?;
     let reason = format!(
-        "The container {} was recreated without its records. They are in the volume {}, which no container uses: {} in {}.",
+        "The container {} was recreated without its records. An unused volume still has {} in {}: {}.",
         shell::quote(name),
-        volume.name,
         bytes(size),
         plural(partitions, "partition", "partitions"),
+        volume.name,
     );
     let mount = shell::quote(format!("{}:{}", volume.name, volume.mount_point.display()));
     let step = format!(

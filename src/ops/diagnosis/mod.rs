@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use self::container::container_failures;
 pub(crate) use self::followers::{cause_in_sample, flapping_before_stop};
 pub(crate) use self::outage::FROZEN;
 pub(crate) use self::past_actions::unattended_losses;
@@ -49,7 +50,7 @@ const RULES: &[Rule] = &[
     |facts| Vec::from_iter(container::records_left_behind(facts)),
     |facts| Vec::from_iter(outage::leaderless(facts)),
     |facts| Vec::from_iter(open_files::diagnose(facts)),
-    |facts| Vec::from_iter(container::killed_for_memory(facts)),
+    |facts| Vec::from_iter(container_failures(facts.host)),
     replication,
     |facts| Vec::from_iter(transactions::diagnose(facts)),
     |facts| Vec::from_iter(cleaner::diagnose(facts)),

@@ -11,9 +11,6 @@ pub(super) fn add_container_advice(host: &Host, problems: &mut [Problem]) {
     if !launch.is_in_container() {
         return;
     }
-    for problem in problems.iter_mut().filter(|it| it.finding.code == FindingCode::NotMounted) {
-        explain_engine_mount(host, problem);
-    }
     for problem in problems.iter_mut().filter(|it| it.fixes.is_empty() && !it.finding.next.is_empty()) {
         let inside = problem.dir.as_ref().map(|dir| launch.as_seen_by_broker(dir));
         let advice = match (problem.finding.code, inside) {
@@ -35,16 +32,26 @@ pub(super) fn add_container_advice(host: &Host, problems: &mut [Problem]) {
     }
 }
 
-/// Only its engine knows how to mount a volume on a disk or a share of its own.
-fn explain_engine_mount(host: &Host, problem: &mut Problem) -> Option<()> {
-    let dir = problem.dir.as_ref()?;
-    let (volume, _) = host.launch.volumes_to_mount().find(|(_, point)| dir.starts_with(point))?;
-    let (engine, command) = host.launch.mount_command(volume)?;
-    problem.finding.text = format!(
-        "{} mounts the volume {volume} only while a container uses it, so krescue cannot check its files.",
-        engine.name()
-    );
-    problem.finding.next =
-        format!("Do not format it. Mount it with a container that only waits: {}", shell::join(command));
-    Some(())
+/// Leaves one problem for each log dir whose volume the engine has not mounted. The rules have seen only the empty mount point,
+/// and would advise to format it.
+pub(super) fn explain_engine_mounts(host: &Host, problems: &mut Vec<Problem>) {
+    for (volume, point) in host.launch.volumes_to_mount() {
+        let is_in_volume = |problem: &Problem| problem.dir.as_ref().is_some_and(|dir| dir.starts_with(point));
+        let is_unmounted = |problem: &Problem| problem.finding.code == FindingCode::NotMounted && is_in_volume(problem);
+        let Some((engine, command)) = host.launch.mount_command(volume).filter(|_| problems.iter().any(is_unmounted))
+        else {
+            continue;
+        };
+        problems.retain(|problem| is_unmounted(problem) || !is_in_volume(problem));
+        for problem in problems.iter_mut().filter(|problem| is_unmounted(problem)) {
+            problem.finding.text = format!(
+                "{} mounts the volume {volume} only while a container uses it, so krescue cannot check its files.",
+                engine.name()
+            );
+            problem.finding.next = format!(
+                "Do not format it. Mount it with `{}`, which only waits. Then check again.",
+                shell::join(&command)
+            );
+        }
+    }
 }

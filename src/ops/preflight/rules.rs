@@ -38,6 +38,7 @@ pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
     problems.extend(retention_problem(facts));
     problems.extend(zookeeper_problem(host));
     check_config(host, facts, &mut problems);
+    super::container::explain_engine_mounts(host, &mut problems);
     advise(host, facts, &mut problems);
     if let Some(how) = running_broker(host) {
         // The broker stops before it starts again.

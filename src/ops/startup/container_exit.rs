@@ -12,8 +12,6 @@ use crate::terms::{Timestamp, shell};
 
 /// Kafka's log and the engine can disagree by this many ms about the end of a run.
 const SLACK_MS: i64 = 2_000;
-/// The engine has restarted a container at least this often in a crash loop.
-const MIN_RESTARTS: u64 = 2;
 
 /// Checks whether Kafka has run after the exit at `exit_at`, because its log goes on until `logged_at`.
 pub(super) fn is_superseded(exit_at: Timestamp, logged_at: Timestamp) -> bool {
@@ -26,12 +24,15 @@ pub(super) fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems
         stop.problem.is_some() || stop.is_cause_gone || problems.iter().any(|it| Impact::of(it) == Impact::Fatal);
     let (text, next) = if run.is_out_of_memory {
         out_of_memory(run)
-    } else if run.is_start_pending && run.restarts >= MIN_RESTARTS && !is_explained {
+    } else if run.is_start_pending && run.is_repeated() && !is_explained {
         unexplained_restarts(run)
     } else {
         return;
     };
-    if stop.outcome != "startup_killed" && run.is_out_of_memory {
+    // The container may have outlived the kill of another process, and failed for a reason of its own.
+    let has_own_error = stop.is_error && !run.exit.was_killed();
+    let text = if has_own_error { format!("{text} {}", stop.text) } else { text };
+    if run.is_out_of_memory && !has_own_error && stop.outcome != "startup_killed" {
         stop.outcome = "killed";
     }
     stop.at = Some(run.exit.at.rfc3339());
@@ -50,7 +51,8 @@ pub(super) fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems
 pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
     let (program, name) = (run.engine.program(), shell::quote(&run.container));
     let at = date_time(run.exit.at, &TimeZone::system());
-    let event = format!("The kernel killed the container {name} for lack of memory at {at} (OOMKilled).");
+    let victim = if run.exit.was_killed() { "the container" } else { "a process of the container" };
+    let event = format!("The kernel killed {victim} {name} for lack of memory at {at} (OOMKilled).");
     match run.memory_limit {
         Some(limit) => (
             format!("{event} Its memory limit is now {}.", bytes(limit)),
@@ -66,7 +68,8 @@ pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
     }
 }
 
-fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
+/// Returns the description of a series of restarts, and how to find their cause.
+pub(crate) fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
     let (engine, name) = (run.engine, shell::quote(&run.container));
     let status = run.exit.status.map(|status| format!(" with status {status}")).unwrap_or_default();
     let text = format!(
