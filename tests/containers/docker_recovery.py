@@ -122,7 +122,9 @@ def bad_setting(layout):
     def check(command):
         result = krescue(command, codes=(1, 3, 4))
         assert variable in result.text, f"{command} does not name {variable}"
-        assert not re.search(r"(?i)\bstart the broker|SAFE TO START|START WITH CARE", result.text), f"{command} advises a start"
+        # The numbered way back ends with the start, after the cure.
+        advice = re.sub(r"(?m)^  [2-9]  .*", "", result.text)
+        assert not re.search(r"(?i)\bstart the broker|SAFE TO START|START WITH CARE", advice), f"{command} advises a start"
 
     for status in ("running", "restarting"):
         for command in ("preflight", "status"):
