@@ -14,6 +14,8 @@ from kit import APACHE, BITNAMI, Oracle, run, volume, wait_for
 
 NAMESPACE = "kafka"
 HELD = "HELD-BY-KRESCUE"
+RIGHTS = {"pods": "get patch", "pods/log": "get", "pods/exec": "create", "pods/ephemeralcontainers": "patch"}
+BAD_SETTING = {"num.io.threads": "many"}
 RESTRICTED = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
 
 
@@ -46,6 +48,22 @@ def processes(text):
             if text.encode() in path.read_bytes():
                 found.append(int(path.parent.name))
     return found
+
+
+def login_copies():
+    """Returns each file of a login that a process of the host has open, by its link in /proc."""
+    found = []
+    for link in Path("/proc").glob("[0-9]*/fd/*"):
+        with contextlib.suppress(OSError):
+            if ".login." in os.readlink(link):
+                found.append(link)
+    return found
+
+
+def wait_until_nothing_is_left():
+    wait_for("the plugin to end", lambda: not processes("kubectl"), timeout=60)
+    wait_for("krescue to end", lambda: not processes("/tmp/krescue/krescue\0"), timeout=60)
+    assert not list(Path("/tmp").glob("krescue.*"))
 
 
 class Broker:

@@ -9,13 +9,11 @@ import subprocess
 from pathlib import Path
 
 from kit import APACHE, ARCH, BITNAMI, MIB, Terminal, grant, run, tear_tail, wait_for
-from kube_kit import NAMESPACE, Broker, apply, assert_says, get, json_lines, kubectl, processes, stalled_job
+from kube_kit import BAD_SETTING, NAMESPACE, RIGHTS, Broker, apply, assert_says, get, json_lines, kubectl, processes
+from kube_kit import login_copies, stalled_job, wait_until_nothing_is_left
 
-RIGHTS = {"pods": "get patch", "pods/log": "get", "pods/exec": "create", "pods/ephemeralcontainers": "patch"}
 LIMITED = ("--context", "limited")
 RECOVER = ("--", "recover", "--hand-over", "clean", "--apply", "--yes-to-all")
-BAD_SETTING = {"num.io.threads": "many"}
-KAFKAS, PAUSE = "kafkas.kafka.strimzi.io", "strimzi.io/pause-reconciliation"
 
 
 def drill_apache():
@@ -83,22 +81,6 @@ def drill_storage_limit():
     assert clicks() == before
 
 
-def drill_operator():
-    names = {"plural": "kafkas", "kind": "Kafka"}
-    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
-    versions = [{"name": "v1beta2", "served": True, "storage": True, "schema": schema}]
-    spec = {"group": "kafka.strimzi.io", "scope": "Namespaced", "names": names, "versions": versions}
-    apply("CustomResourceDefinition", KAFKAS, "apiextensions.k8s.io/v1", spec=spec)
-    first, second = (Broker(APACHE, name, labels={"strimzi.io/cluster": "events"}).start() for name in ("first", "second"))
-    first.seed()
-    second.wait_until_up()
-    apply("Kafka", "events", "kafka.strimzi.io/v1beta2")
-    plan = first.plugin("--", "retention", "orders", "--set", "retention.ms=6h", codes=(3,))
-    assert_says(plan, "Topic Operator", "KafkaTopic")
-    assert re.search(r"kubectl .*kafkatopic.*orders.*21600000", plan.text), plan.text
-    check_operator_pause(first, second)
-
-
 def drill_data_outside_a_volume():
     broker = Broker(APACHE)
     # The image declares a volume of its own below this path, which hides the claim.
@@ -119,12 +101,6 @@ def check_incidents(broker):
     assert broker.identity() == identity
     # krescue's containers must not make a deletion wait for the grace period.
     kubectl("delete", "pod", broker.pod, "--timeout=90s")
-
-
-def wait_until_nothing_is_left():
-    wait_for("the plugin to end", lambda: not processes("kubectl"), timeout=60)
-    wait_for("krescue to end", lambda: not processes("/tmp/krescue/krescue\0"), timeout=60)
-    assert not list(Path("/tmp").glob("krescue.*"))
 
 
 def beside(broker, container, *command):
@@ -270,14 +246,18 @@ def check_torn_tail(broker):
     broker.configure({})
 
     with stalled_job(max(torn)) as jobs:
-        connection = subprocess.Popen(broker.command(*RECOVER), stdin=subprocess.DEVNULL, start_new_session=True)
+        Path("/opt/client.properties").write_text("client.id=drill\n")
+        command = broker.command("--command-config", "/opt/client.properties", *RECOVER)
+        connection = subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True)
         wait_for("the job", lambda: jobs or connection.poll() is not None)
         assert jobs, "the recovery started no job"
         os.killpg(connection.pid, signal.SIGKILL)
         connection.wait()
         assert_says(broker.plugin("--release", codes=(4,)), "job", "still held")
         broker.assert_held()
+        assert login_copies(), "the job has lost its login"
     wait_for("the job to end and be reaped", lambda: not Path(f"/proc/{jobs[0]}").exists())
+    wait_for("the removal of the login", lambda: not login_copies(), timeout=30)
     recovered = broker.segments()
     assert recovered != torn
     assert broker.status()["restartCount"] == restarts
@@ -332,61 +312,3 @@ def check_full_claim(broker):
     broker.oracle.check("clicks", lost=range(announced))
     assert announced * 20_000 <= proposed * MIB, "more was deleted than the next step proposed"
     assert "Fix the cause" not in verdict and "Kafka failed" not in verdict, "the cause was the full claim, which has space again"
-
-
-def check_operator_pause(first, second):
-    def pause():
-        return get(KAFKAS, "events")["metadata"].get("annotations", {}).get(PAUSE)
-
-    def hold(broker, *arguments, **options):
-        return broker.plugin(*arguments, "--hold", "--", "--version", input="y\n", **options)
-
-    rights = RIGHTS | {"pods": "get list patch", "kafkas": "get list watch patch"}
-    grant(rights | {"kafkas": "get"}, NAMESPACE)
-    assert_says(hold(first, *LIMITED, codes=(1,)), f"the right to patch {KAFKAS}", "rescue-pod")
-    first.assert_not_held()
-
-    # The hold waits until the operator confirms the pause. An interrupted hold resumes the operator.
-    grant(rights, NAMESPACE)
-    for is_confirmed in False, True:
-        with Terminal(*first.command(*LIMITED, "--hold", "--", "--version")) as terminal:
-            terminal.expect(r"\[y/N\]")
-            terminal.press("y", "Enter")
-            wait_for("the pause", lambda: pause() == "true" and processes("--for=condition=ReconciliationPaused"))
-            assert first.json()["spec"]["containers"][0]["image"] == first.layout.image
-            if is_confirmed:
-                status = {"status": {"conditions": [{"type": "ReconciliationPaused", "status": "True"}]}}
-                kubectl("patch", KAFKAS, "events", "--type=merge", "-p", json.dumps(status))
-                assert terminal.exit_code() == 0
-        wait_until_nothing_is_left()
-        assert pause() == ("true" if is_confirmed else None)
-    first.assert_held()
-
-    hold(second)
-    first.release(*LIMITED)
-    assert pause() == "true", "another pod is still held"
-    second.release(*LIMITED)
-    assert pause() is None
-
-    for before in "true", "false":
-        kubectl("annotate", KAFKAS, "events", "--overwrite", f"{PAUSE}={before}")
-        hold(second)
-        assert pause() == "true"
-        second.release()
-        assert pause() == before
-
-    forbid_holds(first)
-    first.wait_until_up()
-    assert_says(hold(first, codes=(1,)), "unknown image", "Resumed the operator", "rescue-pod")
-    assert pause() == "false"
-    first.assert_not_held()
-    first.oracle.check("orders")
-
-
-def forbid_holds(broker):
-    api = "admissionregistration.k8s.io/v1"
-    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["pods"]}
-    check = {"expression": "object.spec.containers.all(it, it.image.contains('/'))", "message": "unknown image"}
-    apply("ValidatingAdmissionPolicy", "images", api, spec={"matchConstraints": {"resourceRules": [rule]}, "validations": [check]})
-    apply("ValidatingAdmissionPolicyBinding", "images", api, spec={"policyName": "images", "validationActions": ["Deny"]})
-    wait_for("the policy", lambda: kubectl("set", "image", f"pod/{broker.pod}", "kafka=other", "--dry-run=server", codes=(1,)))

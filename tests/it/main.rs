@@ -32,6 +32,7 @@ mod host_advice;
 mod input;
 mod isolation;
 mod killed;
+mod kubectl_plugin;
 mod launch;
 mod limits;
 mod links;

@@ -166,7 +166,7 @@ fn a_strimzi_broker_is_held_down_by_orphaning_its_pod_set() {
     assert_eq!(spec["tolerations"], strimzi()["spec"]["tolerations"]);
 
     let hold_down = calls(&answer, "hold_down");
-    assert_eq!(hold_down[2], "delete strimzipodset my-cluster-brokers --cascade=orphan");
+    assert_eq!(hold_down[1], "delete strimzipodset my-cluster-brokers --cascade=orphan");
     let page = include_str!("../../docs/runbooks/containers.md");
     let documented = page.lines().filter_map(|line| line.strip_prefix("kubectl -n kafka "));
     assert_eq!(hold_down, documented.collect::<Vec<_>>());
@@ -181,6 +181,26 @@ fn a_strimzi_broker_is_held_down_by_orphaning_its_pod_set() {
     for field in answer.as_object().unwrap().keys() {
         assert!(reference.contains(&format!("`{field}`")), "{field}");
     }
+}
+
+#[test]
+fn only_a_pod_in_a_crash_loop_can_lose_its_grace_period() {
+    let ended = json!({ "terminated": { "exitCode": 1 } });
+    for (is_ready, last_state, may_skip) in [(false, &ended, true), (true, &ended, false), (false, &json!({}), false)] {
+        let mut pod = stateful("bitnami/kafka:3.9.0", "/bitnami/kafka");
+        pod["status"] =
+            json!({ "containerStatuses": [{ "name": "broker", "ready": is_ready, "lastState": last_state }] });
+        let hold_down = calls(&answer(&pod, &[], 0), "hold_down");
+        assert_eq!(hold_down.contains(&"delete pod kafka-1 --grace-period=1".to_owned()), may_skip, "{hold_down:?}");
+        assert_eq!(hold_down.last().unwrap(), "delete pod kafka-1 --ignore-not-found");
+    }
+}
+
+#[test]
+fn the_rescue_pod_of_a_held_pod_has_the_brokers_image() {
+    let mut pod = stateful("HELD-BY-KRESCUE", "/bitnami/kafka");
+    pod["metadata"]["annotations"] = json!({ "krescue/image": "bitnami/kafka:3.9.0" });
+    assert_eq!(container(&answer(&pod, &[], 0))["image"], "bitnami/kafka:3.9.0");
 }
 
 #[test]

@@ -16,13 +16,26 @@ use serde_json::Value;
 use self::spec::{BrokerPod, items, mount_path, text};
 use crate::disk::{VolumeSpace, files};
 use crate::observe::server_log::{ContainerExit, last_output_time};
+use crate::settings::input::{provide_input, read_input};
 use crate::settings::{is_writable, own_variable};
+use crate::terms::limits::PROPERTIES_FILE;
 use crate::terms::{CommandLine, Timestamp, shell};
 
 /// The image of a held container. It is not a valid name, so the kubelet can neither pull nor start it.
 const HELD_IMAGE: &str = "HELD-BY-KRESCUE";
 /// The file that exists from the moment at which the kubelet has seen the hold until the release begins.
 const HELD_FILE: &str = "held";
+
+/// The variables by which the plugin passes on its options for `kubectl`.
+const CLUSTER_OPTIONS: [(&str, &str); 3] =
+    [("--context", "KRESCUE_POD_CONTEXT"), ("--kubeconfig", "KRESCUE_POD_KUBECONFIG"), ("--as", "KRESCUE_POD_AS")];
+
+/// A `--command-config` file of the workstation. Messages and printed commands use its name there.
+#[derive(Debug, PartialEq, Eq)]
+struct ClientConfigCopy {
+    name: String,
+    copy: PathBuf,
+}
 
 /// What the plugin has set up.
 #[derive(Debug, PartialEq, Eq)]
@@ -31,7 +44,9 @@ pub(crate) struct Pod {
     /// The names of the broker's container, and of krescue's.
     container: String,
     own_container: String,
-    kubectl_context: Option<String>,
+    /// The options of `kubectl` that select the cluster and the user, each followed by its value.
+    cluster_options: Vec<String>,
+    client_config: Option<ClientConfigCopy>,
 }
 
 impl Pod {
@@ -39,11 +54,14 @@ impl Pod {
     pub(crate) fn of_session() -> Option<&'static Self> {
         static POD: LazyLock<Option<Pod>> = LazyLock::new(|| {
             let variable = |name| own_variable(name).filter(|it| !it.is_empty());
+            let option = |(option, name): (&str, _)| Some([option.to_owned(), variable(name)?]);
+            let client_config = variable("KRESCUE_POD_CONFIG_NAME").zip(variable("KRESCUE_POD_CONFIG_COPY"));
             Some(Pod {
                 dir: variable("KRESCUE_POD_DIR")?.into(),
                 container: variable("KRESCUE_POD_CONTAINER")?,
                 own_container: variable("KRESCUE_POD_SELF")?,
-                kubectl_context: variable("KRESCUE_POD_CONTEXT"),
+                cluster_options: CLUSTER_OPTIONS.into_iter().filter_map(option).flatten().collect(),
+                client_config: client_config.map(|(name, copy)| ClientConfigCopy { name, copy: copy.into() }),
             })
         });
         POD.as_ref()
@@ -55,9 +73,15 @@ impl Pod {
         ask(&BrokerPod::of(&json, Some(&self.container)).ok()?)
     }
 
-    /// Makes each printed command one for the workstation, and gives the copy of the log the time of the original.
+    /// Makes each printed command one for the workstation, and lets the plugin's copies stand for their originals.
     pub(crate) fn enter(&self) {
         CommandLine::set_program(shell::join(self.plugin_command("--")));
+        if let Some(ClientConfigCopy { name, copy }) = &self.client_config {
+            match read_input(copy, PROPERTIES_FILE.len()) {
+                Ok(bytes) => provide_input(Path::new(name), bytes),
+                Err(error) => tracing::debug!(target: "process", %error, "Cannot read the copy of --command-config."),
+            }
+        }
         let log = self.server_log();
         let written = last_output_time(&log).and_then(|it| jiff::Timestamp::from_millisecond(it.0).ok());
         if let Some(Err(error)) = written.map(|it| files::edit(&log)?.set_modified(it.into())) {
@@ -69,11 +93,11 @@ impl Pod {
         self.dir.join("server.log")
     }
 
-    /// Returns the options of `kubectl` that select the pod's cluster and namespace.
+    /// Returns the options of `kubectl` that select the pod's namespace, the cluster and the user.
     pub(crate) fn kubectl_options(&self) -> Vec<String> {
         let namespace = self.read(|pod| pod.namespace.map(str::to_owned));
-        let options = [("-n", namespace), ("--context", self.kubectl_context.clone())];
-        options.into_iter().filter_map(|(name, value)| Some([name.to_owned(), value?])).flatten().collect()
+        let namespace = namespace.into_iter().flat_map(|name| ["-n".to_owned(), name]);
+        namespace.chain(self.cluster_options.iter().cloned()).collect()
     }
 
     /// Returns the call of the plugin for this broker, with `last` at its end.
@@ -84,8 +108,13 @@ impl Pod {
             Some([pod.name].into_iter().chain(container).map(str::to_owned).collect())
         });
         let program = ["kubectl", "krescue"].map(str::to_owned).into();
-        [program, selection.unwrap_or_else(|| vec!["POD".to_owned()]), self.kubectl_options(), vec![last.to_owned()]]
-            .concat()
+        let selection = selection.unwrap_or_else(|| vec!["POD".to_owned()]);
+        // A hold opens the dashboard. A command after `--` has this option itself, if it needs the cluster.
+        let login = match &self.client_config {
+            Some(config) if last == "--hold" => vec!["--command-config".to_owned(), config.name.clone()],
+            _ => Vec::new(),
+        };
+        [program, selection, self.kubectl_options(), login, vec![last.to_owned()]].concat()
     }
 
     /// Checks whether the kubelet is known to be unable to start the broker.

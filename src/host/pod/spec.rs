@@ -120,6 +120,14 @@ impl<'a> BrokerPod<'a> {
         Ok(pod)
     }
 
+    /// Returns the pod with the image that it had before the plugin held it.
+    pub(crate) fn without_hold(self) -> Self {
+        match self.annotation("krescue/image") {
+            Some(image) if self.image == super::HELD_IMAGE => Self { image, ..self },
+            _ => self,
+        }
+    }
+
     /// Returns the value of a field path such as `metadata.name` or `metadata.labels['app']`.
     fn field(&self, path: &str) -> Option<&'a str> {
         let (path, key) = path.split_once("['").unwrap_or((path, ""));

@@ -67,7 +67,7 @@ impl RescuePod {
     /// The input is not one pod, its user is unknown, or deleting the pod would delete a log dir.
     pub(crate) fn make(input: &mut dyn Read, source: &str, request: &RescueRequest) -> Result<Self, OpError> {
         let json = spec::read(input, source)?;
-        let pod = BrokerPod::of(&json, request.container.as_deref())?;
+        let pod = BrokerPod::of(&json, request.container.as_deref())?.without_hold();
         let vendor = Vendor::of(&pod);
         let storage = Storage::of(&pod, vendor, request.log_dirs.as_deref())?;
         let version = request.kafka_version.or_else(|| vendor?.kafka_version(&pod));

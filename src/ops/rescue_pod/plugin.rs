@@ -25,7 +25,17 @@ fn set_held(is_held: bool) -> Result<(), OpError> {
 
 /// Refuses a hold that would delete data. Returns the lines for the plugin: `serving`, and how to pause an operator.
 pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
-    let (pod, host, mounts) = (pod()?, open(context)?, read_mounts());
+    let pod = pod()?;
+    let pause = pod.read(|spec| {
+        let pause = spec.operator_pause()?;
+        let words = ["pause", &pause.resource, pause.name, pause.annotation];
+        Some(words.into_iter().chain(pause.condition).collect::<Vec<_>>().join(" "))
+    });
+    // The plugin holds a pod in which Kafka is not running before it asks.
+    if pod.is_held() {
+        return Ok(pause.into_iter().collect());
+    }
+    let (host, mounts) = (open(context)?, read_mounts());
     let broker = &host.candidate.broker;
     for dir in broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value)) {
         // The mount table also shows a volume of the image, which hides the pod's.
@@ -37,11 +47,6 @@ pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
         }
     }
     let is_serving = !host.presence.is_down() && starting_process(&host).is_err();
-    let pause = pod.read(|spec| {
-        let pause = spec.operator_pause()?;
-        let words = ["pause", &pause.resource, pause.name, pause.annotation];
-        Some(words.into_iter().chain(pause.condition).collect::<Vec<_>>().join(" "))
-    });
     Ok(is_serving.then(|| "serving".to_owned()).into_iter().chain(pause).collect())
 }
 

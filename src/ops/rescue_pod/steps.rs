@@ -4,11 +4,16 @@
 //! So the controller's object is deleted with `--cascade=orphan`, which leaves all its pods running.
 
 use serde::Serialize;
+use serde_json::Value;
 
 use super::SCRATCH;
 use super::vendor::Vendor;
-use crate::host::pod::spec::{BrokerPod, OperatorPause};
+use crate::host::pod::spec::{BrokerPod, OperatorPause, text};
 use crate::terms::{CommandLine, shell};
+
+/// Succeeds if no process has Kafka's main class or the lock of a log dir. An error of `grep` proves nothing.
+const HAS_NO_KAFKA: &str =
+    r#"grep -qs "kafka[.]Kafka" /proc/[0-9]*/cmdline; [ $? = 1 ] && ! ls -l /proc/[0-9]*/fd | grep -q "/[.]lock$""#;
 
 /// One step of the rescue.
 #[derive(Debug, Serialize)]
@@ -39,6 +44,7 @@ pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown
     let run = |words: &[&str]| kubectl(pod, words);
     let mut hold = HoldDown { is_known: true, ..HoldDown::default() };
     let pause = pod.operator_pause();
+    let mut repeated = Vec::new();
     let deployment = |replica_set: &str| {
         let hash = pod.label("pod-template-hash")?;
         Some(replica_set.strip_suffix(hash)?.strip_suffix('-')?.to_owned())
@@ -46,7 +52,9 @@ pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown
     match pod.owner() {
         // The pause does not stop the controller of a StrimziPodSet. The operator recreates the set when it resumes.
         Some((kind, name)) if vendor == Some(Vendor::Strimzi) && pause.is_some() => {
-            hold.before = vec![run(&["delete", &kind.to_ascii_lowercase(), name, "--cascade=orphan"])];
+            let kind = kind.to_ascii_lowercase();
+            hold.before = vec![run(&["delete", &kind, name, "--cascade=orphan"])];
+            repeated.push(run(&["delete", &kind, name, "--cascade=orphan", "--ignore-not-found"]));
         }
         Some(("StatefulSet", name)) => hold.remove(pod, "statefulset", name),
         Some(("ReplicaSet", name)) => {
@@ -64,17 +72,42 @@ pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown
         }
         None => hold.remove(pod, "pod", pod.name),
     }
+    hold.before.extend(delete_pod(pod));
     if let Some(OperatorPause { resource, name, annotation, condition }) = pause {
-        let set = run(&["annotate", &resource, name, &format!("{annotation}=true"), "--overwrite"]);
-        let wait =
-            condition.map(|it| run(&["wait", &resource, name, &format!("--for=condition={it}"), "--timeout=10m"]));
-        hold.before.splice(..0, [set].into_iter().chain(wait));
+        hold.before.insert(0, run(&["annotate", &resource, name, &format!("{annotation}=true"), "--overwrite"]));
+        // The operator first finishes its reconciliation. That takes minutes in a crash loop, and may recreate the pod.
+        if let Some(condition) = condition {
+            hold.before.push(run(&["wait", &resource, name, &format!("--for=condition={condition}"), "--timeout=10m"]));
+            hold.before.extend(repeated);
+            hold.before.extend(delete_pod(pod));
+        }
         hold.after.push(run(&["annotate", &resource, name, &format!("{annotation}-")]));
     }
-    if pod.owner().is_some() {
-        hold.before.push(run(&["delete", "pod", pod.name, "--ignore-not-found"]));
-    }
     hold
+}
+
+/// Returns the commands that delete the broker's pod.
+///
+/// An entry script ignores SIGTERM, so in a crash loop Kafka would start once more within the grace period. That period
+/// is skipped only if the container, at that moment, shows that Kafka is not running in it.
+fn delete_pod(pod: &BrokerPod<'_>) -> Vec<String> {
+    let delete = kubectl(pod, &["delete", "pod", pod.name, "--ignore-not-found"]);
+    if !is_restarting(pod) {
+        return vec![delete];
+    }
+    let container = text(pod.container, "/name").unwrap_or_default();
+    let has_no_kafka = kubectl(pod, &["exec", pod.name, "-c", container, "--", "sh", "-c", HAS_NO_KAFKA]);
+    let kill = kubectl(pod, &["delete", "pod", pod.name, "--grace-period=1"]);
+    vec![format!("if {has_no_kafka} 2>/dev/null; then {kill}; fi"), delete]
+}
+
+/// Checks whether the broker's container has ended before, and has not become ready since.
+fn is_restarting(pod: &BrokerPod<'_>) -> bool {
+    let Some(status) = pod.status() else {
+        return false;
+    };
+    let has_ended = status.pointer("/lastState/terminated").or(status.pointer("/state/terminated")).is_some();
+    has_ended && status.get("ready") != Some(&Value::Bool(true))
 }
 
 impl HoldDown {
@@ -82,7 +115,8 @@ impl HoldDown {
     fn remove(&mut self, pod: &BrokerPod<'_>, kind: &str, name: &str) {
         let file = format!("{kind}-{name}.yaml");
         let get = kubectl(pod, &["get", kind, name, "-o", "yaml"]);
-        let delete = kubectl(pod, &["delete", kind, name, "--cascade=orphan"]);
+        let manner = if kind == "pod" { "--wait=false" } else { "--cascade=orphan" };
+        let delete = kubectl(pod, &["delete", kind, name, manner]);
         // If this line is pasted twice, the first command fails and the saved file is not overwritten.
         let exists = kubectl(pod, &["get", kind, name]);
         self.before.push(format!("{exists} && {get} > {} && {delete}", shell::quote(&file)));
