@@ -7,12 +7,12 @@ import time
 from pathlib import Path
 
 from kit import APACHE, BITNAMI, Terminal, grant, run, wait_for
-from kube_kit import BAD_SETTING, NAMESPACE, RIGHTS, Broker, apply, assert_says, get, kubectl, processes, wait_until_nothing_is_left
+from kube_kit import NAMESPACE, RIGHTS, Broker, apply, assert_says, get, kubectl, processes, wait_until_nothing_is_left
 
 LIMITED = ("--context", "limited")
 KAFKAS, PAUSE = "kafkas.kafka.strimzi.io", "strimzi.io/pause-reconciliation"
-# Kafka logs this before it reads its settings.
-KAFKA_BEGINS = "Registered .kafka:type"
+# Kafka logs this before it opens a log dir. The tools of an entry script do not.
+KAFKA_BEGINS = "Registered signal handlers"
 
 
 def drill_entry_script_apache():
@@ -26,7 +26,7 @@ def drill_entry_script_bitnami():
 def drill_starting_kafka():
     """A Kafka that waits for its quorum is not serving. It is stopped without a question, and by its own shutdown."""
     broker = Broker(APACHE, settings={"controller.quorum.voters": "0@localhost:9093,1@localhost:9094"}).start()
-    wait_for("Kafka", lambda: "Registered signal handlers" in broker.log())
+    wait_for("Kafka", lambda: KAFKA_BEGINS in broker.log())
     assert "[y/N]" not in broker.plugin("--hold", "--", "--version").text
     broker.assert_held()
     assert "Terminating process due to signal SIGTERM" in broker.log()
@@ -34,23 +34,23 @@ def drill_starting_kafka():
 
 def drill_rescue_pod_in_a_crash_loop():
     broker = Broker(BITNAMI).start().seed()
-    broker.crash_loop(BAD_SETTING)
+    stray = crash_in_kafka(broker)
     answer = run("krescue", "rescue-pod", "--json", "--log-dirs", BITNAMI.log_dir, input=json.dumps(broker.json()), codes=(0, 3))
     commands = json.loads(answer.stdout)["steps"][0]["commands"]
     (guard,) = [it for it in commands if "--grace-period" in it]
 
     # The pod's JSON is older than the broker that serves now.
-    broker.configure({})
+    stray.rmdir()
     broker.wait_until_up()
     run("sh", "-c", guard, show=True)
     assert "deletionTimestamp" not in broker.json()["metadata"]
 
-    broker.crash_loop(BAD_SETTING)
+    crash_in_kafka(broker)
     output = wait_for_entry_script(broker).open()
     with tempfile.TemporaryDirectory() as folder:
         run("sh", "-ec", "\n".join(commands), show=True, cwd=folder, timeout=60)
     assert not get("pods")["items"]
-    assert not re.search(KAFKA_BEGINS, output.read())
+    assert KAFKA_BEGINS not in output.read()
 
 
 def drill_operator():
@@ -71,6 +71,15 @@ def drill_operator():
     check_refused_hold(first)
 
 
+def crash_in_kafka(broker):
+    """Starts a crash loop in which the entry script succeeds and Kafka fails. Returns the folder that is its cause."""
+    stray = broker.log_dir / "stray"
+    stray.mkdir()
+    broker.crash_loop({})
+    assert KAFKA_BEGINS in broker.log()
+    return stray
+
+
 def wait_for_entry_script(broker):
     """Waits until the next container has just begun its entry script. Returns the file with that container's output."""
     before = set(processes("sleep\x0010\x00"))
@@ -81,15 +90,14 @@ def wait_for_entry_script(broker):
 
 
 def check_entry_script(broker):
-    broker.crash_loop(BAD_SETTING)
-    assert re.search(KAFKA_BEGINS, broker.log())
+    stray = crash_in_kafka(broker)
     output = wait_for_entry_script(broker).open()
     restarts, begin = broker.status()["restartCount"], time.monotonic()
     verdict = broker.plugin("--hold", "--", "preflight", codes=(3,))
     assert "no server log" not in verdict.text, "the log of the last crash is lost"
     assert time.monotonic() - begin < broker.spec["terminationGracePeriodSeconds"] / 2
     broker.assert_held()
-    assert not re.search(KAFKA_BEGINS, output.read()), "Kafka has started once more"
+    assert KAFKA_BEGINS not in output.read(), "Kafka has started once more"
     assert broker.status()["restartCount"] == restarts
 
     broker.release()
@@ -99,7 +107,7 @@ def check_entry_script(broker):
     broker.assert_held()
     assert broker.status()["restartCount"] == restarts
 
-    broker.configure({})
+    stray.rmdir()
     broker.release()
     broker.wait_until_up()
     broker.oracle.check("orders")
@@ -155,7 +163,7 @@ def check_replaced_pod(broker):
         kubectl("delete", "pod", broker.pod, "--wait=false")
         wait_for("the hold of the new pod", lambda: broker.json()["metadata"]["uid"] != old and broker.assert_held() is None)
         terminal.expect("STOPPED")
-        assert not re.search(KAFKA_BEGINS, broker.log())
+        assert KAFKA_BEGINS not in broker.log()
         terminal.press("q")
         assert terminal.exit_code() == 0
         terminal.expect("(?s)being replaced.*still held")
