@@ -25,19 +25,24 @@ def drill_strimzi():
 def drill_bitnami_chart():
     broker = BitnamiChart().start().seed()
     with Terminal(*broker.command()) as terminal:
-        key = terminal.expect(r"[Pp]ress (\w) to (connect|log in)")[1]
-        terminal.press(key)
-        terminal.expect("inter_broker_user")
+        assert "inter_broker_user" not in terminal.expect("Next: press L").string
+        terminal.press("L")
+        terminal.expect("as .*inter_broker_user")
         check_dashboard(broker, terminal)
-    result = broker.plugin("--", "--broker-login", "replicas")
-    assert not [it for it in broker.PASSWORDS.values() if it in result.text]
+    offer = re.search(r"kubectl krescue .*--broker-login.*", broker.plugin("--", "replicas", codes=(1, 3)).text)[0]
+    replicas = run("sh", "-c", offer, show=True)
+    assert_says(replicas, "in sync")
+    # The configuration is on a volume, so a held pod has it too.
+    held = broker.plugin("--broker-login", "--hold", "--", "preflight", input="y\n")
+    assert_says(held, "SAFE TO START", "server.properties")
+    assert not [it for it in broker.PASSWORDS.values() if it in replicas.text + held.text]
 
 
 def check_dashboard(broker, terminal):
     """All four panes are live, and W changes the retention of orders."""
     terminal.expect("HEALTHY")
-    terminal.expect(r"(?s)2 Recovery.*4 Volumes.*\d%.*3 Segments.*5 Replicas.*orders")
-    terminal.expect("in sync")
+    for pane in "Kafka would recover", r"││ orders +\d+ KiB", r"│ orders-0 +\d+ KiB", r"5 Replicas ─+ live", "all in sync":
+        terminal.expect(pane)
     terminal.press("W")
     terminal.expect("Scope +orders")
     terminal.type("6h")

@@ -174,6 +174,7 @@ fn a_login_that_cannot_be_read_is_refused_before_any_request() {
         (&["--command-config", "folder"], "not a readable file"),
         (&["--command-config", "key"], "the key pw"),
         (&["--command-config", "key", "--", "status", "--command-config", "folder"], "only one"),
+        (&["--command-config", "key", "--", "--broker-login"], "either"),
         (&["--command-config"], "needs a value"),
     ] {
         let error = here.plugin(&[], arguments).exits(2).err;
