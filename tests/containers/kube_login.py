@@ -49,9 +49,8 @@ def check_dashboard(broker, terminal):
     terminal.press("Enter")
     terminal.expect("w Enable changes")
     terminal.press("w")
-    if phrase := terminal.expect(r"y Apply|To confirm, type: +(.*?) *│")[1]:
-        terminal.type(phrase)
-    terminal.press("Enter" if phrase else "y")
+    terminal.type(terminal.expect(r"To confirm, type: +(.*?) *│\n.*> ▏ +│")[1])
+    terminal.press("Enter")
     terminal.expect("Applied")
     assert broker.retention() == "21600000"
     terminal.press("Escape")
