@@ -29,7 +29,7 @@ def drill_bitnami_chart():
         terminal.press("L")
         terminal.expect("as .*inter_broker_user")
         check_dashboard(broker, terminal)
-    offer = re.search(r"kubectl krescue .*--broker-login.*", broker.plugin("--", "replicas", codes=(1, 3)).text)[0]
+    offer = re.search(r"kubectl krescue .*--broker-login.*", broker.plugin("--", "replicas", codes=(2,)).text)[0]
     replicas = run("sh", "-c", offer, show=True)
     assert_says(replicas, "in sync")
     # The configuration is on a volume, so a held pod has it too.
