@@ -193,7 +193,7 @@ def check_serving_broker_asks(broker):
     assert (broker.log_dir / ".kafka_cleanshutdown").exists()
 
     # Both begin without the broker's process, and must move beside it.
-    with Terminal(*broker.command()) as dashboard, Terminal(*broker.command("--", "watch")) as watch:
+    with Terminal(*broker.command()) as dashboard, Terminal(*broker.command("--", "watch"), rows=300) as watch:
         dashboard.expect("SAFE TO START")
         wait_for("watch", lambda: any(Path(f"/proc/{it}/comm").read_text() == "krescue\n" for it in processes("/krescue\0watch")))
         broker.release(*LIMITED)
