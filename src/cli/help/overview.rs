@@ -53,10 +53,7 @@ fn group(root: &Command, (title, names): &(&str, &[&str])) -> Vec<String> {
 /// Returns the text of `krescue --help`.
 pub(super) fn overview(root: &Command) -> StyledStr {
     let mut lines = introduction(root);
-    for it in &GROUPS {
-        lines.push(String::new());
-        lines.extend(group(root, it));
-    }
+    lines.extend(GROUPS.map(|it| group(root, &it)).join(&String::new()));
     lines.push(row("help", COMMAND_WIDTH, "Explain a command, or the topics \"options\" and \"json\""));
     lines.extend([String::new(), heading("Options (before or after the command):")]);
     for arg in root.get_arguments() {
