@@ -19,7 +19,6 @@ mod planning;
 #[cfg(test)]
 mod printed_tests;
 mod report;
-#[expect(unreachable_pub, reason = "`run` below is its public form")]
 mod run;
 mod signals;
 mod value;
@@ -27,12 +26,8 @@ mod value;
 #[doc(hidden)]
 pub use crate::compat::cli::*;
 
+pub use run::run;
+
 // Rustdoc shows only what a program needs. These items are released too.
 #[doc(hidden)]
 pub use self::value::HashPrefix;
-
-/// Parses `words` (the program's name first), runs the command and prints any error. Returns the exit code.
-pub fn run(words: impl IntoIterator<Item = std::ffi::OsString>) -> Exit {
-    crate::observe::container_engine::allow_engine_clients();
-    run::run(words)
-}

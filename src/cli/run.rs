@@ -36,6 +36,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     if let Some(path) = crate::settings::jvm_properties().get("-Djava.security.krb5.conf") {
         crate::client::use_kerberos_config(path.as_ref());
     }
+    crate::observe::container_engine::allow_engine_clients();
     choose_node(Invocation::node_in(&words));
     let mut invocation = match Invocation::parse_leniently(&words) {
         Ok(invocation) => invocation,

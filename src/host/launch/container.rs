@@ -86,7 +86,7 @@ impl Launches {
     }
 
     pub(in crate::host) fn container_name_of(candidate: &Candidate) -> Option<String> {
-        Some(Self::container_of(candidate)?.docker?.name().to_owned())
+        Some(Self::container_of(candidate)?.engine_container()?.1.to_owned())
     }
 
     pub(in crate::host) fn container_name(&self, pid: u32) -> Option<&str> {

@@ -158,6 +158,9 @@ fn start_guard(context: &Context, client: &Client, broker: i32) -> Result<Child,
     if let Some(config) = &context.settings.config {
         command.arg("--config").arg(&config.value);
     }
+    if let Some(node) = crate::host::chosen_node() {
+        command.arg(format!("--node={node}"));
+    }
     if let Some(dirs) = &context.settings.log_dirs {
         let dirs: Vec<_> = dirs.value.iter().map(|dir| dir.to_string_lossy()).collect();
         command.arg("--log-dirs").arg(dirs.join(","));

@@ -37,7 +37,7 @@ use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::deleted::diagnose_deleted;
 use crate::ops::{Context, DataOrigin, clock};
 use crate::plan::preflight::{CheckSource, CheckSources, SourceState};
-use crate::terms::{Order, Timestamp, rights, shell};
+use crate::terms::{Order, Timestamp, rights};
 
 /// How long one rule may wait for the cluster.
 const ASK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -201,10 +201,4 @@ fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
 struct FollowerCause {
     follower: Option<i32>,
     diagnosis: Diagnosis,
-}
-
-/// Returns the options with which Kafka's tools reach the cluster at `bootstrap`.
-fn tool_connection(context: &Context, bootstrap: Option<&str>) -> String {
-    let config = context.command_config.as_ref().map(|it| format!(" --command-config {}", shell::quote(it)));
-    format!("--bootstrap-server {}{}", shell::quote(bootstrap.unwrap_or("HOST:PORT")), config.unwrap_or_default())
 }

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{FollowerCause, RunningFacts, tool_connection};
+use super::{FollowerCause, RunningFacts};
 use crate::check::step::NextStep;
 use crate::observe::cluster::configs::{
     FOLLOWER_RATE, LEADER_RATE, THROTTLED_FOLLOWERS, THROTTLED_LEADERS, lists_replica,
 };
 use crate::observe::cluster::{Cause, ReplicaRow};
 use crate::ops::Context;
+use crate::ops::admin::kafka_options;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::replicas::inspect_replicas;
 use crate::ops::cluster::sampler::ReplicaScope;
@@ -73,7 +74,7 @@ fn in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Opti
         if seconds < MIN_SECONDS || rows.iter().any(|it| report.reassignment(it).is_some()) {
             return None;
         }
-        let remove = remove_command(report, &rows, &tool_connection(context, Some(bootstrap)))?;
+        let remove = remove_command(report, &rows, &kafka_options(context, bootstrap))?;
         let diagnosis = throttled(follower, limit, seconds, &remove);
         Some(FollowerCause { follower: Some(follower), diagnosis })
     })

@@ -1,10 +1,11 @@
 //! Finds partitions that refuse writes because their ISR is smaller than `min.insync.replicas`.
 
-use super::{FollowerCause, RunningFacts, tool_connection};
+use super::{FollowerCause, RunningFacts};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::cluster::PartitionImage;
 use crate::observe::server_log::{RefusedWrites, Symptoms};
 use crate::ops::Context;
+use crate::ops::admin::kafka_options;
 use crate::plan::preflight::min_isr_of;
 use crate::present::replication::{Shortfall, alter_topics, writes_refused};
 use crate::terms::TopicPartition;
@@ -19,7 +20,8 @@ pub(super) fn refused(facts: &RunningFacts<'_>, causes: &[FollowerCause]) -> Opt
     let (first, min_isr) = (*partitions.first()?, refusals.first()?.min_isr);
     let state = facts.image.as_ref().and_then(|it| it.partition(first));
     let shortfall = state.map_or(Shortfall::Unknown, |it| shortfall(facts, it));
-    let connection = tool_connection(facts.context, super::client(facts.host).map(|it| it.bootstrap()).as_deref());
+    let bootstrap = super::client(facts.host).map(|it| it.bootstrap());
+    let connection = kafka_options(facts.context, bootstrap.as_deref().unwrap_or("HOST:PORT"));
     let lower = lower(&connection, &partitions, state.map_or(1, |it| it.isr.len()));
     let mut found = writes_refused(&partitions, min_isr, shortfall, &lower);
     if let Shortfall::Behind(id) = shortfall
@@ -61,6 +63,6 @@ pub(super) fn in_log(context: &Context, log: &Symptoms) -> Option<Diagnosis> {
     let recent = log.refused_writes.iter().filter(|(_, it)| it.times.is_ongoing(log.now(), MAX_SILENCE_MS));
     let (partitions, refusals): (Vec<_>, Vec<_>) = recent.unzip();
     let min_isr = refusals.first()?.min_isr;
-    let lower = lower(&tool_connection(context, None), &partitions, min_isr.saturating_sub(1).max(1));
+    let lower = lower(&kafka_options(context, "HOST:PORT"), &partitions, min_isr.saturating_sub(1).max(1));
     Some(writes_refused(&partitions, min_isr, Shortfall::Unknown, &lower))
 }
