@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::Candidate;
 use super::launch::Launches;
+use crate::host::ports::is_dedicated_controller;
 use crate::context::Context;
 use crate::disk::{LockState, lock_state, writers_in};
 use crate::engine::BrokerActivity;
@@ -123,6 +124,10 @@ pub fn presence_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Presence {
             None => "an unknown process (a krescue job, or a process in a container)".to_owned(),
         };
         let how = format!("{} is locked by {who}", dir.display());
+        // A dedicated controller takes no log dir offline. It locks only its metadata dir, which stands for all.
+        if is_dedicated_controller(&candidate.broker) {
+            locked = log_dirs.to_vec();
+        }
         return Presence::Running { pid: holder, how, locked };
     }
     if let Some(pid) = process_of(candidate, log_dirs) {

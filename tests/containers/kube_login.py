@@ -67,7 +67,7 @@ def assert_removed(broker):
 
 def check_recipe(broker):
     manual = (REPOSITORY / "docs/runbooks/containers.md").read_text()
-    recipe = re.search(r"### A login on Strimzi\n.*?```sh\n(.*?)```", manual, re.S)[1]
+    recipe = re.search(r"### A login on Strimzi\n.*?```text\n(.*?)```", manual, re.S)[1]
     assert_says(broker.plugin("--", "status", codes=None), "UNKNOWN")
     with Terminal("sh", "-ec", recipe) as terminal:
         terminal.expect("HEALTHY")

@@ -127,13 +127,15 @@ fn every_command_has_only_options_that_exist() {
 #[test]
 fn every_option_exists() {
     /// A hidden alias, and the options of other programs.
-    const NOT_COMPLETED: [&str; 10] = [
+    const NOT_COMPLETED: [&str; 12] = [
+        "--as",
         "--bootstrap-server",
         "--build-arg",
         "--cascade",
         "--features",
         "--git",
         "--hold",
+        "--kubeconfig",
         "--no-default-features",
         "--override",
         "--profile",
