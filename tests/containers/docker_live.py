@@ -70,7 +70,9 @@ def drill_three_brokers():
     # With several brokers on the host, krescue lists the option that selects each.
     choices = krescue("status", codes=(2,)).text
     first, _, third = (re.search(rf"(?=.*kafka-{id})(--\S+) (\S+)", choices).groups() for id in ids)
-    for choice in (first, third):
+    assert third == ("--node", stopped.container), choices
+    # A command for their common cluster needs no choice, and a node id chooses too.
+    for choice in ((), ("--node", "2"), first, third):
         assert "orders-0" in krescue(*choice, "replicas", "--all", codes=(3,)).text
     krescue(*third, "retention", "orders", "--set", "retention.ms=30d", "--apply", "--yes-to-all")
     assert oracle.config("orders")["retention.ms"] == str(30 * 86400000)

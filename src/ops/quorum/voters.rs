@@ -84,7 +84,7 @@ impl VoterClients {
             match result {
                 Some(Ok(quorum)) => views.push(quorum),
                 Some(Err(ClientError::Refused { code, .. })) if code == KafkaError::NOT_LEADER_OR_FOLLOWER => {
-                    has_follower = true
+                    has_follower = true;
                 }
                 // A connection with an unanswered request is of no further use, so its client is dropped.
                 None => {
