@@ -98,6 +98,8 @@ enum Excuse {
     Refetched,
     /// Startup does not read the place.
     NotAtStartup,
+    /// The log dir is new, and is formatted before Kafka starts.
+    Formatted,
 }
 
 fn excuse(problem: &Problem, origin: Origin, evidence: &Evidence) -> Option<Excuse> {
@@ -107,6 +109,7 @@ fn excuse(problem: &Problem, origin: Origin, evidence: &Evidence) -> Option<Excu
     match origin {
         Origin::Verification => (!finding.survives_startup()).then_some(Excuse::NotAtStartup),
         Origin::Comparison => (is_lost_tail && is_in(&evidence.accepted_ends)).then_some(Excuse::Accepted),
+        Origin::Rules if is_about_to_be_formatted(problem, evidence) => Some(Excuse::Formatted),
         Origin::Rules if can_accept(problem) && is_accepted(problem, evidence) => Some(Excuse::Accepted),
         _ if is_lost_tail && finding.severity == Severity::Loss && is_in(&evidence.confirmed_cuts) => {
             Some(Excuse::Accepted)
@@ -135,9 +138,20 @@ fn settle(mut problem: Problem, origin: Origin, evidence: &Evidence) -> Problem 
             CANNOT_LEAD.clone_into(&mut finding.next);
         }
         Some(Excuse::Refetched | Excuse::NotAtStartup) => finding.severity = Severity::Warning,
+        Some(Excuse::Formatted) => {
+            finding.severity = Severity::Warning;
+            "The log dir is empty, and the container's entry script is about to format it."
+                .clone_into(&mut finding.text);
+            "If it should have data, the container has the wrong volume.".clone_into(&mut finding.next);
+        }
         None => {}
     }
     problem
+}
+
+fn is_about_to_be_formatted(problem: &Problem, evidence: &Evidence) -> bool {
+    problem.finding.code == FindingCode::MetaProperties
+        && problem.dir.as_ref().is_some_and(|dir| evidence.about_to_be_formatted.contains(dir))
 }
 
 /// Checks whether a problem is a loss that has happened and that only an acceptance settles.
@@ -203,6 +217,15 @@ mod tests {
             verdict(tail(), Evidence { confirmed_cuts: orders(), ..Evidence::default() }),
             StartVerdict::SafeToStart
         );
+    }
+
+    #[test]
+    fn an_empty_log_dir_forbids_the_start_unless_an_entry_script_formats_it() {
+        let empty =
+            || Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, "").dir(std::path::Path::new("/data"));
+        let formats = |dir: &str| Evidence { about_to_be_formatted: vec![dir.into()], ..Evidence::default() };
+        assert_eq!(verdict(empty(), formats("/other")), StartVerdict::DoNotStart);
+        assert_eq!(verdict(empty(), formats("/data")), StartVerdict::StartWithCare);
     }
 
     #[test]

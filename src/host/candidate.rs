@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::launch::Launches;
 use super::ports::is_dedicated_controller;
 use crate::observe::JarVersion;
 use crate::settings::{BrokerConfig, canonical_path};
@@ -66,6 +67,11 @@ impl Candidate {
         let dir = &self.broker.metadata_log_dir.as_ref()?.value;
         let is_separate = !self.real_log_dirs().contains(&real_path(dir));
         (is_separate && crate::disk::is_answering_dir(dir)).then(|| dir.clone())
+    }
+
+    /// Returns the name of the node's container, if Docker or Podman runs it.
+    pub(crate) fn container_name(&self) -> Option<String> {
+        Some(Launches::container_of(self)?.engine_container()?.1.to_owned())
     }
 
     /// Returns a label for a list of brokers: the node id and the configuration, or else the log dirs.

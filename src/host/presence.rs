@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use super::Candidate;
 use super::launch::Launches;
-use crate::host::ports::is_dedicated_controller;
 use crate::context::Context;
 use crate::disk::{LockState, lock_state, writers_in};
 use crate::engine::BrokerActivity;
+use crate::host::ports::is_dedicated_controller;
 use crate::present::facts;
 use crate::settings::BrokerConfig;
 

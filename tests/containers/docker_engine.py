@@ -6,9 +6,9 @@ import subprocess
 from pathlib import Path
 
 import scenarios
-from compose import Broker, compose, krescue
+from compose import Broker, compose, krescue, up
 from docker_recovery import NO_CHECKPOINT, RECOVER
-from kit import APACHE, BITNAMI, run, volume, wait_for
+from kit import APACHE, BITNAMI, Terminal, run, volume, wait_for
 
 
 def dockerd() -> int:
@@ -118,3 +118,54 @@ def drill_out_of_memory_while_serving() -> None:
 
 def drill_recreated() -> None:
     scenarios.recreated(Broker(APACHE), lambda: compose("down"))
+
+
+def drill_recreated_in_a_cluster() -> None:
+    """Broker 2 has the image's anonymous volume, and the controller outlives its container."""
+    voters = {"controller.quorum.voters": "1@kafka-1:9093"}
+    only_broker = {"process.roles": "broker", "listeners": "INTERNAL://:29092", "advertised.listeners": "INTERNAL://kafka-2:29092"}
+    first = Broker(APACHE, "broker1", voters | {"node.id": 1}, container_name="kafka-1")
+    second = Broker(APACHE, "broker2", voters | only_broker | {"node.id": 2}, container_name="kafka-2")
+    second.service["volumes"] = []
+    oracle = first.oracle
+
+    def status() -> str:
+        return " ".join(krescue("--node", "kafka-2", "status", codes=None).text.split())
+
+    def recreate() -> str:
+        """Returns the volume that the container has left."""
+        volume = next(it["Name"] for it in second.inspect()["Mounts"] if it["Destination"] == "/var/lib/kafka/data")
+        run("docker", "stop", "-t", "120", second.container)
+        run("docker", "rm", second.container)
+        up(first, second)
+        return str(volume)
+
+    up(first, second)
+    # An empty volume is no fault while the entry script of a first start runs.
+    starting = status()
+    assert "entry script" in starting and "DO NOT START" not in starting and "docker stop" not in starting, starting
+    oracle.wait_until_up(2)
+    oracle.create("replicated", replicas=2)
+    oracle.produce("replicated", 500)
+    oracle.create("orders", partitions=2)
+    alone = next(number for number in (0, 1) if oracle.cluster()["partitions"][f"orders-{number}"]["leader"] == 2)
+    oracle.produce("orders", 500, partition=alone)
+
+    with Terminal("krescue", "--node", "kafka-2") as terminal:
+        terminal.expect("HEALTHY")
+        old = recreate()
+        oracle.wait_until_up(2)
+        assert len(oracle.missing("orders", alone)) == 500
+        wait_for("the verdict", lambda: "recreated" in status())
+        terminal.press("r")
+        terminal.expect("(?s)DEGRADED.*recreated")
+    mount = f"{old}:/var/lib/kafka/data"
+    # The other broker has the replicated topic.
+    assert f"-v {mount}" in status() and "in 1 partition." in status()
+
+    second.service["volumes"] = [mount]
+    recreate()
+    oracle.wait_until_up(2)
+    wait_for("the verdict", lambda: "HEALTHY" in status())
+    oracle.check("orders", alone)
+    oracle.check("replicated")

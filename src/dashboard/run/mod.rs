@@ -314,8 +314,10 @@ impl Dashboard {
             Show::Recording { recording, .. } => return self.start_replay(recording),
         }
         self.state.world.logs.expect_reports();
+        // The path of a container's configuration means nothing to the operator who chooses.
+        let container = |candidate: &Candidate| (self.candidates.len() > 1).then(|| candidate.container_name())?;
         let choice = |candidate: &Candidate| BrokerChoice {
-            label: candidate.label(),
+            label: container(candidate).map_or_else(|| candidate.label(), |name| format!("container {name}")),
             source: candidate.found_by.clone(),
             log_dirs: candidate.broker.log_dirs.value.clone(),
         };

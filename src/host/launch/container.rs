@@ -85,10 +85,6 @@ impl Launches {
         configured.next().or_else(|| others.next().filter(|_| others.next().is_none())).filter(Launch::is_in_container)
     }
 
-    pub(in crate::host) fn container_name_of(candidate: &Candidate) -> Option<String> {
-        Some(Self::container_of(candidate)?.engine_container()?.1.to_owned())
-    }
-
     pub(in crate::host) fn container_name(&self, pid: u32) -> Option<&str> {
         Some(self.found.iter().find(|it| it.pid == Some(pid))?.docker.as_ref()?.name())
     }

@@ -5,7 +5,6 @@ use std::sync::{PoisonError, RwLock};
 
 use super::{SearchResult, only_candidate};
 use crate::context::{ErrorCode, OpError};
-use crate::host::launch::Launches;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{Candidate, Identity};
 use crate::terms::shell;
@@ -30,7 +29,7 @@ struct NodeNames {
 
 impl NodeNames {
     fn of(candidate: &Candidate) -> Self {
-        Self { container: Launches::container_name_of(candidate), id: candidate.node_id(&identity(candidate)) }
+        Self { container: candidate.container_name(), id: candidate.node_id(&identity(candidate)) }
     }
 
     fn has(&self, name: &str) -> bool {

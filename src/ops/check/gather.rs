@@ -42,6 +42,14 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     if !host.presence.is_down() {
         return facts;
     }
+    // The images' scripts format only log dirs that are all new. After a restart, the script has already failed to.
+    let is_new = startup.dirs.iter().all(|dir| dir.entries.iter().all(|entry| entry.name == "lost+found"));
+    let launch = &host.launch;
+    let is_first_run =
+        || launch.pending_start().is_some() && launch.container_run().is_none_or(|run| run.restarts == 0);
+    if is_new && launch.settings_prefix().is_some() && is_first_run() {
+        facts.evidence.about_to_be_formatted = startup.dirs.iter().map(|dir| dir.path.clone()).collect();
+    }
     let problems = &mut facts.by_rules;
     problems.splice(0..0, half_splits(context, host).unwrap_or_default());
     if !problems.iter().any(|it| it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss) {

@@ -8,6 +8,7 @@ use crate::cluster::MetadataImage;
 use crate::disk::refuse_links_below;
 use crate::format::file_name::{DirName, META_PROPERTIES, PartitionFile};
 use crate::format::metadata_record::EndPoint;
+use crate::host::identity::read_meta;
 use crate::host::last_run::modified_at;
 use crate::host::launch::LeftVolume;
 use crate::host::{Candidate, Host, Identity, topic_settings};
@@ -15,7 +16,7 @@ use crate::ops::clock;
 use crate::ops::startup::container_exit::{out_of_memory, unexplained_restarts};
 use crate::present::text::{bytes, plural};
 use crate::settings::{BrokerConfig, Source, Sourced};
-use crate::terms::{Timestamp, shell};
+use crate::terms::{Timestamp, TopicPartition, shell};
 
 const HOUR_MS: i64 = 3_600_000;
 /// A kill for lack of memory is reported for this many ms.
@@ -44,7 +45,8 @@ pub(crate) fn container_failures(host: &Host) -> Option<Diagnosis> {
     Some(Diagnosis::new("container_restarts", Harm::Risk, reason, step))
 }
 
-/// Reports a recreated container that has begun a new cluster, while its records are in the volume of the one before it.
+/// Reports a recreated container that has begun with empty log dirs, while records that no other broker has are in the
+/// volume of the one before it.
 pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let (host, image) = (facts.host, facts.image.as_deref()?);
     let (engine, name) = host.launch.engine_container()?;
@@ -105,12 +107,25 @@ impl Predecessor {
         let old = topic_settings(&facts.context.settings, &candidate, &dirs, true).ok()?.image?;
         let node = host.node_id()?;
         let is_same_broker = addresses(&old.broker(node)?.endpoints) == addresses(&image.broker(node)?.endpoints);
-        // A cluster that has outlived the container restores its replicas.
-        let is_same_history = old.topics().any(|(_, topic)| image.topic_name(topic.topic_id).is_some());
-        if !is_same_broker || is_same_history {
+        if !is_same_broker || is_copy_in(dir, &host.log_dirs) {
             return None;
         }
-        let sizes: Vec<u64> = entries(dir).map(|path| topic_bytes(&path)).filter(|size| *size > 0).collect();
+        // A cluster that has outlived the container restores the partitions that have another replica, and no longer needs
+        // those of a deleted topic.
+        let is_same_history = old.topics().any(|(_, topic)| image.topic_name(topic.topic_id).is_some());
+        let is_only_replica = |partition: &TopicPartition| {
+            let topic_id = |of: &MetadataImage| Some(of.topic(&partition.topic)?.topic_id);
+            topic_id(&old) == topic_id(image) && image.partition(partition).is_some_and(|it| *it.replicas == [node])
+        };
+        let mut sizes = Vec::new();
+        for path in entries(dir) {
+            if let Some(partition) = user_partition(&path)
+                && (!is_same_history || is_only_replica(&partition))
+            {
+                sizes.push(segment_bytes(&path));
+            }
+        }
+        sizes.retain(|size| *size > 0);
         (!sizes.is_empty()).then(|| Self { partitions: sizes.len() as u64, size: sizes.iter().sum(), used_at, volume })
     }
 }
@@ -120,13 +135,26 @@ fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> {
     entries.filter(|it| it.file_type().is_ok_and(|kind| !kind.is_symlink())).map(|it| it.path())
 }
 
-/// Returns the size of the segments in `dir`, if that is a partition of a topic that is not Kafka's own.
-fn topic_bytes(dir: &Path) -> u64 {
-    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    if name(dir).starts_with("__") || !matches!(DirName::parse(&name(dir)), DirName::Normal(_)) {
-        return 0;
+/// Checks whether one of `log_dirs` was copied from `dir`. Each format gives a log dir a new id.
+fn is_copy_in(dir: &Path, log_dirs: &[PathBuf]) -> bool {
+    let id = |dir: &Path| read_meta(dir)?.directory_id;
+    id(dir).is_some_and(|old| log_dirs.iter().any(|it| id(it) == Some(old)))
+}
+
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Returns the partition whose dir is at `path`, unless its topic is Kafka's own.
+fn user_partition(path: &Path) -> Option<TopicPartition> {
+    match DirName::parse(&file_name(path)) {
+        DirName::Normal(partition) if !partition.topic.starts_with("__") => Some(partition),
+        _ => None,
     }
-    let segments = entries(dir).filter(|path| PartitionFile::parse(&name(path)).is_log());
+}
+
+fn segment_bytes(dir: &Path) -> u64 {
+    let segments = entries(dir).filter(|path| PartitionFile::parse(&file_name(path)).is_log());
     segments.filter_map(|path| Some(path.metadata().ok()?.len())).sum()
 }
 

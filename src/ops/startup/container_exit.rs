@@ -13,7 +13,7 @@ use crate::terms::{Timestamp, shell};
 /// Kafka's log and the engine can disagree by this many ms about the end of a run.
 const SLACK_MS: i64 = 2_000;
 
-/// Checks whether Kafka has run after the exit at `exit_at`, because its log goes on until `logged_at`.
+/// Checks whether Kafka has run after the exit at `exit_at`, because its log continues until `logged_at`.
 pub(super) fn is_superseded(exit_at: Timestamp, logged_at: Timestamp) -> bool {
     logged_at.0 > exit_at.0 + SLACK_MS
 }

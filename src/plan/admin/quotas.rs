@@ -59,7 +59,7 @@ pub(crate) struct QuotaChange {
 /// The setting that names a broker's quota plug-in.
 pub(crate) const QUOTA_PLUGIN: &str = "client.quota.callback.class";
 
-/// What decides the rate of a client. A plug-in is told about Kafka's quotas, and is free to ignore them.
+/// What decides the rate of a client. A plug-in receives Kafka's quotas, and is free to ignore them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum QuotaEnforcer {
     Kafka,

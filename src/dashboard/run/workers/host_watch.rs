@@ -121,6 +121,16 @@ pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
             has_same_dirs && (candidate.broker.path.iter().all(is_no_file) || it.broker.path.iter().any(is_no_file));
         is_replaced || it.broker.path == candidate.broker.path && (has_started || is_found_alike)
     };
-    let mut found = find_candidates(context).into_iter().flat_map(|it| it.candidates);
-    found.find(is_same).unwrap_or(candidate)
+    let mut found: Vec<Candidate> = find_candidates(context).into_iter().flat_map(|it| it.candidates).collect();
+    if let Some(same) = found.iter().position(is_same) {
+        return found.swap_remove(same);
+    }
+    // A recreated container can have a new volume too. It is then known by its node id, unless another node has that.
+    let is_removed = candidate.broker.path.as_ref().is_some_and(|path| !path.exists());
+    let id = |node: &Candidate| node.broker.node_id.as_ref().map(|id| id.value);
+    found.retain(|it| it.pid.is_some() && id(it).is_some() && id(it) == id(&candidate));
+    match found.pop() {
+        Some(successor) if is_removed && found.is_empty() && successor.container_name().is_some() => successor,
+        _ => candidate,
+    }
 }
