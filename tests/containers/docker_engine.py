@@ -158,10 +158,10 @@ def drill_recreated_in_a_cluster() -> None:
         assert len(oracle.missing("orders", alone)) == 500
         wait_for("the verdict", lambda: "recreated" in status())
         terminal.press("r")
-        terminal.expect("(?s)DEGRADED.*recreated")
+        terminal.expect("(?s)DEGRADED.*recreated.*Replicas ─+ live")
     mount = f"{old}:/var/lib/kafka/data"
     # The other broker has the replicated topic.
-    assert f"-v {mount}" in status() and "in 1 partition." in status()
+    assert f"-v {mount}" in status() and "in 1 partition:" in status()
 
     second.service["volumes"] = [mount]
     recreate()
