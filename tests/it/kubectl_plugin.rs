@@ -10,6 +10,8 @@ use krescue::format::properties::Properties;
 
 use crate::support::program::{RunOutput, run_output};
 
+const PLUGIN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/kubectl-krescue");
+
 /// Plays a running pod that already has krescue's container. It records each call, and what the login's stream carries.
 const KUBECTL: &str = r#"#!/bin/sh
 printf '%s\0' "$@" >>"$HOME/arguments"; printf '%s\n' "$1 $2 $3" >>"$HOME/calls"
@@ -53,8 +55,14 @@ impl Workstation {
     }
 
     fn plugin(&self, variables: &[(&str, &str)], arguments: &[&str]) -> RunOutput {
+        self.plugin_through(&[], variables, arguments)
+    }
+
+    /// Runs the plugin through the command `launcher`. If it hangs, it is killed after a minute.
+    fn plugin_through(&self, launcher: &[&str], variables: &[(&str, &str)], arguments: &[&str]) -> RunOutput {
         let path = format!("{}:{}", self.path("bin").display(), std::env::var("PATH").unwrap());
-        let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/kubectl-krescue"));
+        let mut command = Command::new("timeout");
+        command.args(["-s", "KILL", "60"]).args(launcher).arg(PLUGIN);
         command.arg("kafka-0").args(arguments).current_dir(self.0.path());
         command.env("HOME", self.0.path()).env("PATH", path).env("KRESCUE_BINARY", self.path("bin/kubectl"));
         run_output(command.envs(variables.iter().copied()).output().unwrap())
@@ -203,4 +211,13 @@ fn a_pod_is_called_held_only_if_the_last_look_shows_that() {
         let error = Workstation::new().plugin(&[("IS_HELD", "yes"), ("LAST_LOOK", last_look)], &[]).exits(0).err;
         assert!(error.contains(says) && !error.contains("still held"), "{error}");
     }
+}
+
+#[test]
+fn the_plugin_hangs_up_and_ends_although_its_signals_are_lost() {
+    let here = Workstation::new();
+    // A shell cannot trap a signal that was ignored when it started.
+    let launcher = ["sh", "-c", r#"trap '' HUP TERM CONT; exec "$@""#, "sh"];
+    here.plugin_through(&launcher, &[], &["--", "status"]).exits(0);
+    assert_eq!(here.read("arguments").matches(": >run.done").count(), 1);
 }
