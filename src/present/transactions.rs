@@ -63,6 +63,8 @@ pub(crate) struct TransactionReport {
     pub(crate) checked: u64,
     /// The other partitions, each with the reason.
     pub(crate) unchecked: Vec<(TopicPartition, String)>,
+    /// Whether all topics were requested, but ACLs may keep some out of the cluster's list.
+    pub(crate) may_miss_topics: bool,
     /// The transactions, hanging ones first and then the oldest.
     pub(crate) rows: Vec<TransactionRow>,
 }
@@ -75,7 +77,7 @@ impl TransactionReport {
     /// Checks whether a transaction hangs, or may do so.
     pub(crate) fn has_findings(&self) -> bool {
         let mut states = self.rows.iter().map(|row| row.state);
-        !self.unchecked.is_empty() || states.any(|state| state != TransactionState::Active)
+        self.may_miss_topics || !self.unchecked.is_empty() || states.any(|state| state != TransactionState::Active)
     }
 
     /// Returns the answer in one or two sentences.
@@ -85,6 +87,8 @@ impl TransactionReport {
         if hanging > 0 {
             let subject = plural(hanging, "transaction is", "transactions are");
             format!("HANGING: {subject} open and will never end. {BLOCKS_READERS}")
+        } else if self.may_miss_topics {
+            format!("UNKNOWN: no transaction is known to hang in {checked}, but ACLs may hide other partitions.")
         } else if self.has_findings() {
             format!("UNKNOWN: no transaction is known to hang in {checked}, but some could not be checked.")
         } else {

@@ -17,9 +17,10 @@ use crate::ops::cluster::transactions::inspect_transactions;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, abort_command};
+use crate::present::replicas::HIDDEN_TOPICS_REMEDY;
 use crate::present::text::{count, offset, sentence};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState, idle_time};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, TopicPartition, broker_login};
 
 pub(super) const HELP: &str = "\
 == transactions
@@ -114,7 +115,12 @@ fn unchecked(report: &TransactionReport) -> Vec<String> {
         let names = output::name_some(members.iter().map(|(partition, _)| partition), MAX_NAMES);
         sentence(&format!("not checked: {names}: {why}"))
     };
-    groups.into_iter().map(message).collect()
+    let mut messages: Vec<String> = groups.into_iter().map(message).collect();
+    if report.may_miss_topics {
+        let remedy = broker_login::step().unwrap_or(HIDDEN_TOPICS_REMEDY);
+        messages.push(format!("Not checked: the topics that ACLs may hide from this client. {remedy}"));
+    }
+    messages
 }
 
 /// Writes a line for each transaction and for each reason why partitions were not checked, then the summary.

@@ -29,7 +29,8 @@ pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) 
         );
     }
     let all: Vec<TopicPartition> = metadata.partitions.keys().filter(|it| scope.includes(it)).cloned().collect();
-    Ok(transactions_of(client, &metadata, &all).await)
+    let may_miss_topics = named.is_none() && client.topics_may_be_hidden().await?;
+    Ok(TransactionReport { may_miss_topics, ..transactions_of(client, &metadata, &all).await })
 }
 
 /// Returns the open transactions of `partitions`, whose leaders are in `metadata`.
@@ -57,6 +58,7 @@ pub(crate) async fn transactions_of(
         at: clock::now(),
         checked: partitions.len().saturating_sub(unchecked.len()) as u64,
         unchecked,
+        may_miss_topics: false,
         rows,
     }
 }

@@ -215,6 +215,39 @@ mod committed {
     }
 }
 
+const WITH_ACLS: [&str; 3] = [
+    "transaction.state.log.num.partitions=1",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found=true",
+];
+
+/// Allows only another user to use `resource`.
+fn hide(kafka: &Kafka, broker: &Broker, resource: [&str; 2]) {
+    let class =
+        if kafka.version.starts_with('3') { "kafka.admin.AclCommand" } else { "org.apache.kafka.tools.AclCommand" };
+    let mut acls = kafka.java("256m", class);
+    acls.args(["--bootstrap-server", &broker.bootstrap(), "--add", "--allow-principal", "User:app"]);
+    acls.args(["--operation", "All"]).args(resource);
+    crate::support::kafka::run(&mut acls, "adding an ACL");
+}
+
+/// An ACL hides one of two topics, so only the other one gets an all-clear.
+mod hidden_topic {
+    use super::*;
+
+    on_each_release!(one_of_two);
+
+    fn one_of_two(kafka: &Arc<Kafka>, folder: &Path) {
+        let broker = start_with_topics(kafka, folder, &WITH_ACLS);
+        eventually(|| krescue(kafka, &broker, "transactions"), |ran| ran.out.contains("hangs in 2 partitions"));
+        hide(kafka, &broker, ["--topic", "ledger"]);
+        let ran = eventually(|| krescue(kafka, &broker, "transactions"), |ran| ran.out.contains("in 1 partition"));
+        let out = ran.exits(3).out;
+        assert!(out.contains("UNKNOWN") && out.contains("ACLs"), "{out}");
+        krescue(kafka, &broker, "transactions accounts").exits(0);
+    }
+}
+
 /// An ACL hides the id of a transaction that is seconds old, but whose records are dated two hours back.
 mod hidden {
     use super::*;
@@ -222,19 +255,9 @@ mod hidden {
     on_each_release!(hidden_id);
 
     fn hidden_id(kafka: &Arc<Kafka>, folder: &Path) {
-        let settings = [
-            "transaction.state.log.num.partitions=1",
-            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            "allow.everyone.if.no.acl.found=true",
-        ];
-        let broker = start_with_topics(kafka, folder, &settings);
+        let broker = start_with_topics(kafka, folder, &WITH_ACLS);
         client(kafka, &broker, "open");
-        let class =
-            if kafka.version.starts_with('3') { "kafka.admin.AclCommand" } else { "org.apache.kafka.tools.AclCommand" };
-        let mut acls = kafka.java("256m", class);
-        acls.args(["--bootstrap-server", &broker.bootstrap(), "--add", "--allow-principal", "User:app"]);
-        acls.args(["--operation", "All", "--transactional-id", "writer-of-ledger"]);
-        crate::support::kafka::run(&mut acls, "adding an ACL");
+        hide(kafka, &broker, ["--transactional-id", "writer-of-ledger"]);
         eventually(|| krescue(kafka, &broker, "transactions --json"), |ran| states(ran) == ["unknown", "active"]);
         let abort = "transactions --abort ledger-0 --start-offset 6 --apply --yes-to-all";
         krescue(kafka, &broker, abort).exits(4);

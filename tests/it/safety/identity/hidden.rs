@@ -46,6 +46,14 @@ fn a_broker_whose_disk_is_unknown_is_not_in_sync_for_a_restricted_client() {
 }
 
 #[test]
+fn a_transaction_may_hang_in_a_hidden_topic() {
+    let cluster = without_permissions();
+    assert_eq!(cluster.run("transactions --json").exits(3).codes(), ["cluster_not_asked"]);
+    let out = cluster.run("transactions").exits(3).out;
+    assert!(out.contains("UNKNOWN") && out.contains("--command-config"), "{out}");
+}
+
+#[test]
 fn describe_on_all_topics_is_enough_to_be_in_sync() {
     let cluster = Scripted::start();
     cluster.script().may_describe_cluster = false;
