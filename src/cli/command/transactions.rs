@@ -17,7 +17,6 @@ use crate::ops::cluster::transactions::inspect_transactions;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, abort_command};
-use crate::present::replicas::HIDDEN_TOPICS_REMEDY;
 use crate::present::text::{count, offset, sentence};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState, idle_time};
 use crate::terms::{Offset, TopicPartition, broker_login};
@@ -85,6 +84,8 @@ pub(in crate::cli) fn transactions(
 const MAX_ROWS: usize = 30;
 /// The number of partitions that are named for one reason.
 const MAX_NAMES: usize = 3;
+const NEEDED_RIGHTS: &str =
+    "Name the topics to check, or pass --command-config FILE with Describe on the cluster and on all topics.";
 
 /// An open transaction. The fields are documented in `docs/json.md`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -117,7 +118,7 @@ fn unchecked(report: &TransactionReport) -> Vec<String> {
     };
     let mut messages: Vec<String> = groups.into_iter().map(message).collect();
     if report.may_miss_topics {
-        let remedy = broker_login::step().unwrap_or(HIDDEN_TOPICS_REMEDY);
+        let remedy = broker_login::step().unwrap_or(NEEDED_RIGHTS);
         messages.push(format!("Not checked: the topics that ACLs may hide from this client. {remedy}"));
     }
     messages

@@ -9,6 +9,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
+use super::access::TopicAcl;
 use crate::client::address::Address;
 use crate::client::cluster::{BrokerNode, Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
@@ -100,7 +101,20 @@ impl Client {
     /// Topics that match the same ACLs get the same answer. So one name for each ACL, and one that matches none, cover
     /// all. A client that cannot list the ACLs tries only the latter.
     pub(crate) async fn topics_may_be_hidden(&self) -> Result<bool, ClientError> {
-        let acls = self.topic_acls().await.ok().flatten().unwrap_or_default();
+        self.is_any_topic_denied(self.topic_acls().await.ok().flatten().unwrap_or_default()).await
+    }
+
+    /// Returns whether this client is proved to see every topic. Unless the cluster has no authorizer, that needs the list
+    /// of the ACLs, because one of them can deny a single topic.
+    pub(crate) async fn sees_all_topics(&self) -> Result<bool, ClientError> {
+        match self.topic_acls().await {
+            Ok(None) => Ok(true),
+            Ok(Some(acls)) => Ok(!self.is_any_topic_denied(acls).await?),
+            Err(_) => Ok(false),
+        }
+    }
+
+    async fn is_any_topic_denied(&self, acls: Vec<TopicAcl>) -> Result<bool, ClientError> {
         let literal = acls.into_iter().filter(|it| it.topic != "*");
         let literal = literal.map(|it| it.topic + if it.prefixed { PROBE_TOPIC } else { "" });
         let names: BTreeSet<_> = literal.chain([PROBE_TOPIC.to_owned()]).collect();

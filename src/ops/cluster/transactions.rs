@@ -29,7 +29,7 @@ pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) 
         );
     }
     let all: Vec<TopicPartition> = metadata.partitions.keys().filter(|it| scope.includes(it)).cloned().collect();
-    let may_miss_topics = named.is_none() && client.topics_may_be_hidden().await?;
+    let may_miss_topics = named.is_none() && !client.sees_all_topics().await?;
     Ok(TransactionReport { may_miss_topics, ..transactions_of(client, &metadata, &all).await })
 }
 

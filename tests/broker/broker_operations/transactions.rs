@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 
 use super::diagnoses::status;
@@ -221,13 +222,18 @@ const WITH_ACLS: [&str; 3] = [
     "allow.everyone.if.no.acl.found=true",
 ];
 
-/// Allows only another user to use `resource`.
-fn hide(kafka: &Kafka, broker: &Broker, resource: [&str; 2]) {
+fn acl_tool(kafka: &Kafka, broker: &Broker) -> Command {
     let class =
         if kafka.version.starts_with('3') { "kafka.admin.AclCommand" } else { "org.apache.kafka.tools.AclCommand" };
     let mut acls = kafka.java("256m", class);
-    acls.args(["--bootstrap-server", &broker.bootstrap(), "--add", "--allow-principal", "User:app"]);
-    acls.args(["--operation", "All"]).args(resource);
+    acls.args(["--bootstrap-server", &broker.bootstrap()]);
+    acls
+}
+
+/// Allows only another user to use `resource`.
+fn hide(kafka: &Kafka, broker: &Broker, resource: &[&str]) {
+    let mut acls = acl_tool(kafka, broker);
+    acls.args(["--add", "--allow-principal", "User:app", "--operation", "All"]).args(resource);
     crate::support::kafka::run(&mut acls, "adding an ACL");
 }
 
@@ -240,11 +246,20 @@ mod hidden_topic {
     fn one_of_two(kafka: &Arc<Kafka>, folder: &Path) {
         let broker = start_with_topics(kafka, folder, &WITH_ACLS);
         eventually(|| krescue(kafka, &broker, "transactions"), |ran| ran.out.contains("hangs in 2 partitions"));
-        hide(kafka, &broker, ["--topic", "ledger"]);
+        hide(kafka, &broker, &["--topic", "ledger"]);
         let ran = eventually(|| krescue(kafka, &broker, "transactions"), |ran| ran.out.contains("in 1 partition"));
         let out = ran.exits(3).out;
         assert!(out.contains("UNKNOWN") && out.contains("ACLs"), "{out}");
         krescue(kafka, &broker, "transactions accounts").exits(0);
+
+        // A client that may not list the ACLs has no way to learn of the hidden topic.
+        let mut rule = acl_tool(kafka, &broker);
+        rule.args(["--add", "--allow-principal", "User:ANONYMOUS", "--operation", "ClusterAction", "--cluster"]);
+        crate::support::kafka::run(&mut rule, "leaving the client only the broker's own right on the cluster");
+        let mut acls = acl_tool(kafka, &broker);
+        acls.arg("--list");
+        eventually(|| acls.output().unwrap(), |listed| !listed.status.success());
+        krescue(kafka, &broker, "transactions").exits(3);
     }
 }
 
@@ -257,7 +272,7 @@ mod hidden {
     fn hidden_id(kafka: &Arc<Kafka>, folder: &Path) {
         let broker = start_with_topics(kafka, folder, &WITH_ACLS);
         client(kafka, &broker, "open");
-        hide(kafka, &broker, ["--transactional-id", "writer-of-ledger"]);
+        hide(kafka, &broker, &["--transactional-id", "writer-of-ledger"]);
         eventually(|| krescue(kafka, &broker, "transactions --json"), |ran| states(ran) == ["unknown", "active"]);
         let abort = "transactions --abort ledger-0 --start-offset 6 --apply --yes-to-all";
         krescue(kafka, &broker, abort).exits(4);

@@ -54,6 +54,16 @@ fn a_transaction_may_hang_in_a_hidden_topic() {
 }
 
 #[test]
+fn a_client_that_cannot_list_the_acls_cannot_rule_out_a_hidden_transaction() {
+    let cluster = Scripted::start();
+    for (may_list_acls, is_warned) in [(true, false), (false, true)] {
+        cluster.script().may_describe_cluster = may_list_acls;
+        let out = cluster.run("transactions").out;
+        assert_eq!(out.contains("ACLs may hide"), is_warned, "{out}");
+    }
+}
+
+#[test]
 fn describe_on_all_topics_is_enough_to_be_in_sync() {
     let cluster = Scripted::start();
     cluster.script().may_describe_cluster = false;
