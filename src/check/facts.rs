@@ -66,7 +66,7 @@ pub(crate) struct Evidence {
     pub(crate) denials: Denials,
     /// The log dirs on whose devices the kernel has reported I/O errors.
     pub(crate) failing_dirs: Vec<PathBuf>,
-    /// The empty log dirs that the entry script of a container is about to format.
+    /// The empty log dirs that the entry script of a container will format before Kafka starts.
     pub(crate) about_to_be_formatted: Vec<PathBuf>,
     /// The emptied segments whose loss an operator has accepted, each with its base offset.
     pub(crate) accepted_segments: BTreeSet<(String, Offset)>,

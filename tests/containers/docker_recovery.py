@@ -150,6 +150,16 @@ def drill_bad_setting_bitnami():
     bad_setting(BITNAMI)
 
 
+def drill_bad_setting_at_first_start() -> None:
+    """The setting keeps the entry script from formatting the new volume, so the empty log dir is no second cause."""
+    broker = Broker(APACHE, restart="always")
+    variable = start_with_bad_setting(broker, APACHE)
+    text = krescue("status", codes=(3,)).text
+    assert variable in text and "do not format" not in " ".join(text.split()), text
+    broker.service["environment"][variable] = "168"
+    broker.start_with_orders().check_serves()
+
+
 def drill_no_offline_plan_while_docker_restarts():
     broker = Broker(BITNAMI, settings=NO_CHECKPOINT, restart="always").start_with_orders()
     broker.kill()

@@ -154,6 +154,17 @@ def recreated(broker: Broker, remove: Callable[[], object]) -> None:
     with Terminal("krescue", columns=80, rows=24) as terminal:
         terminal.expect("(?s)DEGRADED.*recreated")
 
+    # A second recreation leaves a newer volume with fewer records.
+    broker.oracle.create("later")
+    broker.oracle.produce("later", 5)
+    newer = next(it["Name"] for it in broker.inspect()["Mounts"] if it["Destination"] == "/var/lib/kafka/data")
+    start_again()
+    wait_for("the verdict", lambda: "DEGRADED" in krescue("status", codes=None).text)
+    running = krescue("status", codes=(3,)).text
+    run(CLIENT, "stop", "-t", "120", broker.container)
+    for text in running, krescue("status", codes=None).text, krescue("preflight", codes=None).text:
+        assert f"-v {mount}" in " ".join(text.split()) and newer in text, text
+
     remove()
     broker.service["volumes"] = [mount]
     broker.up()

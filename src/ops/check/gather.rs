@@ -17,6 +17,7 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::cleanup::{cleaner_shortages, refill_problems};
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::deleted::copy_back::copy_back;
+use crate::ops::diagnosis::left_behind_warning;
 use crate::ops::leaders::startup::{Leadership, last_copies};
 use crate::ops::metadata::forgotten_topics;
 use crate::ops::offline::account::{Books, Effort, has_copy};
@@ -42,12 +43,16 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     if !host.presence.is_down() {
         return facts;
     }
-    // The images' scripts format only log dirs that are all new. After a restart, the script has already failed to.
+    // The images' scripts format only log dirs that are all new. After a restart, the script has already failed to, and
+    // only an invalid setting explains that.
     let is_new = startup.dirs.iter().all(|dir| dir.entries.iter().all(|entry| entry.name == "lost+found"));
     let launch = &host.launch;
     let is_first_run =
         || launch.pending_start().is_some() && launch.container_run().is_none_or(|run| run.restarts == 0);
-    if is_new && launch.settings_prefix().is_some() && is_first_run() {
+    let mut findings = facts.by_rules.iter().map(|problem| &problem.finding);
+    let has_invalid_setting =
+        findings.any(|finding| finding.code == FindingCode::ConfigInvalid && finding.severity == Severity::Fatal);
+    if is_new && launch.settings_prefix().is_some() && (has_invalid_setting || is_first_run()) {
         facts.evidence.about_to_be_formatted = startup.dirs.iter().map(|dir| dir.path.clone()).collect();
     }
     let problems = &mut facts.by_rules;
@@ -55,6 +60,7 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     if !problems.iter().any(|it| it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss) {
         problems.extend(forgotten_topics(context, host, startup));
     }
+    problems.extend(left_behind_warning(host, startup));
     if let Some((stop, found)) = last_stop(host, startup, &judge_rules(problems, &facts.evidence)) {
         for problem in found.into_iter().rev() {
             let at = problems.iter().position(|it| it.finding.severity <= problem.finding.severity);

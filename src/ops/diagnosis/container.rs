@@ -1,5 +1,6 @@
-//! Finds what only the engine of a running broker's container knows.
+//! Finds what only the engine of a broker's container knows.
 
+use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
 use super::RunningFacts;
@@ -12,12 +13,15 @@ use crate::host::identity::read_meta;
 use crate::host::last_run::modified_at;
 use crate::host::launch::LeftVolume;
 use crate::host::{Candidate, Host, Identity, topic_settings};
+use crate::log::{FindingCode, Severity};
 use crate::ops::clock;
 use crate::ops::startup::container_exit::{out_of_memory, unexplained_restarts};
+use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};
 use crate::settings::{BrokerConfig, Source, Sourced};
-use crate::terms::{Timestamp, TopicPartition, shell};
+use crate::terms::{Order, Timestamp, TopicPartition, shell};
 
+const LEFT_BEHIND: &str = "volume_left_behind";
 const HOUR_MS: i64 = 3_600_000;
 /// A kill for lack of memory is reported for this many ms.
 const RECENT_KILL_MS: i64 = HOUR_MS;
@@ -46,32 +50,45 @@ pub(crate) fn container_failures(host: &Host) -> Option<Diagnosis> {
 }
 
 /// Reports a recreated container that has begun with empty log dirs, while records that no other broker has are in the
-/// volume of the one before it.
+/// volume of an earlier one.
 pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let (host, image) = (facts.host, facts.image.as_deref()?);
+    let (reason, step) = describe_left_volumes(facts.host, facts.image.as_deref()?)?;
+    Some(Diagnosis::new(LEFT_BEHIND, Harm::Loss, reason, step))
+}
+
+/// Works like [`records_left_behind`] for a stopped container. Its start loses nothing, so this is only a warning.
+pub(crate) fn left_behind_warning(host: &Host, startup: &StartupFacts) -> Option<Problem> {
+    let (text, step) = describe_left_volumes(host, startup.image.as_ref()?)?;
+    let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text);
+    Some(Problem { rule: LEFT_BEHIND, ..problem.severity(Severity::Warning).next(step) })
+}
+
+/// Returns the description of all volumes that earlier containers have left, and the way back to the largest.
+fn describe_left_volumes(host: &Host, image: &MetadataImage) -> Option<(String, String)> {
     let (engine, name) = host.launch.engine_container()?;
     let formatted_at = host.log_dirs.iter().filter_map(|dir| modified_at(&dir.join(META_PROPERTIES))).max()?;
-    if facts.now.0 - formatted_at.0 > NEW_LOG_DIR_MS {
+    if clock::now().0 - formatted_at.0 > NEW_LOG_DIR_MS {
         return None;
     }
     let volumes = host.launch.left_volumes(&host.log_dirs).into_iter();
-    let earlier = volumes.filter_map(|volume| Predecessor::of(facts, image, formatted_at, volume));
-    let Predecessor { volume, partitions, size, .. } = earlier.max_by_key(|it| it.used_at)?;
-    let reason = format!(
-        "The container {} was recreated without its records. An unused volume still has {} in {}: {}.",
-        shell::quote(name),
-        bytes(size),
-        plural(partitions, "partition", "partitions"),
-        volume.name,
-    );
+    let mut earlier: Vec<_> = volumes.filter_map(|volume| Predecessor::of(host, image, formatted_at, volume)).collect();
+    earlier.order_by_key(|it| Reverse((it.size, it.used_at)));
+    let (largest, others) = earlier.split_first()?;
+    let mut sentences = vec![
+        format!("The container {} was recreated without its records.", shell::quote(name)),
+        format!("An unused volume still has {}.", largest.content_text()),
+    ];
+    sentences.extend(others.iter().map(|other| format!("Another one has {}.", other.content_text())));
+    let volume = &largest.volume;
     let mount = shell::quote(format!("{}:{}", volume.name, volume.mount_point.display()));
+    let which = if others.is_empty() { "the records" } else { "the records of the largest one" };
     let step = format!(
-        "Do not prune volumes. To get the records back, recreate the container with -v {mount}. Records that were written \
+        "Do not prune volumes. To get {which} back, recreate the container with -v {mount}. Records that were written \
          since then stay in the new volume. If the old records are not needed, run `{} volume rm {}`.",
         engine.program(),
         volume.name,
     );
-    Some(Diagnosis::new("volume_left_behind", Harm::Loss, reason, step))
+    Some((sentences.join(" "), step))
 }
 
 /// A volume in which this broker ran before its log dirs were formatted.
@@ -85,13 +102,8 @@ struct Predecessor {
 
 impl Predecessor {
     /// The ids alone are too little evidence, because every container of an image can have the same ones.
-    fn of(
-        facts: &RunningFacts<'_>,
-        image: &MetadataImage,
-        formatted_at: Timestamp,
-        volume: LeftVolume,
-    ) -> Option<Self> {
-        let (host, dir) = (facts.host, &volume.log_dir);
+    fn of(host: &Host, image: &MetadataImage, formatted_at: Timestamp, volume: LeftVolume) -> Option<Self> {
+        let dir = &volume.log_dir;
         refuse_links_below(&volume.dir);
         let dirs = vec![dir.clone()];
         if host.identity.cluster_id.is_none() || Identity::read(&dirs) != host.identity {
@@ -104,7 +116,7 @@ impl Predecessor {
         }
         let source = Source::Detected { how: volume.name.clone() };
         let candidate = Candidate::new("", BrokerConfig::of_log_dirs(Sourced::new(dirs.clone(), source)));
-        let old = topic_settings(&facts.context.settings, &candidate, &dirs, true).ok()?.image?;
+        let old = topic_settings(&host.context().settings, &candidate, &dirs, true).ok()?.image?;
         let node = host.node_id()?;
         let is_same_broker = addresses(&old.broker(node)?.endpoints) == addresses(&image.broker(node)?.endpoints);
         if !is_same_broker || is_copy_in(dir, &host.log_dirs) {
@@ -127,6 +139,10 @@ impl Predecessor {
         }
         sizes.retain(|size| *size > 0);
         (!sizes.is_empty()).then(|| Self { partitions: sizes.len() as u64, size: sizes.iter().sum(), used_at, volume })
+    }
+
+    fn content_text(&self) -> String {
+        format!("{} in {}: {}", bytes(self.size), plural(self.partitions, "partition", "partitions"), self.volume.name)
     }
 }
 

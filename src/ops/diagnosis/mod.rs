@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use self::container::container_failures;
+pub(crate) use self::container::{container_failures, left_behind_warning};
 pub(crate) use self::followers::{cause_in_sample, flapping_before_stop};
 pub(crate) use self::outage::FROZEN;
 pub(crate) use self::past_actions::unattended_losses;
