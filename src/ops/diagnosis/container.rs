@@ -21,7 +21,6 @@ use crate::present::text::{bytes, plural};
 use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::{Order, Timestamp, TopicPartition, shell};
 
-const LEFT_BEHIND: &str = "volume_left_behind";
 const HOUR_MS: i64 = 3_600_000;
 /// A kill for lack of memory is reported for this many ms.
 const RECENT_KILL_MS: i64 = HOUR_MS;
@@ -53,14 +52,14 @@ pub(crate) fn container_failures(host: &Host) -> Option<Diagnosis> {
 /// volume of an earlier one.
 pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let (reason, step) = describe_left_volumes(facts.host, facts.image.as_deref()?)?;
-    Some(Diagnosis::new(LEFT_BEHIND, Harm::Loss, reason, step))
+    Some(Diagnosis::new("volume_left_behind", Harm::Loss, reason, step))
 }
 
 /// Works like [`records_left_behind`] for a stopped container. Its start loses nothing, so this is only a warning.
 pub(crate) fn left_behind_warning(host: &Host, startup: &StartupFacts) -> Option<Problem> {
     let (text, step) = describe_left_volumes(host, startup.image.as_ref()?)?;
     let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text);
-    Some(Problem { rule: LEFT_BEHIND, ..problem.severity(Severity::Warning).next(step) })
+    Some(Problem { rule: "volume_left_behind", ..problem.severity(Severity::Warning).next(step) })
 }
 
 /// Returns the description of all volumes that earlier containers have left, and the way back to the largest.
