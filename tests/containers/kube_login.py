@@ -118,8 +118,7 @@ def check_interruptions(broker):
     with Terminal(*command):
         wait_for("the dashboard", lambda: login_copies() and processes("/tmp/krescue/krescue\0"))
     wait_until_nothing_is_left()
-    # The hangup also ends kubectl, so the plugin cannot wait until the pod has noticed that.
-    wait_for("the removal", lambda: assert_removed(broker) is None, timeout=30)
+    assert_removed(broker)
 
     # Ctrl-C, a connection that is closed, and one that only falls silent.
     for number in signal.SIGINT, signal.SIGKILL, signal.SIGSTOP:
