@@ -1,15 +1,19 @@
 //! What all panes and forms share: the cursor, the order and the filter of a table, and text fields.
 
+mod choice;
 pub(crate) mod cursor;
 mod field;
 mod filter;
+mod fold;
 mod prompt;
 mod sort;
 #[cfg(feature = "tui")]
 pub(crate) mod view;
 
+pub(crate) use choice::{NameChoice, matching};
 pub(crate) use field::Field;
 pub use filter::Filter;
+pub(crate) use fold::{FOLD_KEY, Fold, MIN_FOLDED, fold_line, is_internal, is_minor, minor_label};
 pub use prompt::{PROMPT_GUARD_MS, Prompt};
 pub use sort::Direction;
 pub(crate) use sort::{column_named, natural, sort_beside};

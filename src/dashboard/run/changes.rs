@@ -120,7 +120,7 @@ impl Dashboard {
         local_broker(&self.state)?.lag.bytes
     }
 
-    fn is_idle(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         let world = &self.state.world;
         world.running().is_none() && self.gate.is_none() && world.booting().is_none() && !self.is_inspecting()
     }

@@ -80,6 +80,13 @@ struct ClusterChange {
     sampled: Option<ClusterBasis>,
 }
 
+impl AutoCheck {
+    /// Checks whether a check is due or under way.
+    pub(super) fn is_pending(&self) -> bool {
+        self.due.is_some() || self.worker.is_some()
+    }
+}
+
 impl Dashboard {
     pub(super) fn is_broker_down(&self) -> bool {
         self.host.as_ref().is_some_and(|host| host.presence.is_down())

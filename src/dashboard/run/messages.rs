@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::Dashboard;
 use super::workers::boot::BootObserver;
 use super::workers::inspect::{Purpose, inspect, poll_presence};
 use super::workers::message::Message;
 use super::workers::work::WatchedJob;
+use super::{Dashboard, TICK};
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::state::notice::Level;
@@ -22,6 +22,8 @@ const PRESENCE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The same while a start is forbidden. Such a startup does harm within seconds.
 const GUARD_INTERVAL: Duration = Duration::from_millis(700);
+/// The log dirs of a running broker are compared only this often, because the samples already show new partitions.
+const RUNNING_COMPARE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The inspections of the broker. Only the newest one counts, because an older one may have seen older files.
 #[derive(Debug, Default)]
@@ -90,7 +92,9 @@ impl Dashboard {
                 if let Some(presence) = presence {
                     self.on_presence(&presence);
                 }
-                self.on_modified(&modified);
+                if let Some(modified) = modified {
+                    self.on_modified(&modified);
+                }
             }
             Message::JobRuns(id) if self.job.as_ref().is_some_and(|job| *job.id() == id) => {}
             Message::JobRuns(id) => self.watch_job(&id),
@@ -162,13 +166,17 @@ impl Dashboard {
         let verdict = self.state.world.logs.report().map(|it| it.assessment.verdict);
         let is_forbidden = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
         let interval = if is_forbidden { GUARD_INTERVAL } else { PRESENCE_INTERVAL };
-        if self.polled_at.elapsed() >= interval
+        if self.polled_at.elapsed() + TICK / 2 >= interval
             && !self.is_job_running()
             && self.changes.modified.is_some()
             && let Some(candidate) = self.candidates.get(self.chosen)
         {
             self.polled_at = Instant::now();
-            poll_presence(candidate, self.host.as_ref(), &self.messages);
+            let compares = !self.state.world.is_live() || self.compared_at.elapsed() >= RUNNING_COMPARE_INTERVAL;
+            if compares {
+                self.compared_at = self.polled_at;
+            }
+            poll_presence(candidate, self.host.as_ref(), compares, &self.messages);
         }
     }
 

@@ -24,7 +24,7 @@ use std::time::Duration;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use self::changes::Changes;
 use self::check::AutoCheck;
@@ -66,6 +66,8 @@ mod tests;
 
 /// How often scans and jobs are polled.
 const TICK: Duration = Duration::from_millis(100);
+/// This long after the last key, a dashboard with nothing to do wakes up only for its clock.
+const IDLE_AFTER: Duration = Duration::from_secs(3);
 /// The longest time spent on news before the loop looks at keys and draws again.
 const NEWS_BUDGET: Duration = Duration::from_millis(20);
 /// The minimum time between two frames that no key caused.
@@ -208,7 +210,11 @@ pub(super) struct Dashboard {
     root: Root,
     frame: Duration,
     drawn_at: Instant,
+    /// Whether the clock on screen is behind.
+    is_clock_due: bool,
     polled_at: Instant,
+    /// When a poll last compared the configuration and the log dirs.
+    compared_at: Instant,
 }
 
 /// What the loop is to do next.
@@ -294,7 +300,9 @@ impl Dashboard {
             root: Root::new(opening.look.clone()),
             frame: if opening.remote { FRAME_REMOTE } else { FRAME },
             drawn_at: Instant::now(),
+            is_clock_due: false,
             polled_at: Instant::now(),
+            compared_at: Instant::now(),
         };
         (dashboard, receiver)
     }
@@ -360,16 +368,18 @@ impl Dashboard {
     async fn show(&mut self, screen: &mut Screen, mut messages: UnboundedReceiver<Message>) -> io::Result<()> {
         let mut input = spawn_input()?;
         let mut signals = Signals::new()?;
-        let mut ticks = interval(TICK);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        let (mut ticked_at, mut typed_at) = (Instant::now(), Instant::now());
+        let mut next_second = ticked_at;
         self.draw(screen)?;
         while !self.flags.quit {
             let due = self.drawn_at + self.frame;
+            let is_idle = typed_at.elapsed() >= IDLE_AFTER && self.has_nothing_to_poll();
+            let tick = if is_idle { next_second } else { ticked_at + TICK };
             let wake = tokio::select! {
                 biased;
                 wake = signals.recv() => wake,
                 event = input.recv() => Wake::Input(event),
-                _ = ticks.tick() => Wake::Tick,
+                () = sleep_until(tick) => Wake::Tick,
                 event = messages.recv() => Wake::News(event.map(Box::new)),
                 () = sleep_until(due), if self.flags.draw => Wake::Frame,
             };
@@ -378,11 +388,17 @@ impl Dashboard {
                 Wake::Input(Some(event)) => {
                     self.on_input(&event);
                     self.flags.at_once = true;
+                    typed_at = Instant::now();
                 }
                 Wake::News(Some(item)) => self.on_message(*item),
                 Wake::Resize => self.flags.draw = true,
                 Wake::News(None) | Wake::Frame => {}
-                Wake::Tick => self.on_tick(),
+                Wake::Tick => {
+                    ticked_at = Instant::now();
+                    next_second =
+                        ticked_at + Duration::from_millis(1000 - self.now().0.rem_euclid(1000).unsigned_abs());
+                    self.on_tick();
+                }
             }
             self.drain(&mut input, &mut messages);
             let at_once = std::mem::take(&mut self.flags.at_once);
@@ -391,6 +407,13 @@ impl Dashboard {
             }
         }
         Ok(())
+    }
+
+    /// Checks whether the broker just runs, and no worker's result is awaited.
+    fn has_nothing_to_poll(&self) -> bool {
+        let is_watching =
+            self.state.world.is_live() && self.state.view.overlays.is_empty() && self.state.route_run().is_none();
+        is_watching && self.is_idle() && !self.check.is_pending() && !self.is_sampling()
     }
 
     /// Handles the input and news that are waiting, so that a burst causes one frame.
@@ -462,7 +485,10 @@ impl Dashboard {
         let same_second = time.0 / 1000 == self.state.now.0 / 1000;
         self.update(AppEvent::Tick(time));
         let asks = self.state.view.top().is_some_and(Overlay::has_prompt);
-        self.flags.draw = was_dirty || !same_second || asks;
+        // A sample that is under way causes a frame in a moment, which then shows the new second too.
+        self.is_clock_due |= !same_second;
+        let waits_for_sample = !same_second && self.is_sampling();
+        self.flags.draw = was_dirty || asks || self.is_clock_due && !waits_for_sample;
     }
 
     fn draw(&mut self, screen: &mut Screen) -> io::Result<()> {
@@ -483,6 +509,7 @@ impl Dashboard {
             drawn.content.clone_from(&frame.buffer_mut().content);
         })?;
         self.flags.draw = false;
+        self.is_clock_due = false;
         self.drawn_at = Instant::now();
         Ok(())
     }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::Dashboard;
 use super::workers::inspect::with_current_time;
+use super::{Dashboard, TICK};
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::panes::volumes::state::items::FilesOfLog;
 use crate::dashboard::state::sample::{HostSample, SampleDetail, SampledDir};
@@ -60,6 +60,11 @@ impl Dashboard {
         });
     }
 
+    /// Checks whether a sample is under way that the screen waits for.
+    pub(super) fn is_sampling(&self) -> bool {
+        self.sampling.as_ref().is_some_and(Sampling::is_waiting)
+    }
+
     pub(super) fn poll_sampling(&mut self) {
         let Some(sampling) = &mut self.sampling else { return };
         let dirs = sampling.collect();
@@ -91,7 +96,7 @@ impl Sampling {
         let partitions: usize = self.dirs.iter().flat_map(|it| &it.newest).map(|it| it.files.partitions.len()).sum();
         let interval = MIN_INTERVAL.max(INTERVAL_PER_PARTITION * partitions.try_into().unwrap_or(u32::MAX));
         let lacks_detail = detail != SampleDetail::Nothing && detail != self.detail;
-        if self.is_waiting() || !lacks_detail && self.started_at.is_some_and(|at| at.elapsed() < interval) {
+        if self.is_waiting() || !lacks_detail && self.started_at.is_some_and(|at| at.elapsed() + TICK / 2 < interval) {
             return;
         }
         for dir in self.dirs.iter_mut().filter(|it| it.thread.is_none()) {

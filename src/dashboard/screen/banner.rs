@@ -11,17 +11,22 @@ use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::Widget as _;
 
-use crate::dashboard::kit::view::canvas::cut_middle;
 use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Prose, Theme, cells, with_keys};
 use crate::dashboard::state::State;
 use crate::dashboard::verdict::HostVerdict;
 use crate::dashboard::verdict::details::VERDICT_KEY;
 use crate::dashboard::verdict::wording::with_dir_labels;
 
-/// The rows of the verdict and the step at 80x24, and the columns of their text.
+/// The rows of the verdict and the step from 80 columns on, and the columns of their text there.
 const ROWS: u16 = 3;
 const COLUMNS: u16 = 78;
+
+/// Returns the rows that the header keeps for the banner. They do not depend on its text, so the panes never move.
+pub(crate) fn reserved_rows(width: u16) -> u16 {
+    ROWS.max(ROWS * COLUMNS / width.max(1))
+}
 
 pub(crate) struct Banner {
     reason: Prose,
@@ -31,10 +36,10 @@ pub(crate) struct Banner {
 }
 
 impl Banner {
-    /// Lays out the banner for a screen whose text covers `screen`. A taller or narrower screen gives it more rows.
+    /// Lays out the banner for a screen whose text covers `screen`. A narrower screen gives it more rows.
     pub(crate) fn new(state: &State, theme: &Theme, screen: Rect) -> Self {
         let width = screen.width.max(1);
-        let rows = (screen.height / 8).max(ROWS).max(ROWS * COLUMNS / width);
+        let rows = reserved_rows(width);
         let short = |text: &str| with_short_names(&with_dir_labels(state.shown(), text), width);
         let mut verdict = HostVerdict::of(state);
         // Any other step may hold a command, which needs whole paths and names.
@@ -119,7 +124,12 @@ fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> 
     };
     let parts = beginnings(text, ". ").chain(beginnings(text, ": ").last());
     let shortened = parts.map(|it| step(&format!("{it}. Press {VERDICT_KEY} for the rest.")));
-    let fitting = std::iter::once(step(text)).chain(shortened).find(|it| it.height(width) <= rows);
+    // The plan that the key opens repeats a remark in brackets.
+    let without_remark = beginnings(text, " (").take(1).filter(|_| verdict.key == Some('R') && text.ends_with(")."));
+    let fitting = std::iter::once(step(text))
+        .chain(without_remark.map(|it| step(&format!("{it}."))))
+        .chain(shortened)
+        .find(|it| it.height(width) <= rows);
     fitting.unwrap_or_else(|| step(&format!("press {VERDICT_KEY} to read the step.")))
 }
 

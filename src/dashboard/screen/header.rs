@@ -6,8 +6,9 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::Widget as _;
 
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::canvas::{cut_middle, fill};
+use crate::dashboard::kit::view::canvas::fill;
 use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Theme, cells};
 use crate::dashboard::panes::controller::pane_title;
 use crate::dashboard::state::login::BrokerLogin;

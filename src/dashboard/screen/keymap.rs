@@ -6,6 +6,7 @@ use tui_input::InputRequest;
 
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
+use crate::dashboard::kit::FOLD_KEY;
 use crate::dashboard::verdict::details::VERDICT_KEY;
 use crate::present::deleted::SAVE_KEY;
 use crate::terms::broker_login::LOGIN_KEY;
@@ -174,4 +175,6 @@ pub(crate) const PREVIOUS_COLUMN: Binding =
     binding(&[Char('<')], "<", "Sort by the previous column", act(Action::SortBeside(-1)));
 pub(crate) const REVERSE_ORDER: Binding = binding(&[Char('o')], "o", "Reverse the order", act(Action::TurnOrder));
 pub(crate) static SORT: [Binding; 3] = [NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER];
+pub(crate) const FOLD: Binding =
+    binding(&[Char(FOLD_KEY)], "z", "List the folded partitions, or fold them again", act(Action::Choose(FOLD_KEY)));
 pub(crate) const QUERY_BROKERS: Binding = binding(&[Char('r')], "r", "Query the brokers now", act(Action::Refresh));

@@ -34,6 +34,15 @@ pub(crate) struct Height {
     pub(crate) min: u16,
     /// The lines that the summary can fill.
     pub(crate) wanted: u16,
+    /// The lines from which it shows more than in `min` lines.
+    pub(crate) next: u16,
+}
+
+impl Height {
+    /// Returns the height of a summary that can use each further line.
+    pub(crate) const fn new(min: u16, wanted: u16) -> Self {
+        Self { min, wanted, next: min + 1 }
+    }
 }
 
 /// A pane as the overview shows it. The overview draws the frame.

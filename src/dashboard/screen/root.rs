@@ -15,14 +15,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Margin, Rect};
 use ratatui::widgets::{Clear, Widget as _};
 
-use super::banner::Banner;
+use super::banner::{Banner, reserved_rows};
 use super::pane::Pane;
 use super::{dialogs, footer, header, mentions};
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::view::canvas::{strip_unprintable, to_ascii};
 use crate::dashboard::kit::view::drawn::Drawn;
-use crate::dashboard::kit::view::{Prose, Theme, canvas, drawn};
+use crate::dashboard::kit::view::{Prose, Theme, drawn, names};
 use crate::dashboard::panes::cluster_volumes::view::ClusterVolumesPane;
 use crate::dashboard::panes::controller::ControllerPage;
 use crate::dashboard::panes::log::view::LogPane;
@@ -100,7 +100,7 @@ impl Root {
             return;
         }
         Clear.render(area, buf);
-        canvas::set_topics(state.shown().logs.topics());
+        names::set_topics(state.shown().logs.topics());
         if area.width < MIN_WIDTH || area.height < MIN_HEIGHT {
             self.drawn.take();
             let theme = &self.appearance.theme;
@@ -130,7 +130,7 @@ impl Root {
 
         // The verdict and a message get all their lines before the pane gets any.
         let available = area.height - 3;
-        let verdict_height = verdict.height(width).min(available);
+        let verdict_height = reserved_rows(width).min(available);
         let message_height = message.height(width).min(available - verdict_height);
         let pane_height = available - verdict_height - message_height;
         let heights = [1, verdict_height, 1, pane_height, message_height, 1];
@@ -146,6 +146,7 @@ impl Root {
             Some(mut controller) if state.view.dialogs.viewer.is_none() => controller.render(state, &theme, pane, buf),
             _ => self.pane_mut(state).render(state, &theme, pane, buf),
         }
+        names::render_legend(&theme, pane, buf);
         message.render(text_area(message_area), buf);
         let hints = self.pane(state).key_hints(state);
         footer::render_keys(state, &hints, &theme, text_area(keys), buf);
@@ -158,7 +159,9 @@ impl Root {
         }
 
         let bindings = self.pane(state).bindings(state);
-        let screen = (tabs.union(pane), verdict_area.union(pane));
+        // A dialog may use the rows that the banner leaves empty.
+        let below_banner = Rect { y: verdict_area.y + verdict.height(width).min(verdict_height), ..tabs };
+        let screen = (below_banner.union(pane), verdict_area.union(pane));
         for overlay in &state.view.overlays {
             // Only the dialog on top takes input.
             drawn::note(|drawn| *drawn = Drawn::default());

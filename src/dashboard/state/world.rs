@@ -199,6 +199,11 @@ impl World {
         self.boot.as_ref().filter(|boot| boot.goes_on())
     }
 
+    /// Checks whether the broker has started, and its files are being sampled.
+    pub(crate) fn is_live(&self) -> bool {
+        self.logs.sample.is_some() && self.booting().is_none() && !self.logs.node_kind.is_controller()
+    }
+
     /// Returns the work if it still runs.
     pub fn running(&self) -> Option<&Work> {
         self.work.as_ref().filter(|work| work.runs())

@@ -24,7 +24,7 @@ pub(super) fn on_row(state: &mut State, pane: PaneId, index: usize, name: &str, 
         }
         PaneId::Segments if let Some(facts) = &world.retention => {
             let log = facts.host.logs.iter().find(|it| it.facts.dir_name == name);
-            let key = match log.filter(|_| !view.segments.actual().is_by_topic()) {
+            let key = match log.filter(|_| world.logs.topics().iter().all(|topic| topic != name)) {
                 Some(log) => HostKey::Log(log_key(log)),
                 None => HostKey::Topic(name.to_owned()),
             };

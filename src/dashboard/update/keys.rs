@@ -65,6 +65,12 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::OpenWhatIf => open_form(state, FormKind::Retention, effects),
         Action::OpenForm(kind) => open_form(state, kind, effects),
         Action::ShowFreed => plan::admin_update::show_freed(state, effects),
+        Action::JumpTo(topic)
+            if selection::find_log(&topic, state).is_none() && state.world.logs.topics().contains(&topic) =>
+        {
+            show(state, PaneId::Segments, effects);
+            state.view.segments.open_topic(topic);
+        }
         Action::JumpTo(name) => recovery::update::jump(state, &name, effects),
         Action::ToggleMark if state.view.pane == PaneId::Volumes => volumes::update::toggle_mark(state),
         Action::ToggleMark => state.view.table.toggle_mark(),

@@ -22,7 +22,7 @@ pub(super) fn on_sample(state: &mut State, sample: HostSample) {
         shown.clone_from(new);
     }
     state.world.logs.on_crash_costs(sample.dirs.iter().filter_map(|it| it.crash_cost.clone()).collect());
-    state.world.logs.sample = Some(sample);
+    state.world.logs.on_sample(sample);
     join_rows(state);
     join_segments(state);
     join_volumes(state);

@@ -9,6 +9,7 @@ mod fixtures;
 mod flow;
 mod forms;
 mod keys;
+mod life_size;
 mod live;
 mod mirror;
 mod recovery;

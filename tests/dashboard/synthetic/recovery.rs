@@ -75,9 +75,9 @@ fn a_new_order_keeps_the_selection() {
 fn the_metadata_log_has_no_made_up_size_and_is_not_selected_first() {
     let mut session = listed();
     session.event(AppEvent::Listed(with_metadata_log()));
-    for keys in ["2", ":sort partition\n"] {
+    for (keys, first) in [("2", "audit-0"), (":sort partition\ng", "__consumer_offsets-0")] {
         session.type_keys(keys);
-        assert_eq!(selected(&mut session), "__consumer_offsets-0");
+        assert_eq!(selected(&mut session), first);
     }
     let screen = session.screen(200, 50);
     let row = line_with(&screen, "__cluster_metadata-0");

@@ -25,7 +25,7 @@ use super::session::{SIZES, Session, look, setup};
 use super::sizes;
 
 /// A replica in sync on `broker`, of a partition that broker 1 leads.
-fn replica(topic: &str, partition: i32, broker: i32) -> ReplicaRow {
+pub(super) fn replica(topic: &str, partition: i32, broker: i32) -> ReplicaRow {
     ReplicaRow {
         partition: TopicPartition::new(topic, partition),
         broker,

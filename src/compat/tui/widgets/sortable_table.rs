@@ -2,7 +2,8 @@
 
 use ratatui::style::Style;
 
-use crate::dashboard::kit::view::canvas::{Pen, cut, cut_middle, width};
+use crate::dashboard::kit::view::canvas::{Pen, cut, width};
+use crate::dashboard::kit::view::names::cut_middle;
 
 /// The alignment of the text in a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -62,8 +62,10 @@ pub(super) fn hand_over(word: &str) -> Result<HandOver, String> {
 
 pub(super) fn target(name: &str, state: &State) -> Result<Target, String> {
     let dirs = &state.world.logs.dirs;
-    let is_named = |dir: &DirRow| dir.label == name || dir.path.as_os_str().to_str() == Some(name);
-    if let Some(dir) = dirs.iter().position(is_named) {
+    let is_named = |dir: &DirRow| dir.label == name || dir.path.ends_with(name);
+    if let Some(dir) = dirs.iter().position(is_named)
+        && dirs.iter().filter(|dir| is_named(dir)).count() == 1
+    {
         return Ok(Target::Dir(dir));
     }
     find_log(name, state).map(Target::Log).ok_or_else(|| format!("There is no log dir or partition named {name}."))

@@ -7,7 +7,7 @@ use super::help::{all_commands, help_of};
 use super::tasks::parse_task;
 use super::{help, options};
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId, Target};
-use crate::dashboard::kit::{Direction, column_named};
+use crate::dashboard::kit::{Direction, column_named, matching};
 use crate::dashboard::operation;
 use crate::dashboard::panes::mirror::columns::MirrorColumn;
 use crate::dashboard::panes::mirror::state::MirrorSort;
@@ -16,6 +16,7 @@ use crate::dashboard::panes::replicas::state::column::ReplicaColumn;
 use crate::dashboard::panes::volumes::state::sort::VolumeColumn;
 use crate::dashboard::selection::find_log;
 use crate::dashboard::state::State;
+use crate::format::file_name::METADATA_TOPIC;
 use crate::plan::OnLoss;
 use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{CleanupAsk, Copies};
@@ -117,50 +118,80 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         (name, words) if let Some(request) = operation::admin::parse(name, words, state).transpose()? => {
             Action::Do(Operation::Live(request))
         }
-        (name, []) if find_log(name, state).is_some() => Action::JumpTo(name.to_owned()),
-        (name, _) => {
-            let unknown = || format!("There is no command or partition named {name}.");
-            return Err(help_of(name).map_or_else(unknown, |help| help.usage()));
-        }
+        (name, []) if find_log(name, state).is_some() || is_topic(name, state) => Action::JumpTo(name.to_owned()),
+        (name, _) if let Some(help) = help_of(name) => return Err(help.usage()),
+        (name, []) => jump_to_part(name, state)?,
+        (name, _) => return Err(format!("There is no command named {name}.")),
     };
     Ok(action)
+}
+
+fn topics(state: &State) -> impl Iterator<Item = &str> {
+    state.world.logs.topics().iter().map(String::as_str).filter(|topic| *topic != METADATA_TOPIC)
+}
+
+fn is_topic(name: &str, state: &State) -> bool {
+    topics(state).any(|topic| topic == name)
+}
+
+/// Returns the topics that contain `part`, or else the partitions. Tables write `*` for the prefix that the topics share.
+fn places<'a>(part: &str, state: &'a State) -> Vec<&'a str> {
+    let part = part.trim_start_matches('*');
+    let found = matching(part, topics(state));
+    if found.is_empty() { matching(part, state.world.logs.rows().map(|row| row.dir_name.as_str())) } else { found }
+}
+
+/// Goes to the only topic or partition whose name contains `part`.
+fn jump_to_part(part: &str, state: &State) -> Result<Action, String> {
+    match places(part, state).as_slice() {
+        [] => Err(format!("There is no command, topic or partition named {part}.")),
+        [only] => Ok(Action::JumpTo((*only).to_owned())),
+        several => Err(format!("{} names contain {part}. Press Tab to choose one.", several.len())),
+    }
 }
 
 /// Returns the completions of `line`, as whole lines.
 pub fn complete(line: &str, state: &State) -> Vec<String> {
     const MAX_COMPLETIONS: usize = 200;
     let logs = || state.world.logs.rows().map(|row| row.dir_name.as_str());
-    let with = |command: &str, names: &mut dyn Iterator<Item = &str>, part: &str| {
-        let fits = |name: &&str| name.starts_with(part);
-        let whole = |name: &str| format!("{command} {name}");
-        names.filter(fits).take(MAX_COMPLETIONS).map(whole).collect::<Vec<_>>()
+    let lines = |command: &str, words: Vec<&str>| -> Vec<String> {
+        words.into_iter().take(MAX_COMPLETIONS).map(|word| format!("{command} {word}")).collect()
     };
+    let with = |command: &str, words: &mut dyn Iterator<Item = &str>, part: &str| {
+        lines(command, words.filter(|word| word.starts_with(part)).collect())
+    };
+    let with_names =
+        |command: &str, names: &mut dyn Iterator<Item = &str>, part: &str| lines(command, matching(part, names));
     let Some((command, part)) = line.split_once(' ') else {
-        let commands = all_commands().map(|command| command.name);
-        let fits = |name: &&str| name.starts_with(line);
+        let commands = all_commands().map(|command| command.name).filter(|name| name.starts_with(line));
         // An empty line lists only the commands.
-        let jumps = logs().filter(|_| !line.is_empty());
-        let names = commands.chain(jumps).filter(fits).take(MAX_COMPLETIONS);
-        return names.map(str::to_owned).collect();
+        let jumps = if line.is_empty() { Vec::new() } else { places(line, state) };
+        return commands.chain(jumps).take(MAX_COMPLETIONS).map(str::to_owned).collect();
     };
     let mut dirs = state.world.logs.dirs.iter().map(|dir| dir.label.as_str());
     match help::resolve(command) {
-        "recover" | "verify" => with(command, &mut dirs.chain(["marked"]).chain(logs()), part),
+        "recover" | "verify" => {
+            [with(command, &mut dirs.chain(["marked"]), part), with_names(command, &mut logs(), part)].concat()
+        }
         "salvage" | "like-kafka" | "set-aside" | "cut-here" | "keep" | "leave" => {
             let asks = state.world.logs.rows();
             let asks = asks.filter(|row| row.open_ask().is_some());
-            with(command, &mut asks.map(|row| row.dir_name.as_str()), part)
+            with_names(command, &mut asks.map(|row| row.dir_name.as_str()), part)
         }
-        "records" | "export" => with(command, &mut logs(), part),
+        "records" | "export" | "delete-records" | "move" | "elect" => with_names(command, &mut logs(), part),
+        "retention" | "transactions" => with_names(command, &mut topics(state), part),
         "evacuate" => with(command, &mut dirs, part),
         "preflight" => with(command, &mut ["--stop", "--fix"].into_iter(), part),
         "truncate" => match part.split_once(' ') {
-            None => with(command, &mut logs(), part),
+            None => with_names(command, &mut logs(), part),
             Some((name, to)) => {
                 let command = format!("{command} {name}");
                 with(&command, &mut TRUNCATION_TARGETS.into_iter(), to)
             }
         },
+        "cleanup" if let Some(topic) = part.strip_prefix("past-retention ") => {
+            with_names("cleanup past-retention", &mut topics(state), topic)
+        }
         "cleanup" => {
             let asks = ["stale-files", "strays", "past-retention"];
             with(command, &mut asks.into_iter(), part)

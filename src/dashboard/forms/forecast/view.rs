@@ -13,7 +13,7 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Axis, Chart, Dataset, Widget as _};
 
 use super::state::VolumePreview;
-use crate::dashboard::kit::view::canvas::cut_middle;
+use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Prose, Theme, sparkline, thin_line};
 use crate::dashboard::panes::volumes::text::{future_span, outlook_urgency, span};
 use crate::plan::volumes::Forecast;

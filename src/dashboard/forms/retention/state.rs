@@ -4,7 +4,7 @@ use tui_input::{Input, InputRequest};
 
 use super::what_if::{WhatIfEdit, WhatIfExtent, WhatIfField};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::{Field, cursor};
+use crate::dashboard::kit::{Field, NameChoice, cursor, is_internal};
 use crate::dashboard::panes::segments::state::impact::Impact;
 use crate::plan::cleanup::{BackupPlace, BackupRoom};
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope};
@@ -79,6 +79,8 @@ impl CurrentLimit {
 pub(crate) struct RetentionForm {
     pub(crate) focus: FormRow,
     pub(crate) scope_name: Field,
+    /// The names that match the last one that is being typed.
+    pub(crate) choice: NameChoice,
     /// The last valid scope.
     pub(crate) scope: WhatIfScope,
     /// The topics that were named after that of `scope`.
@@ -111,6 +113,7 @@ impl RetentionForm {
         Self {
             focus: FormRow::Time,
             scope_name: Field::proposed(scope_name(&scope)),
+            choice: NameChoice::default(),
             scope,
             more_topics: Vec::new(),
             scope_error: None,
@@ -137,7 +140,7 @@ impl RetentionForm {
         }
         let largest = host.logs.iter().rev().max_by_key(|log| {
             let topic = log.facts.topic_partition.topic.as_str();
-            (!topic.starts_with("__"), log.limits.deletes(), sizes.get(topic).copied())
+            (!is_internal(topic), log.limits.deletes(), sizes.get(topic).copied())
         });
         self.anchor = largest.map(|log| log.facts.topic_partition.clone());
         self.scope_error = largest.is_none().then(|| "This broker has no topic.".to_owned());
@@ -234,6 +237,7 @@ impl RetentionForm {
             _ => return,
         };
         self.focus = all.get(next).copied().unwrap_or(FormRow::Time);
+        self.choice = NameChoice::default();
         if self.scope_error.is_none() {
             self.scope_name = Field::proposed(self.names().join(", "));
         }
@@ -277,16 +281,14 @@ impl RetentionForm {
             FormRow::Size => self.size.edit(request),
             FormRow::Scope => {
                 let before = self.scope_name.value().to_owned();
-                let completes = step == Some(1) && self.scope_error.is_some();
-                let last = before.trim_end().rsplit(SEPARATORS).next().unwrap_or_default();
-                let first = before.trim_end().strip_suffix(last).unwrap_or_default();
                 // A comma adds a topic to the proposed one, which any other letter replaces.
                 let adds = self.scope_name.is_proposed() && request == InputRequest::InsertChar(',');
-                match host.filter(|_| completes).and_then(|it| similar_topic(it, last)) {
-                    // The name counts as typed, so a second press does not widen the scope.
-                    Some(topic) => self.type_scope(&[first, topic].concat()),
-                    None if adds => self.type_scope(&format!("{before},")),
-                    None => self.scope_name.edit(request),
+                if step == Some(1) && self.scope_error.is_some() && self.is_choosing() {
+                    self.type_chosen_name();
+                } else if adds {
+                    self.type_scope(&format!("{before},"));
+                } else {
+                    self.scope_name.edit(request);
                 }
                 if let Some(host) = host.filter(|_| self.scope_name.value() != before) {
                     self.resolve_scope(host);
@@ -304,6 +306,35 @@ impl RetentionForm {
         }
     }
 
+    /// Checks whether names are listed below the scope.
+    pub(crate) fn is_choosing(&self) -> bool {
+        self.focus == FormRow::Scope && self.choice.name().is_some()
+    }
+
+    /// Handles a key while names are listed. Returns `false` for one that the list leaves to the form.
+    pub(crate) fn choose(&mut self, action: &Action, host: &HostRetention) -> bool {
+        let (_, typed) = split_last_name(self.scope_name.value());
+        let is_complete = self.choice.name() == Some(typed);
+        match *action {
+            Action::Enter if is_complete => return false,
+            Action::MoveBy(rows) if self.choice.move_by(rows) => {}
+            Action::MoveBy(_) | Action::Complete(1) | Action::Enter => {
+                self.type_chosen_name();
+                self.resolve_scope(host);
+                self.step_focus(&Action::MoveBy(1), false);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Replaces the last name with the chosen one. It counts as typed, so a second → does not widen the scope.
+    fn type_chosen_name(&mut self) {
+        let (before, _) = split_last_name(self.scope_name.value());
+        let text = [before, self.choice.name().unwrap_or_default()].concat();
+        self.type_scope(&text);
+    }
+
     fn type_scope(&mut self, text: &str) {
         self.scope_name = Field::default();
         for it in text.chars() {
@@ -317,6 +348,7 @@ impl RetentionForm {
         let partitions = || host.logs.iter().map(|log| &log.facts.topic_partition);
         let named = parse_partition(name);
         self.scope_error = None;
+        self.choice = choice_for(self.scope_name.value(), host);
         let mut seen = std::collections::BTreeSet::new();
         let topics: Vec<&str> = name.split(SEPARATORS).filter(|it| !it.is_empty() && seen.insert(*it)).collect();
         let find = |topic: &str| partitions().find(|it| it.topic == topic);
@@ -336,20 +368,40 @@ impl RetentionForm {
             self.more_topics.clear();
         } else {
             let part = unknown.unwrap_or_default();
-            self.scope_error = Some(match similar_topic(host, part).filter(|_| name.ends_with(part)) {
-                Some(topic) => format!("Press → for {topic}."),
-                None if topics.len() > 1 => format!("This broker has no topic {part}."),
-                None => "This broker has no such topic or partition.".to_owned(),
+            self.scope_error = Some(if self.choice.name().is_some() && name.ends_with(part) {
+                "Choose a name from the list.".to_owned()
+            } else if topics.len() > 1 {
+                format!("This broker has no topic {part}.")
+            } else {
+                "This broker has no such topic or partition.".to_owned()
             });
         }
         self.propose(host);
     }
 }
 
-/// Returns the first topic that starts with `part`, or else the first that contains it.
-fn similar_topic<'a>(host: &'a HostRetention, part: &str) -> Option<&'a str> {
-    let topics = || host.logs.iter().map(|log| log.facts.topic_partition.topic.as_str());
-    topics().find(|it| it.starts_with(part)).or_else(|| topics().find(|it| it.contains(part)))
+/// Splits the text of the scope before its last name.
+fn split_last_name(text: &str) -> (&str, &str) {
+    if text.len() > "all".len() && ALL_TOPICS.starts_with(text) {
+        return ("", text);
+    }
+    let text = text.trim_end();
+    text.split_at(text.rfind(SEPARATORS).map_or(0, |at| at + 1))
+}
+
+/// Lists the scopes that match the last name in `text`. Only topics can follow another name.
+fn choice_for(text: &str, host: &HostRetention) -> NameChoice {
+    let (before, typed) = split_last_name(text);
+    let logs = || host.logs.iter().map(|log| &log.facts);
+    let topics = logs().map(|log| log.topic_partition.topic.as_str());
+    if !before.trim().is_empty() {
+        return NameChoice::new(typed, topics);
+    }
+    let all = (typed.len() >= "all".len() && ALL_TOPICS.starts_with(typed)).then_some(ALL_TOPICS);
+    let partitions = || logs().map(|log| log.dir_name.as_str());
+    let choice = NameChoice::new(typed, topics.chain(all).chain(partitions().filter(|name| *name == typed)));
+    // Partitions would drown the topics, so they are listed only if no topic matches.
+    if choice.matches.is_empty() { NameChoice::new(typed, partitions()) } else { choice }
 }
 
 /// Returns the name of the topic or partition, or "all topics".

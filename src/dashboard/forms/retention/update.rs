@@ -8,6 +8,7 @@ use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::route::limits;
+use crate::dashboard::kit::is_internal;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::segments::text::no_facts;
 use crate::dashboard::panes::volumes::state::marks::Mark;
@@ -83,7 +84,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     });
     // The sizes are known before the rates.
     let largest = view.volume_of(index)?.largest.iter().map(|it| it.name.as_str());
-    let fastest = fastest.chain(largest).find(|it| !it.starts_with("__"));
+    let fastest = fastest.chain(largest).find(|it| !is_internal(it));
     // Only a stopped broker can apply a limit to all topics. Its verdict blames a topic only if the space lasts under an hour.
     let is_urgent = pressure.is_nearly_full() || pressure.is_soon_full();
     let needs_topic = is_urgent || world.presence() != Some(&Presence::Down);
@@ -127,7 +128,9 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
     if !matches!(action, Action::MoveBy(step) if step.abs() > 1) {
         form.status = FormStatus::Editing;
     }
+    let has_chosen = form.is_choosing() && host.is_some_and(|host| form.choose(action, host));
     match *action {
+        _ if has_chosen => {}
         Action::Enter => return submit(state, effects),
         Action::MoveBy(step) if step.abs() > 1 => {
             form.scroll = form.scroll.saturating_add_signed(step.signum()).min(MAX_SCROLL);

@@ -12,7 +12,9 @@ use crate::dashboard::forms::route::limits::is_sent_by_default;
 use crate::dashboard::forms::{forecast, retention};
 use crate::dashboard::kit::Field;
 use crate::dashboard::kit::view::drawn::Target;
-use crate::dashboard::kit::view::{Anchor, CANCEL, Dialog, KeyHint, Prose, Theme, drawn, field_spans, with_keys};
+use crate::dashboard::kit::view::{
+    Anchor, CANCEL, CHOICE_KEYS, Dialog, KeyHint, Prose, Theme, add_choice, cells, drawn, field_spans, with_keys,
+};
 use crate::dashboard::state::State;
 use crate::plan::retention::WhatIfScope;
 use crate::present::cleanup::backup::BackupField;
@@ -75,6 +77,9 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
         dialog.keys.push(KeyHint::new("←→", "Change"));
     }
     dialog.keys.push(CANCEL);
+    if form.is_choosing() {
+        dialog.keys = CHOICE_KEYS.to_vec();
+    }
     // The height of the form may not depend on how many lines the header takes.
     let from_top = Rect::new(screen.x, 0, screen.width, screen.bottom());
     dialog.render(theme, from_top, buf);
@@ -94,11 +99,15 @@ impl FormView<'_> {
         let typed = &self.state.view.segments.what_if;
         let partitions = text::plural(form.impact.partitions, "partition", "partitions");
         let scope = match (&form.scope_error, &form.scope) {
+            (Some(hint), _) if form.is_choosing() => Span::styled(hint.clone(), theme.text),
             (Some(error), _) => Span::styled(error.clone(), theme.danger),
             (None, WhatIfScope::Partition(_)) => Span::styled("this partition only", theme.text),
             (None, _) => Span::styled(format!("{partitions} on this broker"), theme.text),
         };
         self.add_field(body, FormRow::Scope, &form.scope_name, scope);
+        if form.is_choosing() {
+            add_choice(body, &form.choice, cells(2 + LABEL_WIDTH), theme);
+        }
         let time = self.note(&typed.time(), &form.time, form.current_time, time_limit_text);
         self.add_field(body, FormRow::Time, &form.time, time);
         let size = self.note(&typed.size(), &form.size, form.current_size, size_limit_text);

@@ -2,27 +2,19 @@
 
 use super::state::{OffsetRange, TruncateForm};
 use crate::dashboard::forms::command;
+use crate::dashboard::kit::NameChoice;
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
 use crate::plan::{TruncationTarget, Verdict};
 use crate::present::text;
-use crate::terms::Order;
 
 impl TruncateForm {
     /// Looks up the typed partition name.
     pub(crate) fn find_partition(&mut self, state: &State) {
         let typed = self.partition.value().trim();
         self.log = selection::find_log(typed, state);
-        let names = state.world.logs.rows().map(|row| row.dir_name.as_str());
-        let mut names: Vec<_> =
-            names.filter(|name| name.contains(typed) && !name.starts_with("__cluster_metadata")).collect();
-        // The exact name comes first, then the names that start with it. Kafka's own topics come last.
-        names.order_by_key(|&name| {
-            let rank = (name != typed, !name.starts_with(typed));
-            (rank, name.starts_with("__"), name)
-        });
-        self.matches = names.into_iter().map(str::to_owned).collect();
-        self.selected = 0;
+        let partitions = state.world.logs.rows().filter(|row| !row.is_metadata_log());
+        self.choice = NameChoice::new(typed, partitions.map(|row| row.dir_name.as_str()));
     }
 
     /// Returns the offsets of the partition, if a scan has read it.
@@ -39,7 +31,7 @@ impl TruncateForm {
     /// Checks the fields. Returns `Ok(None)` while one of them is incomplete.
     pub(crate) fn target(&self, state: &State) -> Result<Option<TruncationTarget>, String> {
         let name = self.partition.value().trim();
-        if self.log.is_none() && self.matches.is_empty() {
+        if self.log.is_none() && self.choice.matches.is_empty() {
             return Err(format!("This broker has no partition named {name}."));
         }
         let words: Vec<_> = self.offset.value().split_whitespace().collect();

@@ -1,8 +1,6 @@
 //! The truncation form: a partition, its new end, and the effect.
 
-use std::sync::Arc;
-
-use crate::dashboard::kit::Field;
+use crate::dashboard::kit::{Field, NameChoice};
 use crate::dashboard::state::logs::row::LogId;
 use crate::present::plan_line::PlanLine;
 use crate::terms::Offset;
@@ -14,10 +12,7 @@ pub(crate) struct TruncateForm {
     pub(crate) focus: TruncateField,
     /// The partition that the first field names.
     pub(crate) log: Option<LogId>,
-    /// The names that contain the typed text.
-    pub(crate) matches: Arc<[String]>,
-    /// The entry of `matches` that Tab and Enter take.
-    pub(crate) selected: usize,
+    pub(crate) choice: NameChoice,
     pub(crate) effect: TruncateEffect,
 }
 

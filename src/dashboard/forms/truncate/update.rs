@@ -6,7 +6,7 @@ use super::state::{TruncateEffect, TruncateField, TruncateForm};
 use crate::dashboard::action::{Action, Operation, Target};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::OpenForm;
-use crate::dashboard::forms::stack::{cancel_request, close, explain, leave, open, replace, request, shift};
+use crate::dashboard::forms::stack::{cancel_request, close, explain, leave, open, replace, request};
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::kit::Field;
 use crate::dashboard::state::State;
@@ -55,9 +55,11 @@ fn alternatives(partition: &str) -> [String; 6] {
 }
 
 pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Action, effects: &mut Effects) {
-    // The offset is the row below the last name.
-    let goes_on = matches!(action, Action::Enter | Action::Complete(_))
-        || *action == Action::MoveBy(1) && form.selected + 1 == form.matches.len();
+    let goes_on = match *action {
+        Action::Enter | Action::Complete(_) => true,
+        Action::MoveBy(rows) if form.focus == TruncateField::Partition => !form.choice.move_by(rows),
+        _ => false,
+    };
     match (form.focus, action) {
         (TruncateField::Partition, Action::Edit(edit)) => {
             // A number continues a proposed topic, and does not replace it.
@@ -70,14 +72,13 @@ pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Acti
             check(state, &mut form, effects);
         }
         (TruncateField::Partition, _) if goes_on => {
-            if let Some(name) = form.matches.get(form.selected) {
+            if let Some(name) = form.choice.name() {
                 form.partition = Field::proposed(name);
                 form.focus = TruncateField::Offset;
                 form.find_partition(state);
                 check(state, &mut form, effects);
             }
         }
-        (TruncateField::Partition, _) => shift(&mut form.selected, action, form.matches.len()),
         (TruncateField::Offset, Action::Edit(edit)) => {
             let before = form.offset.value().to_owned();
             form.offset.edit(*edit);
@@ -104,7 +105,7 @@ pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Acti
                 form.effect = TruncateEffect::Invalid("Type the first offset to delete.".to_owned());
             }
         },
-        (TruncateField::Offset, _) => {}
+        _ => {}
     }
     replace(state, OpenForm::Truncate(form));
 }

@@ -15,17 +15,14 @@ use ratatui::text::Span;
 use super::state::{TruncateEffect, TruncateField, TruncateForm};
 use crate::dashboard::action::Action;
 use crate::dashboard::kit::Field;
-use crate::dashboard::kit::view::canvas::cut_middle;
 use crate::dashboard::kit::view::drawn::Target;
-use crate::dashboard::kit::view::{CANCEL, CHOOSE, Dialog, KeyHint, Prose, Theme, add_labelled, field_spans, row_mark};
+use crate::dashboard::kit::view::{
+    CANCEL, CHOICE_KEYS, Dialog, KeyHint, Prose, Theme, add_choice, add_labelled, cells, field_spans, row_mark,
+};
 use crate::dashboard::state::State;
 use crate::present::text;
 
 const LABEL_WIDTH: usize = 11;
-/// The number of partition names that are listed at once.
-const LISTED_NAMES: usize = 6;
-/// The width of a listed name on a screen of 80 columns.
-const NAME_WIDTH: u16 = 63;
 
 pub(crate) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Truncate a partition", 88);
@@ -35,7 +32,7 @@ pub(crate) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialo
     let is_choosing = form.focus == TruncateField::Partition;
     add_field(body, "Partition", &form.partition, is_choosing, theme);
     if is_choosing {
-        add_names(body, form, theme);
+        add_choice(body, &form.choice, cells(2 + LABEL_WIDTH), theme);
     } else {
         add_note(body, vec![Span::styled(range_text(form, state), theme.text)]);
     }
@@ -54,7 +51,7 @@ pub(crate) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialo
         }
     }
     dialog.keys = if is_choosing {
-        vec![CHOOSE, KeyHint::new("Tab", "Complete"), CANCEL]
+        CHOICE_KEYS.to_vec()
     } else {
         let review = KeyHint::new("Enter", "Review the plan");
         vec![review, KeyHint::new("↑↓", "Move"), CANCEL]
@@ -73,21 +70,6 @@ fn add_field(body: &mut Prose, name: &str, field: &Field, has_focus: bool, theme
 
 fn add_note(body: &mut Prose, note: Vec<Span<'static>>) {
     body.hanging(vec![Span::raw(" ".repeat(2 + LABEL_WIDTH))], note);
-}
-
-fn add_names(body: &mut Prose, form: &TruncateForm, theme: &Theme) {
-    let first = (form.selected + 1).saturating_sub(LISTED_NAMES);
-    let names = form.matches.iter().enumerate();
-    for (index, name) in names.skip(first).take(LISTED_NAMES) {
-        let (_, style) = row_mark(index == form.selected, theme);
-        add_note(body, vec![Span::styled(cut_middle(name, NAME_WIDTH), style)]);
-        body.clickable(Target::row(index, form.selected));
-    }
-    let more = form.matches.len().saturating_sub(first + LISTED_NAMES);
-    if more > 0 {
-        let text = format!("{} more. Type to narrow the list.", text::count(more as u64));
-        add_note(body, vec![Span::styled(text, theme.dim)]);
-    }
 }
 
 fn range_text(form: &TruncateForm, state: &State) -> String {

@@ -19,6 +19,12 @@ pub(crate) fn gauge(done: u64, total: u64, width: u16, style: Style, theme: &The
     vec![Span::styled("▇".repeat(filled), style), Span::styled("·".repeat(width - filled), theme.bar_rest)]
 }
 
+/// Returns a bar whose length compares `bytes` with `whole`. It is lower than a cell, so that rows stay apart.
+pub(crate) fn size_bar(bytes: u64, whole: u64, width: u16, style: Style, theme: &Theme) -> Vec<Span<'static>> {
+    let filled = gauge(bytes, whole, width, style, theme).into_iter().take(1);
+    filled.map(|span| Span::styled("▅".repeat(span.width()), style)).collect()
+}
+
 /// Returns a bar of exactly `width` cells that is divided among `parts`: an amount, its glyph and its style.
 ///
 /// Every part above zero gets at least one cell if the width allows, so that small shares stay visible.

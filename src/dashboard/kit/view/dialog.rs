@@ -20,15 +20,17 @@ use ratatui::widgets::{
 };
 use tui_input::Input;
 
-use super::canvas::{cells, cut_middle, put_right, width};
+use super::canvas::{cells, put_right, width};
 use super::drawn;
 use super::drawn::{Paging, Target};
 use super::frame::PaneFrame;
 use super::keys::{KeyHint, clickable_keys, key_lines};
+use super::names::cut_middle;
 use super::prose::Prose;
 use super::theme::Theme;
-use crate::dashboard::kit::Field;
+use crate::dashboard::kit::{Field, NameChoice};
 use crate::present::plan_line::PlanLine;
+use crate::present::text;
 
 /// Fewer columns than this beside a dialog are cleared, because they would show only pieces of words.
 const MIN_BACKDROP: u16 = 16;
@@ -259,6 +261,26 @@ pub(crate) fn field_spans(field: &Field, has_focus: bool, theme: &Theme) -> Vec<
     vec![Span::styled(before, theme.title), cursor, Span::styled(after, theme.title)]
 }
 
+/// Adds the names that match a field, `indent` columns from the left edge of a dialog of 80 columns.
+pub(crate) fn add_choice(body: &mut Prose, choice: &NameChoice, indent: u16, theme: &Theme) {
+    const LISTED_NAMES: usize = 6;
+    let room = PaneFrame::inner_width(80).saturating_sub(indent);
+    let margin = || vec![Span::raw(" ".repeat(indent.into()))];
+    let first = (choice.selected + 1).saturating_sub(LISTED_NAMES);
+    for (index, name) in choice.matches.iter().enumerate().skip(first).take(LISTED_NAMES) {
+        let (_, style) = row_mark(index == choice.selected, theme);
+        body.hanging(margin(), vec![Span::styled(cut_middle(name, room), style)]);
+        body.clickable(Target::row(index, choice.selected));
+    }
+    let more = choice.matches.len().saturating_sub(first + LISTED_NAMES);
+    if more > 0 {
+        let text = format!("{} more. Type to narrow the list.", text::count(more as u64));
+        body.hanging(margin(), vec![Span::styled(text, theme.dim)]);
+    }
+}
+
+/// The keys of a field while it lists names.
+pub(crate) const CHOICE_KEYS: [KeyHint; 3] = [CHOOSE, KeyHint::new("Tab", "Complete"), CANCEL];
 pub(crate) const CANCEL: KeyHint = KeyHint::new("Esc", "Cancel");
 pub(crate) const BACK: KeyHint = KeyHint::new("Esc", "Back");
 pub(crate) const CLOSE: KeyHint = KeyHint::new("Esc", "Close");

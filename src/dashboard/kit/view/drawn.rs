@@ -64,6 +64,8 @@ pub(crate) struct Drawn {
     pub(crate) targets: Vec<(Rect, Target)>,
     pub(crate) table: Option<DrawnTable>,
     pub(crate) paging: Option<Paging>,
+    /// Where the first name without the shared prefix is.
+    pub(crate) first_abbreviation: Option<Position>,
     /// The changes of order that the next frame applies.
     pub(crate) resorts: Vec<Resort>,
 }

@@ -11,7 +11,8 @@ use ratatui::symbols::merge::MergeStrategy;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Padding, Widget as _};
 
-use super::canvas::{cut_middle, width};
+use super::canvas::width;
+use super::names::cut_middle;
 use super::theme::Theme;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::state::State;
@@ -36,7 +37,11 @@ impl PaneFrame {
 
     /// Returns the frame of a pane that shows sizes. Its title gives their age once they are no longer live.
     pub(crate) fn of_sizes(pane: PaneId, state: &State) -> Self {
-        Self { age: state.sample_age(), ..Self::of(pane) }
+        Self::of(pane).with_age(state)
+    }
+
+    pub(crate) fn with_age(self, state: &State) -> Self {
+        Self { age: state.sample_age(), ..self }
     }
 
     pub(crate) fn titled(title: impl Into<String>) -> Self {

@@ -7,15 +7,17 @@ pub(crate) mod drawn;
 mod frame;
 mod keys;
 mod line;
+pub(crate) mod names;
 mod order;
 mod prose;
 mod table;
 mod theme;
 
-pub(crate) use bars::{gauge, sparkline, stacked_bar};
+pub(crate) use bars::{gauge, size_bar, sparkline, stacked_bar};
 pub(crate) use canvas::cells;
 pub(crate) use dialog::{
-    Anchor, BACK, CANCEL, CHOOSE, CLOSE, Dialog, add_aligned, add_labelled, field_spans, fit, input_spans, row_mark,
+    Anchor, BACK, CANCEL, CHOICE_KEYS, CHOOSE, CLOSE, Dialog, add_aligned, add_choice, add_labelled, field_spans, fit,
+    input_spans, row_mark,
 };
 pub(crate) use frame::PaneFrame;
 pub use keys::KeyHint;

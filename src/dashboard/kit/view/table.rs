@@ -2,21 +2,21 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Alignment, Constraint, Flex, Rect};
-use ratatui::style::{Modifier, Style};
+use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 use ratatui::widgets;
 use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Table, Widget};
 
-use super::canvas::{cells, cut, put, shorten, width};
+use super::canvas::{cells, cut, put, width};
 use super::drawn::{DrawnTable, Target, clickable};
 use super::order::{Sort, SortColumn, SortOrder};
 use super::theme::Theme;
-use super::{drawn, order};
+use super::{drawn, names, order};
 
 /// The spaces between two columns.
 const GAP: u16 = 2;
 /// A name column is shortened to this before an optional column is dropped.
-const MIN_NAME_WIDTH: u16 = 18;
+const MIN_NAME_WIDTH: u16 = 30;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
@@ -119,7 +119,7 @@ impl<'a> Cell<'a> {
     fn line(&self, kind: Kind, width: u16, names: &[String]) -> Line<'static> {
         let line = match (self, kind) {
             (Self::Drawn(draw), _) => Line::from(draw(width)),
-            (Self::Text(it), Kind::Name) => Line::styled(shorten(&it.content, width, names), it.style),
+            (Self::Text(it), Kind::Name) => Line::styled(names::shorten(&it.content, width, names), it.style),
             (Self::Text(it), _) => Line::styled(cut(&it.content, width), it.style),
         };
         line.alignment(match kind {
@@ -163,6 +163,20 @@ impl<'a> Row<'a> {
             Some(cursor) => Target::row(index, cursor),
             None => Target::Listed(index, self.names(columns).into_iter().next().unwrap_or_default()),
         }
+    }
+
+    /// Removes the shared prefix from its names, and returns whether one had it.
+    fn abbreviate(&mut self, columns: &[Column]) -> bool {
+        let mut has_changed = false;
+        for (cell, column) in self.cells.iter_mut().zip(columns) {
+            if let (Cell::Text(name), Kind::Name) = (cell, column.kind)
+                && let Some(short) = names::abbreviated(&name.content)
+            {
+                name.content = short.into();
+                has_changed = true;
+            }
+        }
+        has_changed
     }
 
     pub(crate) fn marked(mut self, is_marked: bool) -> Self {
@@ -252,7 +266,13 @@ impl DataTable {
         self.scroll_to(content.len, place);
         let shown = self.offset..content.len.min(self.offset + usize::from(self.page));
         let shown = shown.map(index_at);
-        let rows: Vec<Row<'a>> = shown.clone().map(&content.row).collect();
+        let mut rows: Vec<Row<'a>> = shown.clone().map(&content.row).collect();
+        for ((index, row), line) in shown.clone().zip(&mut rows).zip(area.rows().skip(header.into())) {
+            clickable(line, row.target(index, content.cursor, columns));
+            if row.abbreviate(columns) {
+                names::request_legend(line);
+            }
+        }
 
         let gutter = if content.cursor.is_some() { 2 } else { 0 }.min(area.width);
         let table_area = Rect { x: area.x + gutter, width: area.width - gutter, ..area };
@@ -273,10 +293,7 @@ impl DataTable {
         }
         Widget::render(table, table_area, buf);
 
-        let first_width = widths.iter().flatten().next().copied().unwrap_or(0);
         for ((index, row), y) in shown.zip(&rows).zip(header..) {
-            let line = Rect::new(area.x, area.y + y, area.width, 1);
-            clickable(line, row.target(index, content.cursor, columns));
             if let Some(banner) = &row.banner {
                 put(buf, table_area, (0, y), &cut(&banner.content, table_area.width), banner.style);
             }
@@ -285,11 +302,7 @@ impl DataTable {
             }
             if content.cursor == Some(index) {
                 put(buf, area, (0, y), "›", theme.key.patch(theme.title));
-                // Only the name is inverted: inverted bars and maps would swap their meaning.
-                let name_width = row.banner.as_ref().map_or(first_width, |it| cells(it.width()));
-                let name = Rect::new(table_area.x, area.y + y, name_width, 1);
-                let style = theme.selected.add_modifier(Modifier::BOLD);
-                buf.set_style(name.intersection(area), style);
+                highlight(Rect::new(table_area.x, area.y + y, table_area.width, 1), theme, buf);
             }
         }
         if let Some(place) = place {
@@ -328,6 +341,27 @@ impl DataTable {
             .thumb_symbol("┃")
             .thumb_style(theme.key)
             .render(track, buf, &mut position);
+    }
+}
+
+/// Gives the selected row its style over the whole width.
+fn highlight(row: Rect, theme: &Theme, buf: &mut Buffer) {
+    let style = theme.selected.add_modifier(Modifier::BOLD);
+    let inverts = style.add_modifier.contains(Modifier::REVERSED);
+    for position in row.positions() {
+        let Some(cell) = buf.cell_mut(position) else { continue };
+        let is_block = cell.symbol().starts_with(|it| ('▀'..='▟').contains(&it));
+        if inverts && is_block {
+            // An inverted bar or map would swap its meaning.
+            continue;
+        }
+        let color = cell.fg;
+        cell.set_style(style);
+        if inverts {
+            cell.fg = style.fg.unwrap_or(Color::Reset);
+        } else if color != Color::Reset {
+            cell.fg = color;
+        }
     }
 }
 

@@ -61,16 +61,16 @@ impl Summary for ControllerPage {
     fn height(&self, state: &State, width: u16) -> Height {
         let theme = Theme::built_in(false);
         let Some(sample) = sample(state) else {
-            return Height { min: 1, wanted: 1 };
+            return Height::new(1, 1);
         };
         match self {
             Self::Quorum => {
                 let members = sample.members();
                 let voters = members.iter().filter(|member| member.role != MemberRole::Observer).count();
                 let notes = quorum_notes(sample, &theme).height(width);
-                Height { min: cells(voters + 1), wanted: cells(members.len() + 2).saturating_add(notes) }
+                Height::new(cells(voters + 1), cells(members.len() + 2).saturating_add(notes))
             }
-            Self::MetadataLog => Height { min: 2, wanted: log_text(sample, &theme).height(width).max(2) },
+            Self::MetadataLog => Height::new(2, log_text(sample, &theme).height(width).max(2)),
         }
     }
 

@@ -6,7 +6,7 @@ use super::state::digest::Entry;
 use crate::dashboard::action::Action;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::kit::cursor;
+use crate::dashboard::kit::{FOLD_KEY, cursor};
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
@@ -26,10 +26,10 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::First, Some(_)) => table.scroll = 0,
         (Action::Enter | Action::Last | Action::ToggleMark, Some(_)) => {}
         (Action::Choose('b'), _) => table.open(Page::Broker),
-        (Action::Choose('z'), None) => table.toggle_fold(),
+        (Action::Choose(FOLD_KEY), None) => table.toggle_fold(),
         (Action::Choose('d'), None) => open_selected(state, effects),
         (Action::Enter, None) => {
-            if table.selected_entry() == Some(Entry::Healthy) {
+            if matches!(table.selected_entry(), Some(Entry::Healthy | Entry::Minor)) {
                 table.toggle_fold();
             } else {
                 open_selected(state, effects);
@@ -73,7 +73,7 @@ fn open_selected(state: &mut State, effects: &mut Effects) {
             state.view.detail = Some(Detail::new(id));
             read_bytes(state, effects);
         }
-        Some(Entry::Finding { .. } | Entry::Healthy) => table.open(Page::Selected),
+        Some(Entry::Finding { .. } | Entry::Healthy | Entry::Minor) => table.open(Page::Selected),
         None => {}
     }
 }

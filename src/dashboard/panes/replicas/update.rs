@@ -9,6 +9,7 @@ use crate::dashboard::action::Action;
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
+use crate::dashboard::kit::FOLD_KEY;
 use crate::dashboard::state::{State, Subject};
 use crate::plan::{ClusterRequest, parse_partition};
 use crate::present::replicas::facts::ClusterFacts;
@@ -54,6 +55,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effec
         Action::Enter => view.enter(),
         Action::Back => return view.back(),
         Action::First if !shows_brokers => view.unpin(),
+        Action::Choose(FOLD_KEY) => view.toggle_fold(),
         Action::Choose('d') => show_details(state, &details(state)),
         Action::NextScope => {
             view.open_list();

@@ -5,7 +5,7 @@ use super::{keys, text};
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::kit::cursor;
+use crate::dashboard::kit::{FOLD_KEY, cursor};
 use crate::dashboard::state::State;
 use crate::plan::retention::RetainedLog;
 use crate::present::retention;
@@ -22,6 +22,10 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         }
         Action::Choose('K') => {
             keys::start(state, effects);
+            true
+        }
+        Action::Choose(FOLD_KEY) => {
+            state.view.segments.toggle_fold();
             true
         }
         Action::Back => keys::cancel_open(state, effects),

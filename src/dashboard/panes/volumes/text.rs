@@ -20,7 +20,7 @@ use crate::terms::{Order, Timestamp};
 /// A projection further ahead than this many seconds is not worth a headline.
 const HORIZON_SECONDS: u64 = 30 * 86_400;
 
-/// Returns the label of a log dir: the shortest end of its path that is unique.
+/// Returns the label of a log dir: the shortest part of its path that tells it apart.
 pub fn label(world: &World, dir: &Path) -> String {
     let index = world.logs.dir_at(dir);
     if let Some(row) = index.and_then(|index| world.logs.dirs.get(index)) {

@@ -193,13 +193,18 @@ pub(crate) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, mes
     });
 }
 
-/// Looks whether the broker is running and whether its files were modified, in a thread.
-pub(crate) fn poll_presence(candidate: &Candidate, host: Option<&Arc<Host>>, messages: &UnboundedSender<Message>) {
+/// Looks whether the broker is running, in a thread. With `compares`, it also looks whether its files were modified.
+pub(crate) fn poll_presence(
+    candidate: &Candidate,
+    host: Option<&Arc<Host>>,
+    compares: bool,
+    messages: &UnboundedSender<Message>,
+) {
     let (candidate, host, messages) = (candidate.clone(), host.cloned(), messages.clone());
     std::thread::spawn(move || {
         let is_running = host.as_ref().is_some_and(|it| !it.presence.is_down());
         let presence = host.map(|it| broker::presence_of(&it.candidate, &it.guarded));
-        let _ = messages.send(Message::Presence(presence, Modified::read(&candidate, is_running)));
+        let _ = messages.send(Message::Presence(presence, compares.then(|| Modified::read(&candidate, is_running))));
     });
 }
 

@@ -43,7 +43,7 @@ pub(crate) enum Message {
     /// The broker was inspected for a requested scan, or that failed.
     ReadyToScan(Result<Arc<Host>, String>),
     /// The result of a poll. The presence is polled only once a log dir could be inspected.
-    Presence(Option<broker::Presence>, Modified),
+    Presence(Option<broker::Presence>, Option<Modified>),
     /// A job is running on these log dirs.
     JobRuns(JobId),
 }

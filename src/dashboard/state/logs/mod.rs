@@ -2,6 +2,7 @@
 
 mod check;
 pub(crate) mod crash_loop;
+mod dir_labels;
 mod looping;
 pub(crate) mod partition_dir;
 mod rates;
@@ -9,12 +10,14 @@ mod results;
 pub(crate) mod row;
 pub(crate) mod status;
 mod topics;
+pub(crate) mod writes;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use self::row::{Choice, DirRow, LogId, LogRow, Place};
+use self::writes::Writes;
 use super::advice::Advice;
 use super::lifecycle::Lifecycle;
 use super::plan_request::PlanRequest;
@@ -54,6 +57,7 @@ pub struct Logs {
     pub(crate) rates: Rates,
     /// The source of all sizes while the broker is running.
     pub(crate) sample: Option<HostSample>,
+    writes: Writes,
     pub(crate) node_kind: NodeKind,
 }
 
@@ -149,6 +153,17 @@ impl Logs {
         }
         self.refresh_damage(listing);
         self.name_dirs();
+    }
+
+    /// Takes a new sample of the running broker's files.
+    pub(crate) fn on_sample(&mut self, sample: HostSample) {
+        self.writes.record(self.sample.as_ref(), &sample);
+        self.sample = Some(sample);
+    }
+
+    /// Returns the write rates, if the broker is running and they have been measured.
+    pub(crate) fn writes(&self) -> Option<&Writes> {
+        (self.sample.is_some() && self.writes.is_measured()).then_some(&self.writes)
     }
 
     /// Gives the rows the sizes of the sample, and returns whether it has a new partition. A startup keeps the totals
@@ -302,26 +317,10 @@ impl Logs {
         id
     }
 
-    /// Labels each log dir with the shortest unique suffix of its path.
     fn name_dirs(&mut self) {
-        let ends = |path: &Path, parts: usize| -> String {
-            let names = path.components().map(Component::as_os_str);
-            let names: Vec<_> = names.map(std::ffi::OsStr::to_string_lossy).collect();
-            let shown = names.get(names.len().saturating_sub(parts)..);
-            shown.unwrap_or_default().join("/").replace("//", "/")
-        };
         let paths: Vec<PathBuf> = self.dirs.iter().map(|dir| dir.path.clone()).collect();
-        for (index, dir) in self.dirs.iter_mut().enumerate() {
-            let longest = dir.path.components().count().max(1);
-            dir.label = (1..=longest)
-                .map(|parts| ends(&dir.path, parts))
-                .find(|label| {
-                    paths
-                        .iter()
-                        .enumerate()
-                        .all(|(other, path)| other == index || ends(path, label.split('/').count()) != *label)
-                })
-                .unwrap_or_else(|| dir.path.display().to_string());
+        for (dir, label) in self.dirs.iter_mut().zip(dir_labels::labels(&paths)) {
+            dir.label = label;
         }
     }
 }

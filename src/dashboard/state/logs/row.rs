@@ -70,7 +70,7 @@ pub enum Place {
 pub struct DirRow {
     /// The path of the log dir.
     pub path: PathBuf,
-    /// The shortest suffix of its path that is unique among the log dirs.
+    /// The shortest part of its path that tells it apart from the other log dirs.
     pub label: String,
     /// How its broker stopped; `None` if that is unknown.
     pub stop: Option<StopState>,

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use super::Logs;
 use super::row::{Choice, LogId, LogRow};
+use crate::dashboard::kit::is_minor;
 use crate::engine::LogState;
 use crate::log::{Finding, Severity};
 use crate::plan::loss::{Cause, Count};
@@ -139,6 +140,16 @@ impl LogRow {
             (_, Some(Verdict::Skipped { .. })) => by_findings(Status::Skipped),
             (_, Some(_)) => Status::ToChange,
         }
+    }
+
+    /// Checks whether it is empty or internal.
+    pub(crate) fn is_minor(&self) -> bool {
+        is_minor(&self.dir_name, self.bytes)
+    }
+
+    /// Checks whether it is empty or internal, and has no result yet.
+    pub(crate) fn is_unread_minor(&self) -> bool {
+        self.is_minor() && matches!(self.status(), Status::Waiting | Status::NotScanned | Status::Skipped)
     }
 
     /// Returns the key of the default order: by state, then the largest loss first.

@@ -167,10 +167,11 @@ fn a_scope_can_be_typed() {
     let mut session = with_facts(facts());
     session.type_keys("W1d");
     session.press(KeyCode::BackTab);
-    session.type_keys("aud\n");
-    session.assert_readable("Press → for audit.");
+    session.type_keys("aux\n");
+    session.assert_readable("This broker has no such topic or partition.");
     assert_eq!(cleanups(&mut session), []);
-    session.type_keys("it\n");
+    session.press(KeyCode::Backspace);
+    session.type_keys("dit\n");
     assert_eq!(cleanups(&mut session), [one_day(&["audit"], Copies::Kept)]);
 }
 

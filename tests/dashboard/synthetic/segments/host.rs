@@ -20,7 +20,7 @@ pub(super) const HOUR: i64 = 3_600_000;
 pub(super) const MIB: u64 = 1 << 20;
 
 /// Returns a partition whose segments have 1,000 offsets each. `segments` gives each one's size in MiB and age in hours.
-pub(super) fn log(name: &str, dir: usize, segments: &[(u64, i64)], config: &LogConfig) -> RetainedLog {
+pub(crate) fn log(name: &str, dir: usize, segments: &[(u64, i64)], config: &LogConfig) -> RetainedLog {
     let (topic, number) = name.rsplit_once('-').unwrap();
     let segments: Vec<SegmentFacts> = (0..)
         .zip(segments)
@@ -145,7 +145,7 @@ pub(super) fn set_presence(session: &mut Session, presence: Presence) {
 
 /// Returns the first line of `screen` that contains `text`, with single spaces between its words.
 #[track_caller]
-pub(super) fn line_with(screen: &str, text: &str) -> String {
+pub(crate) fn line_with(screen: &str, text: &str) -> String {
     let line = screen.lines().find(|line| line.contains(text));
     let line = line.unwrap_or_else(|| panic!("no line contains {text}:\n{screen}"));
     line.split_whitespace().collect::<Vec<_>>().join(" ")

@@ -258,13 +258,13 @@ fn a_large_host_is_listed_by_topic() {
     session.type_keys("3");
     let screen = session.screen(120, 32);
     assert!(line_with(&screen, "› big").contains("800 MiB"), "{screen}");
-    assert!(screen.contains("TOPIC") && !screen.contains("big-0"), "{screen}");
+    assert!(screen.contains("TOPIC") && !screen.contains("  big-"), "{screen}");
     session.type_keys("\nj\n");
     assert_shows(&mut session, "3 Segments › big-1 ");
     session.press(KeyCode::Esc);
     session.press(KeyCode::Esc);
     let screen = session.screen(120, 32);
-    assert!(screen.contains("› big ") && !screen.contains("big-1"), "{screen}");
+    assert!(screen.contains("› big ") && !screen.contains("  big-"), "{screen}");
 }
 
 #[test]

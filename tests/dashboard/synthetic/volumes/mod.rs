@@ -31,7 +31,7 @@ const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 const ID: &str = "3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5";
 
-fn used(kind: UsageKind, name: &str, mib: u64) -> LogUsage {
+pub(super) fn used(kind: UsageKind, name: &str, mib: u64) -> LogUsage {
     let mut usage = UsageByKind::default();
     let files = Usage { files: 2 + mib / 512, len: mib * MIB, allocated: mib * MIB };
     usage.add(kind, files);
@@ -53,7 +53,7 @@ fn used(kind: UsageKind, name: &str, mib: u64) -> LogUsage {
     }
 }
 
-fn volume(dir: usize, free_mib: u64, logs: Vec<LogUsage>) -> VolumeFacts {
+pub(super) fn volume(dir: usize, free_mib: u64, logs: Vec<LogUsage>) -> VolumeFacts {
     VolumeFacts {
         dir: dirs()[dir].clone(),
         volume: Some(format!("disk {dir}")),

@@ -6,8 +6,8 @@ use ratatui::text::Span;
 
 use super::{FIELD_COUNT, OTHER_LINES, Page, risk_style};
 use crate::dashboard::forms::free_space::state::live::{LiveList, LiveRow};
-use crate::dashboard::kit::view::canvas::cut_middle;
 use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::view::names::cut_middle;
 use crate::plan::Class;
 use crate::plan::cleanup::Remedy;
 use crate::plan::loss::{LossClaim, LossEvidence};

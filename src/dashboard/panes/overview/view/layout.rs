@@ -1,7 +1,8 @@
-//! Divides the overview among its four panes by what they have to show.
+//! Divides the overview among its panes by what they have to show.
 
 use ratatui::layout::{Constraint, Layout, Rect};
 
+use crate::dashboard::kit::view::cells;
 use crate::dashboard::screen::pane::Height;
 
 /// From this width on, the panes stand in two columns.
@@ -11,6 +12,8 @@ const BORDERS: u16 = 2;
 /// The lines of the Events pane, borders included.
 const MIN_EVENTS: u16 = 4;
 const MAX_EVENTS: u16 = 10;
+/// The most lines of the Writes pane.
+const MAX_GRAPH: u16 = 12;
 /// The Events pane is left out if a summary would get fewer lines than this.
 const COMFORTABLE: u16 = 8;
 
@@ -18,6 +21,7 @@ const COMFORTABLE: u16 = 8;
 pub(super) struct Arrangement {
     /// Recovery, Segments, Volumes and Replicas.
     pub(super) panes: [Rect; 4],
+    pub(super) writes: Option<Rect>,
     pub(super) events: Option<Rect>,
     /// False on a low screen, where neighbors share a border.
     pub(super) has_own_borders: bool,
@@ -28,35 +32,41 @@ pub(super) fn pane_width(area: Rect) -> u16 {
     if area.width < TWO_COLUMNS { area.width } else { area.width / 2 }
 }
 
-pub(super) fn arrange(area: Rect, heights: [Height; 4]) -> Arrangement {
-    if area.width < TWO_COLUMNS {
-        let (area, events) = split_events(area, &[&heights]);
-        let has_own_borders = total(&heights, |it| it.min) <= area.height;
-        return Arrangement { panes: stack(area, heights, has_own_borders), events, has_own_borders };
+/// `writes` is the pane above the others, which only a running broker has.
+pub(super) fn arrange(area: Rect, writes: Option<Height>, heights: [Height; 4]) -> Arrangement {
+    if area.width >= TWO_COLUMNS {
+        return in_two_columns(area, writes, heights);
     }
+    let column: Vec<Height> = writes.into_iter().chain(heights).collect();
+    let (area, events) = split_events(area, &[&column]);
+    let has_own_borders = total(&column, |it| it.min) <= area.height;
+    let mut areas = stack(area, &column, has_own_borders).into_iter();
+    let writes = writes.and_then(|_| areas.next());
+    let panes = heights.map(|_| areas.next().unwrap_or_default());
+    Arrangement { panes, writes, events, has_own_borders }
+}
+
+fn in_two_columns(area: Rect, writes: Option<Height>, heights: [Height; 4]) -> Arrangement {
     let [recovery, segments, volumes, replicas] = heights;
-    let columns = [[recovery, segments], [volumes, replicas]];
     // The rows line up unless that would take lines from a pane that needs them.
     let rows = [larger(recovery, volumes), larger(segments, replicas)];
-    let fits_aligned = total(&rows, |it| it.wanted).saturating_add(MIN_EVENTS) <= area.height;
-    let needs = if fits_aligned { [rows; 2] } else { columns };
-    let (area, events) = split_events(area, &needs.each_ref().map(<[Height; 2]>::as_slice));
-    let wastes = |(column, index): (&[Height; 2], usize)| {
-        let given = share(area.height.saturating_sub(2 * BORDERS), rows);
-        let lines = |index: usize| (column.get(index).map(|it| it.wanted), given.get(index).copied());
-        let ((wanted, given), (other_wanted, other_given)) = (lines(index), lines(1 - index));
-        wanted > given && other_wanted.map(|it| it + 1) < other_given
-    };
-    let is_aligned = fits_aligned || !columns.iter().flat_map(|it| [(it, 0), (it, 1)]).any(wastes);
-    let [left, right] = if is_aligned { [rows; 2] } else { columns };
+    let band = writes.map_or(0, |it| {
+        // The graph grows into the lines that no other pane can fill.
+        let unused = area.height.saturating_sub(total(&rows, |it| it.wanted).saturating_add(MAX_EVENTS + BORDERS));
+        (area.height / 5).clamp(it.min, it.wanted.max(it.min)).max(unused.min(MAX_GRAPH)) + BORDERS
+    });
+    let [top, area] = Layout::vertical([Constraint::Length(band), Constraint::Fill(1)]).areas(area);
+    let is_aligned = total(&rows, |it| it.wanted).saturating_add(MIN_EVENTS) <= area.height;
+    let [left, right] = if is_aligned { [rows; 2] } else { [[recovery, segments], [volumes, replicas]] };
+    let (area, events) = split_events(area, &[&left, &right]);
     let [left_area, right_area] = Layout::horizontal([Constraint::Fill(1); 2]).areas(area);
-    let [recovery, segments] = stack(left_area, left, true);
-    let [volumes, replicas] = stack(right_area, right, true);
-    Arrangement { panes: [recovery, segments, volumes, replicas], events, has_own_borders: true }
+    let mut areas = stack(left_area, &left, true).into_iter().chain(stack(right_area, &right, true));
+    let panes = heights.map(|_| areas.next().unwrap_or_default());
+    Arrangement { panes, writes: writes.map(|_| top), events, has_own_borders: true }
 }
 
 fn larger(a: Height, b: Height) -> Height {
-    Height { min: a.min.max(b.min), wanted: a.wanted.max(b.wanted) }
+    Height::new(a.min.max(b.min), a.wanted.max(b.wanted))
 }
 
 /// Returns the lines of a column of panes with their borders.
@@ -80,32 +90,40 @@ fn split_events(area: Rect, columns: &[&[Height]]) -> (Rect, Option<Rect>) {
 }
 
 /// Places panes one below the other.
-fn stack<const N: usize>(area: Rect, heights: [Height; N], has_own_borders: bool) -> [Rect; N] {
-    let count = u16::try_from(N).unwrap_or(u16::MAX);
+fn stack(area: Rect, heights: &[Height], has_own_borders: bool) -> Vec<Rect> {
+    let count = cells(heights.len());
     let overlap = u16::from(!has_own_borders);
     let borders = count * BORDERS - (count - 1) * overlap;
     let mut y = area.y;
-    share(area.height.saturating_sub(borders), heights).map(|lines| {
+    let place = |lines: u16| {
         let pane = Rect::new(area.x, y, area.width, lines + BORDERS);
         y = y.saturating_add(pane.height - overlap);
         pane.intersection(area)
-    })
+    };
+    share(area.height.saturating_sub(borders), heights).into_iter().map(place).collect()
 }
 
-/// Deals out `lines` one at a time: first up to each pane's minimum, then up to what it wants, then the rest.
-fn share<const N: usize>(mut lines: u16, heights: [Height; N]) -> [u16; N] {
-    let mut given = [0; N];
-    let limits: [fn(&Height) -> u16; 3] = [|it| it.min, |it| it.wanted, |_| u16::MAX];
+/// Deals out `lines` one at a time: first up to each pane's minimum, then up to what it wants. The pane that wants the
+/// most gets the rest, because it is the likeliest to have more to show.
+fn share(mut lines: u16, heights: &[Height]) -> Vec<u16> {
+    let mut given = vec![0; heights.len()];
+    let limits: [fn(&Height) -> u16; 2] = [|it| it.min, |it| it.wanted];
     for limit in limits {
-        while lines > 0 {
-            let all = given.iter_mut().zip(&heights);
-            let open = all.filter(|(given, height)| **given < limit(height));
-            let Some((smallest, _)) = open.min_by_key(|(given, _)| **given) else {
+        loop {
+            let steps = given.iter_mut().zip(heights).filter(|(given, height)| **given < limit(height));
+            let steps =
+                steps.map(|(given, height)| (if *given == height.min { height.next } else { *given + 1 }, given));
+            let Some((next, given)) =
+                steps.filter(|(next, given)| next - **given <= lines).min_by_key(|(next, _)| *next)
+            else {
                 break;
             };
-            *smallest += 1;
-            lines -= 1;
+            lines -= next - *given;
+            *given = next;
         }
+    }
+    if let Some((largest, _)) = given.iter_mut().zip(heights).max_by_key(|(_, height)| height.wanted) {
+        *largest += lines;
     }
     given
 }
@@ -115,26 +133,39 @@ mod tests {
     use super::*;
 
     fn heights(wanted: [u16; 4]) -> [Height; 4] {
-        wanted.map(|wanted| Height { min: 2, wanted })
+        wanted.map(|wanted| Height::new(2, wanted))
     }
 
     #[test]
     fn no_pane_is_left_empty_while_another_needs_lines() {
-        assert_eq!(share(20, heights([2, 30, 3, 4])), [2, 11, 3, 4]);
-        let layout = arrange(Rect::new(0, 0, 120, 27), heights([3, 40, 40, 3]));
+        assert_eq!(share(20, &heights([2, 30, 3, 4])), [2, 11, 3, 4]);
+        let layout = arrange(Rect::new(0, 0, 120, 27), None, heights([3, 40, 40, 3]));
         assert_eq!(layout.panes.map(|it| it.height), [5, 18, 18, 5]);
     }
 
     #[test]
+    fn a_pane_with_little_to_show_gets_no_more_lines() {
+        let layout = arrange(Rect::new(0, 0, 160, 39), Some(Height::new(3, 6)), heights([7, 24, 14, 3]));
+        assert_eq!(layout.writes.map(|it| it.height), Some(8));
+        assert_eq!(layout.panes.map(|it| it.height), [9, 18, 22, 5]);
+    }
+
+    #[test]
+    fn a_pane_gets_no_lines_that_it_cannot_use() {
+        let panes = [Height::new(2, 9), Height { min: 1, wanted: 6, next: 5 }];
+        assert_eq!((share(7, &panes), share(10, &panes)), (vec![6, 1], vec![5, 5]));
+    }
+
+    #[test]
     fn rows_line_up_when_everything_fits() {
-        let layout = arrange(Rect::new(0, 0, 120, 27), heights([3, 8, 6, 4]));
+        let layout = arrange(Rect::new(0, 0, 120, 27), None, heights([3, 8, 6, 4]));
         assert_eq!(layout.panes.map(|it| it.height), [8, 10, 8, 10]);
         assert_eq!(layout.events.map(|it| it.height), Some(9));
     }
 
     #[test]
     fn a_low_screen_shares_borders_to_keep_two_lines_for_each_pane() {
-        let layout = arrange(Rect::new(0, 0, 80, 13), heights([9; 4]));
+        let layout = arrange(Rect::new(0, 0, 80, 13), None, heights([9; 4]));
         assert!(!layout.has_own_borders);
         assert_eq!(layout.panes.map(|it| (it.y, it.height)), [(0, 4), (3, 4), (6, 4), (9, 4)]);
     }

@@ -1,11 +1,13 @@
-//! Pane 1: the summaries of Recovery, Segments, Volumes and Replicas, and the newest events.
+//! Pane 1: the writes, the summaries of Recovery, Segments, Volumes and Replicas, and the newest events.
 
 mod layout;
+mod writes;
 
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
+use self::writes::WritesSummary;
 use super::state::Focus;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::put_right;
@@ -67,7 +69,15 @@ impl Pane for OverviewPane {
         }
         let width = PaneFrame::inner_width(layout::pane_width(area));
         let heights = summaries.each_ref().map(|it| it.height(state, width));
-        let layout = layout::arrange(area, heights);
+        let is_live = state.shown().is_live();
+        let writes = is_live.then(|| WritesSummary.height(state, PaneFrame::inner_width(area.width)));
+        let layout = layout::arrange(area, writes, heights);
+        if let Some(area) = layout.writes {
+            clickable(area, Target::Act(Action::ShowPane(PaneId::Segments)));
+            let frame = PaneFrame::titled("Writes").with_age(state).headline(WritesSummary.headline(state, theme));
+            let inner = frame.render(theme, area, buf);
+            WritesSummary.render(state, theme, inner, buf);
+        }
         let focus = state.view.focus.pane();
         let mut focused_area = Rect::ZERO;
         for ((pane, summary), area) in Focus::PANES.into_iter().zip(summaries).zip(layout.panes) {

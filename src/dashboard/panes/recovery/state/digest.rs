@@ -1,5 +1,6 @@
 //! The sums and the most urgent rows of the whole host, computed once for each change.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::dashboard::state::logs::Logs;
@@ -24,13 +25,15 @@ pub(crate) enum Entry {
     },
     /// The line that stands for all healthy partitions.
     Healthy,
+    /// The line that stands for the empty and internal partitions that have no result yet.
+    Minor,
 }
 
 impl Entry {
     pub(crate) fn row(self, logs: &Logs) -> Option<&LogRow> {
         match self {
             Self::Partition(id) => logs.row(id),
-            Self::Finding { .. } | Self::Healthy => None,
+            Self::Finding { .. } | Self::Healthy | Self::Minor => None,
         }
     }
 
@@ -85,6 +88,8 @@ pub(crate) struct Digest {
     /// One tally for each log dir.
     pub(crate) dirs: Vec<Tally>,
     pub(crate) healthy: Tally,
+    /// The partitions of [`Entry::Minor`].
+    pub(crate) unread_minor: Tally,
     /// The partitions that need a decision.
     pub(crate) undecided: Vec<LogId>,
     /// The findings about log dirs and the host that block startup or lose data.
@@ -92,8 +97,10 @@ pub(crate) struct Digest {
     pub(crate) host_warnings: u64,
     /// The first rows that are neither healthy nor waiting, most urgent first.
     pub(crate) notable: Vec<Entry>,
-    /// The first of the other partitions, healthy ones first.
+    /// The other partitions, healthy ones first.
     pub(crate) quiet: Vec<LogId>,
+    /// The first partitions that Kafka would recover after a crash, the most bytes first. None is empty or internal.
+    pub(crate) costliest: Vec<LogId>,
     pub(crate) in_progress: Vec<LogId>,
 }
 
@@ -117,7 +124,10 @@ impl Digest {
             digest.add(row, status);
         }
         digest.quiet.extend(unread);
-        digest.quiet.truncate(MAX_TOP_ROWS);
+        let mut costly: Vec<&LogRow> =
+            rows.iter().copied().filter(|row| row.boot_reads > Some(0) && !row.is_minor()).collect();
+        costly.order_by_key(|row| Reverse(row.boot_reads));
+        digest.costliest = costly.iter().take(MAX_TOP_ROWS).map(|row| row.id).collect();
         notable.order_by_cached_key(|row| row.priority());
         notable.truncate(MAX_TOP_ROWS);
         digest.notable = with_findings(logs, &notable, true);
@@ -132,6 +142,9 @@ impl Digest {
         self.total.add(row, status);
         if let Some(dir) = self.dirs.get_mut(row.dir) {
             dir.add(row, status);
+        }
+        if row.is_unread_minor() {
+            self.unread_minor.add(row, status);
         }
         match status {
             Status::Ok => self.healthy.add(row, status),

@@ -10,14 +10,11 @@ use std::collections::BTreeSet;
 
 use self::column::LogColumn;
 use self::digest::{Digest, Entry, with_findings};
-use crate::dashboard::kit::{Direction, Filter, cursor};
+use crate::dashboard::kit::{Direction, Filter, Fold, MIN_FOLDED, cursor};
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::{LogId, LogRow};
 use crate::dashboard::state::logs::status::Status;
 use crate::terms::Order;
-
-/// Fewer healthy partitions than this are listed, not folded.
-const MIN_FOLDED: usize = 2;
 
 /// The view state of the Recovery pane.
 #[derive(Debug, Clone, PartialEq)]
@@ -64,13 +61,6 @@ enum Anchor {
     Row,
 }
 
-/// Whether the healthy partitions are listed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fold {
-    Closed,
-    Open,
-}
-
 impl Default for LogTable {
     fn default() -> Self {
         Self {
@@ -108,7 +98,7 @@ impl LogTable {
     pub fn selected(&self) -> Option<LogId> {
         match self.selected? {
             Entry::Partition(id) => Some(id),
-            Entry::Finding { .. } | Entry::Healthy => None,
+            Entry::Finding { .. } | Entry::Healthy | Entry::Minor => None,
         }
     }
 
@@ -133,7 +123,7 @@ impl LogTable {
         self.entries.iter().position(|&entry| entry == selected)
     }
 
-    /// Returns the partitions that the closed fold hides.
+    /// Returns the healthy partitions that the closed fold hides.
     pub(crate) fn folded(&self) -> &[LogId] {
         &self.folded
     }
@@ -186,7 +176,10 @@ impl LogTable {
             LogColumn::Partition if direction == Direction::Turned => rows.reverse(),
             LogColumn::Partition => {}
             LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|it| &it.label)),
-            LogColumn::State => direction.sort(rows, LogRow::priority),
+            LogColumn::State => {
+                let crash_cost = |row: &LogRow| if logs.sample.is_some() { row.boot_reads } else { None };
+                direction.sort(rows, |row| (row.priority(), row.is_minor(), Reverse(crash_cost(row))));
+            }
             LogColumn::Segments => direction.sort(rows, |row| Reverse(row.segments)),
             LogColumn::Bytes => direction.sort(rows, |row| Reverse(row.bytes)),
             LogColumn::Offsets => direction.sort(rows, |row| Reverse(row.loss())),
@@ -195,7 +188,7 @@ impl LogTable {
         rows.order_by_cached_key(|row| row.is_metadata_log() && !row.status().is_problem());
     }
 
-    /// Builds the rows of the table. Only the default order without a filter folds the healthy partitions.
+    /// Builds the rows of the table. Only the default order without a filter has folds.
     fn arrange(&mut self, logs: &Logs, rows: &[&LogRow]) {
         self.folded.clear();
         let is_default = (self.sort, self.direction) == (LogColumn::State, Direction::Natural);
@@ -207,26 +200,32 @@ impl LogTable {
         };
         let mut entries = with_findings(logs, rows, is_default);
         entries.retain(passes);
-        let is_healthy = |entry: &Entry| entry.row(logs).map(LogRow::status) == Some(Status::Ok);
-        let can_fold = is_default && !self.filter.is_active();
-        if can_fold
-            && self.digest.total.count(Status::Ok) >= MIN_FOLDED as u64
-            && let Some(first) = entries.iter().position(is_healthy)
-        {
-            if self.fold == Fold::Closed {
-                // A partition never disappears from under the cursor, and neither does a mark.
-                let pinned = self.selected().filter(|_| self.anchor == Anchor::Row);
-                entries.retain(|entry| match *entry {
-                    Entry::Partition(id) if is_healthy(entry) && pinned != Some(id) && !self.marks.contains(&id) => {
-                        self.folded.push(id);
-                        false
-                    }
-                    _ => true,
-                });
-            }
-            entries.insert(first, Entry::Healthy);
-        }
         self.entries = entries;
+        if is_default && !self.filter.is_active() {
+            self.fold_into(Entry::Healthy, logs, |row| row.status() == Status::Ok);
+            self.fold_into(Entry::Minor, logs, LogRow::is_unread_minor);
+        }
+    }
+
+    /// Puts the row `fold` before the partitions that it stands for, and hides them while it is closed.
+    fn fold_into(&mut self, fold: Entry, logs: &Logs, belongs: fn(&LogRow) -> bool) {
+        let is_member = |entry: &Entry| entry.row(logs).is_some_and(belongs);
+        let Some(first) = self.entries.iter().position(is_member) else { return };
+        if self.entries.iter().filter(|entry| is_member(entry)).count() < MIN_FOLDED {
+            return;
+        }
+        if self.fold == Fold::Closed {
+            // A partition never disappears from under the cursor, and neither does a mark.
+            let pinned = self.selected().filter(|_| self.anchor == Anchor::Row);
+            self.entries.retain(|entry| match *entry {
+                Entry::Partition(id) if is_member(entry) && pinned != Some(id) && !self.marks.contains(&id) => {
+                    self.folded.extend((fold == Entry::Healthy).then_some(id));
+                    false
+                }
+                _ => true,
+            });
+        }
+        self.entries.insert(first, fold);
     }
 
     /// Puts the cursor on a partition. A folded partition gets its own row.
@@ -252,12 +251,9 @@ impl LogTable {
         (self.page, self.scroll) = (Some(page), 0);
     }
 
-    /// Lists the healthy partitions, or folds them again.
+    /// Lists the folded partitions, or folds them again.
     pub(crate) fn toggle_fold(&mut self) {
-        self.fold = match self.fold {
-            Fold::Closed => Fold::Open,
-            Fold::Open => Fold::Closed,
-        };
+        self.fold.toggle();
         self.touch();
     }
 

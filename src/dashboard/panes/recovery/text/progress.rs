@@ -261,7 +261,11 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
             _ => Some(format!("At startup, Kafka reads {reads} of {size}.")),
         };
         let hint = "Press S to scan for damage.".to_owned();
-        return [hint].into_iter().chain(cost).map(plain).collect();
+        let mut sentences: Vec<Note> = [hint].into_iter().chain(cost).map(plain).collect();
+        if world.is_live() {
+            sentences.reverse();
+        }
+        return sentences;
     }
     let scan = world.work.as_ref();
     let scan = scan.filter(|it| matches!(it.kind, WorkKind::Scan | WorkKind::Verify));

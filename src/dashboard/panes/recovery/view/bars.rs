@@ -81,6 +81,12 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
     DataTable::default().render(&rows, theme, area, buf);
 }
 
+/// Checks whether the bars would be empty, because the running broker's partitions have no results.
+pub(super) fn show_nothing(world: &World, digest: &Digest) -> bool {
+    let is_unscanned = digest.total.count(Status::NotScanned) == digest.total.partitions;
+    world.is_live() && is_unscanned && Activity::of(world).is_none() && !has_odd_dir(world)
+}
+
 /// Checks whether the log dirs were left in different states. The header shows a state that all share.
 fn has_odd_dir(world: &World) -> bool {
     let dirs = &world.logs.dirs;

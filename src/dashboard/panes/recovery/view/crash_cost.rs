@@ -1,10 +1,13 @@
-//! The table of what a crash of the running broker would cost, by log dir.
+//! What a crash of the running broker would cost, by log dir and by partition.
 
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 use ratatui::text::Span;
 
 use super::notes::TextBox;
-use crate::dashboard::kit::view::canvas::{cut_middle, width};
-use crate::dashboard::kit::view::{PaneFrame, Prose, Theme};
+use crate::dashboard::kit::view::canvas::width;
+use crate::dashboard::kit::view::names::cut_middle;
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, size_bar};
 use crate::dashboard::state::State;
 use crate::plan::preflight::ASSUMED_RATES;
 use crate::present::crash_cost::{CrashCost, remedies};
@@ -15,6 +18,8 @@ const MAX_NAME_WIDTH: u16 = 14;
 const GAP: u16 = 2;
 
 pub(super) const TITLE: &str = "Recovery after a crash";
+/// The title of the bytes that Kafka would recover.
+pub(super) const COLUMN: &str = "AFTER A CRASH";
 
 /// Returns the box, if the cost is known. The Broker page has the rows that do not fit.
 pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
@@ -60,4 +65,27 @@ fn cells(state: &State, cost: &CrashCost) -> [String; 4] {
         cost.saved.map_or_else(|| "no saved scan".to_owned(), |it| it.rest.text()),
         cost.saved.map_or_else(String::new, |it| text::duration(it.age_seconds(state.now))),
     ]
+}
+
+/// Draws the partitions of which Kafka would recover the most.
+pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let (logs, ids) = (&state.shown().logs, &state.view.table.digest().costliest);
+    let partition = |index: usize| logs.row(*ids.get(index)?);
+    let most = partition(0).and_then(|row| row.boot_reads).unwrap_or(0);
+    let title = |title| if area.height > 2 || area.height > 1 && ids.len() == 1 { title } else { "" };
+    let columns = [Column::name(title("PARTITION")), Column::flexible("", 4, u16::MAX), Column::number(title(COLUMN))];
+    let row = |index: usize| {
+        let cells = partition(index).map(|row| {
+            let bytes = row.boot_reads.unwrap_or(0);
+            vec![
+                Cell::text(&row.dir_name, theme.text),
+                Cell::drawn(move |width| size_bar(bytes, most, width, theme.bar, theme)),
+                Cell::text(text::bytes(bytes), theme.text),
+            ]
+        });
+        Row::new(cells.unwrap_or_default())
+    };
+    if !ids.is_empty() {
+        DataTable::default().render(&Rows { columns: &columns, len: ids.len(), cursor: None, row }, theme, area, buf);
+    }
 }

@@ -56,7 +56,7 @@ impl Head {
             fits
         };
         let dirs = world.logs.dirs.len();
-        let mut bars = usize::from(dirs > 0 && take(1));
+        let mut bars = usize::from(dirs > 0 && !bars::show_nothing(world, digest) && take(1));
         let mut counts = Prose::default().line(counts(state, theme)).lines(width);
         // The headline says if no partition was scanned.
         if digest.total.partitions == digest.total.count(Status::NotScanned) || !take(counts.len()) {

@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode::{Char, Enter, Esc};
 
 use crate::dashboard::action::Action;
-use crate::dashboard::screen::keymap::{Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
+use crate::dashboard::screen::keymap::{Binding, FOLD, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 
 /// Keys of the table of partitions.
 pub static TABLE: [Binding; 7] = [
@@ -22,7 +22,7 @@ pub static DETAIL: [Binding; 1] = [binding(&[Esc], "Esc", "Go back to the table"
 /// The keys of the table, in addition to those of `TABLE`.
 pub(super) static MORE_TABLE: [Binding; 3] = [
     binding(&[Char('d'), Char('i')], "d", "Show the findings, segments and bytes of the row", act(Action::Choose('d'))),
-    binding(&[Char('z')], "z", "List or fold the healthy partitions", act(Action::Choose('z'))),
+    FOLD,
     binding(&[Char('b')], "b", "Show the broker, its startups and the last job", act(Action::Choose('b'))),
 ];
 

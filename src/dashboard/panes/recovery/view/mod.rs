@@ -14,6 +14,7 @@
 mod bars;
 mod crash_cost;
 mod detail;
+mod grid;
 mod head;
 mod hex;
 pub(crate) mod keys;
@@ -27,15 +28,18 @@ use ratatui::layout::{Constraint, Layout, Margin, Rect, Spacing};
 use ratatui::text::{Line, Span};
 
 use self::detail::DetailView;
+use self::grid::Grid;
 use self::head::{Head, Trend, lines};
 use self::notes::{TextBox, Viewport};
-use self::rows::{Grid, Listing};
+use self::rows::Listing;
+use super::state::Page;
 use super::state::digest::{Digest, Entry};
-use super::state::{Fold, Page};
 use super::text::{Note, broker, explain, progress};
 use crate::dashboard::action::FormKind;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
+use crate::dashboard::kit::{Fold, minor_label};
+use crate::dashboard::panes::segments::view::preview;
 use crate::dashboard::screen::keymap;
 use crate::dashboard::screen::keymap::Binding;
 use crate::dashboard::screen::pane::Pane;
@@ -132,8 +136,8 @@ impl Pane for RecoveryPane {
             return vec![hint("↑↓", "Scroll"), back];
         }
         let mut hints = match (table.selected_entry(), table.fold()) {
-            (Some(Entry::Healthy), Fold::Closed) => vec![hint("Enter", "Unfold")],
-            (Some(Entry::Healthy), Fold::Open) => vec![hint("Enter", "Fold")],
+            (Some(Entry::Healthy | Entry::Minor), Fold::Closed) => vec![hint("Enter", "Unfold")],
+            (Some(Entry::Healthy | Entry::Minor), Fold::Open) => vec![hint("Enter", "Fold")],
             (Some(Entry::Partition(_)), _) => vec![hint("Enter", "Open"), hint("V", "Records")],
             (Some(Entry::Finding { .. }), _) => vec![hint("Enter", "Details")],
             (None, _) => Vec::new(),
@@ -209,7 +213,13 @@ impl RecoveryPane {
         if !view.entries().is_empty() {
             listing(state, theme).render(&mut self.table, table, buf);
         }
-        folded(state).render(theme, rest.inner(Margin::new(2, 0)), buf);
+        let (grid, names) = (folded(state), rest.inner(Margin::new(2, 0)));
+        grid.render(theme, names, buf);
+        let heights = [Constraint::Length(grid.height(names.width)), Constraint::Fill(1)];
+        let [_, unused] = Layout::vertical(heights).areas(rest);
+        if let Some((dir, row)) = state.selected_log().and_then(|row| Some((world.logs.dir_of(row)?, row))) {
+            preview::render(state, &(dir.path.clone(), row.dir_name.clone()), theme, unused, buf);
+        }
     }
 }
 
@@ -227,8 +237,7 @@ fn listing<'a>(state: &'a State, theme: &'a Theme) -> Listing<'a> {
 }
 
 fn folded(state: &State) -> Grid<'_> {
-    let ids = state.view.table.folded();
-    Grid { world: state.shown(), ids, total: ids.len() }
+    Grid::new(state.shown(), state.view.table.folded())
 }
 
 /// Returns the lines of the whole table, header included.
@@ -262,6 +271,13 @@ fn selected(state: &State) -> Option<(String, Vec<Note>)> {
     Some(match (entry.row(logs), entry.finding(logs)) {
         (Some(row), _) => (row.dir_name.clone(), explain::partition(state, row)),
         (_, Some((dir, finding))) => (explain::subject(dir, finding), explain::finding(finding)),
+        (None, None) if entry == Entry::Minor => {
+            let label = minor_label(view.digest().unread_minor.partitions);
+            (
+                "Empty and internal partitions".to_owned(),
+                vec![Note::new("", format!("Press Enter to list or fold {label}."))],
+            )
+        }
         (None, None) => ("Healthy partitions".to_owned(), explain::healthy(state.shown(), &view.digest().healthy)),
     })
 }

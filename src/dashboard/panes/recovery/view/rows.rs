@@ -1,4 +1,4 @@
-//! The table of partitions and findings, and the grid of the partitions that have no row.
+//! The table of partitions and findings.
 //!
 //! ```text
 //!   PARTITION        DIR    STATE▲             SIZE         LOSS  FINDING
@@ -12,18 +12,16 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::head::lines;
-use super::notes;
+use super::{crash_cost, notes};
 use crate::dashboard::kit::Direction;
-use crate::dashboard::kit::view::canvas::{cut_middle, put, width};
-use crate::dashboard::kit::view::drawn::{Target, clickable};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, Row, Rows, SortOrder, Theme, gauge};
 use crate::dashboard::panes;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::recovery::state::digest::{Digest, Entry};
 use crate::dashboard::panes::recovery::state::progress::Meter;
-use crate::dashboard::panes::recovery::state::{Fold, LogTable, progress};
+use crate::dashboard::panes::recovery::state::{LogTable, progress};
 use crate::dashboard::panes::recovery::text::explain;
-use crate::dashboard::state::logs::row::{LogId, LogRow};
+use crate::dashboard::state::logs::row::LogRow;
 use crate::dashboard::state::logs::status::Status;
 use crate::dashboard::state::world::World;
 use crate::log::Finding;
@@ -33,13 +31,6 @@ use crate::present::{recovery, text};
 const WIDE_SUMMARY: u16 = 90;
 /// From this width on, a finding is shown with its place.
 const WIDE_FINDING: u16 = 110;
-/// The longest name in the grid.
-const MAX_GRID_NAME: u16 = 28;
-/// The columns of a grid cell for its mark and gaps, and for its size.
-const GRID_GAPS: u16 = 5;
-const GRID_SIZE: u16 = 10;
-/// From this width on, the grid shows sizes.
-const WIDE_GRID: u16 = 70;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Field {
@@ -49,6 +40,8 @@ enum Field {
     Progress,
     Segments,
     Size,
+    /// What Kafka would recover if the running broker crashed now.
+    CrashCost,
     Rate,
     TimeLeft,
     Loss,
@@ -90,7 +83,7 @@ impl<'a> Listing<'a> {
     }
 
     fn fields(&self, width: u16) -> Vec<Field> {
-        use Field::{Dir, Finding, Loss, Name, Progress, Rate, Result, Segments, Size, State, TimeLeft};
+        use Field::{CrashCost, Dir, Finding, Loss, Name, Progress, Rate, Result, Segments, Size, State, TimeLeft};
         let is_moving = !self.digest.in_progress.is_empty();
         match (self.view, is_moving) {
             (None, true) if width < WIDE_SUMMARY => vec![Name, Progress, Result],
@@ -98,7 +91,13 @@ impl<'a> Listing<'a> {
             (None, true) => vec![Name, Dir, State, Progress, Rate, TimeLeft, Loss],
             (None, false) => vec![Name, Dir, State, Size, Loss, Finding],
             (Some(_), true) => vec![Name, Dir, State, Progress, Segments, Size, Rate, TimeLeft, Loss, Finding],
-            (Some(_), false) => vec![Name, Dir, State, Segments, Size, Loss, Finding],
+            (Some(_), false) if !self.world.is_live() => vec![Name, Dir, State, Segments, Size, Loss, Finding],
+            (Some(view), false) => {
+                let has_results =
+                    !self.digest.notable.is_empty() || matches!(view.sort, LogColumn::Offsets | LogColumn::Finding);
+                let results = if has_results { &[Loss, Finding][..] } else { &[] };
+                [&[Name, Dir, State, Segments, Size, CrashCost], results].concat()
+            }
         }
     }
 
@@ -120,6 +119,7 @@ impl<'a> Listing<'a> {
             Field::Progress => (Column::flexible(title("PROGRESS"), 11, 45), 0, None),
             Field::Segments => (Column::number(title("SEGMENTS")), 7, Some(LogColumn::Segments)),
             Field::Size => (Column::number(title("SIZE")), 4, Some(LogColumn::Bytes)),
+            Field::CrashCost => (Column::number(title(crash_cost::COLUMN)), 3, None),
             Field::Rate => (Column::number(title("      RATE")), 3, None),
             Field::TimeLeft => (Column::number(title("  LEFT")), 2, None),
             Field::Loss => (Column::number(title("LOSS")), 1, Some(LogColumn::Offsets)),
@@ -152,7 +152,7 @@ impl<'a> Listing<'a> {
             (Some(row), _) => self.of_partition(row, field, width),
             (_, Some((dir, finding))) if field == Field::Name => (explain::subject(dir, finding), self.theme.text),
             (_, Some((_, finding))) => self.of_finding(finding, field),
-            (None, None) => self.of_healthy(field),
+            (None, None) => self.of_fold(entry, field),
         };
         Cell::text(text, style)
     }
@@ -191,6 +191,7 @@ impl<'a> Listing<'a> {
                 None => row.segments.map(text::count),
             }),
             Field::Size => plain(row.bytes.map(text::bytes)),
+            Field::CrashCost => plain(row.boot_reads.map(text::bytes)),
             Field::Rate => plain(meter().and_then(|it| it.rate).map(text::rate)),
             Field::TimeLeft => plain(meter().and_then(|it: Meter| it.seconds_left).map(text::duration)),
             Field::Loss if row.status() == Status::Waiting => plain(None),
@@ -227,81 +228,23 @@ impl<'a> Listing<'a> {
         }
     }
 
-    fn of_healthy(&self, field: Field) -> (String, Style) {
-        let tally = &self.digest.healthy;
-        let is_open = self.view.is_some_and(|view| view.fold() == Fold::Open);
+    fn of_fold(&self, fold: Entry, field: Field) -> (String, Style) {
+        let is_healthy = fold == Entry::Healthy;
+        let tally = if is_healthy { &self.digest.healthy } else { &self.digest.unread_minor };
+        let glyph = self.view.map(LogTable::fold).unwrap_or_default().glyph();
         let text = match field {
-            Field::Name => {
-                let count = text::plural(tally.partitions, "partition", "partitions");
-                format!("{} {count}", if is_open { '▾' } else { '▸' })
+            Field::Name if is_healthy => {
+                format!("{glyph} {}", text::plural(tally.partitions, "partition", "partitions"))
             }
-            Field::State | Field::Result => return ("OK".to_owned(), self.theme.good),
+            Field::Name => format!("{glyph} {} empty or internal", text::count(tally.partitions)),
+            Field::State | Field::Result if is_healthy => return ("OK".to_owned(), self.theme.good),
+            Field::State if tally.count(Status::Waiting) > 0 => "Waiting".to_owned(),
+            Field::State => "Not scanned".to_owned(),
+            Field::CrashCost => text::bytes(tally.startup_bytes),
             Field::Segments => text::count(tally.segments),
             Field::Size => text::bytes(tally.bytes),
             _ => String::new(),
         };
         (text, self.theme.text)
-    }
-}
-
-/// Partitions in columns, for the space that the table leaves.
-pub(super) struct Grid<'a> {
-    pub(super) world: &'a World,
-    /// The first partitions, or all of them.
-    pub(super) ids: &'a [LogId],
-    pub(super) total: usize,
-}
-
-impl Grid<'_> {
-    /// The names that decide the width of a cell. Later ones are shortened to it.
-    const MEASURED: usize = 200;
-
-    fn rows(&self) -> impl Iterator<Item = &LogRow> {
-        self.ids.iter().filter_map(|&id| self.world.logs.row(id))
-    }
-
-    fn name_width(&self) -> u16 {
-        let widths = self.rows().take(Self::MEASURED).map(|row| width(&row.dir_name));
-        widths.max().unwrap_or(0).min(MAX_GRID_NAME)
-    }
-
-    fn cell_width(&self, width: u16) -> u16 {
-        self.name_width() + GRID_GAPS + if width >= WIDE_GRID { GRID_SIZE } else { 0 }
-    }
-
-    /// The last column needs no gap after it.
-    fn columns(&self, width: u16) -> u16 {
-        (width.saturating_add(3) / self.cell_width(width)).max(1)
-    }
-
-    pub(super) fn height(&self, width: u16) -> u16 {
-        lines(self.ids.len()).div_ceil(self.columns(width))
-    }
-
-    pub(super) fn render(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let (name_width, columns) = (self.name_width(), self.columns(area.width));
-        let height = self.height(area.width).min(area.height);
-        let capacity = (usize::from(columns) * usize::from(height)).min(self.ids.len());
-        let cell_width = self.cell_width(area.width);
-        let cells = (0..columns).flat_map(|x| (0..height).map(move |y| (x * cell_width, y)));
-        for (index, ((x, y), row)) in cells.zip(self.rows()).enumerate() {
-            if index + 1 == capacity && self.total > capacity {
-                let more = format!("  and {} more", text::count((self.total - index) as u64));
-                put(buf, area, (x, y), &more, theme.text);
-                break;
-            }
-            let (mark, style) = match row.status() {
-                Status::Ok => ("✓", theme.good),
-                _ => ("·", theme.dim),
-            };
-            put(buf, area, (x, y), mark, style);
-            let place = Rect::new(area.x + x, area.y + y, cell_width, 1).intersection(area);
-            clickable(place, Target::Listed(index, row.dir_name.clone()));
-            put(buf, area, (x + 2, y), &cut_middle(&row.dir_name, name_width), theme.text);
-            let size = format!("{:>8}", row.bytes.map(text::bytes).unwrap_or_default());
-            if area.width >= WIDE_GRID {
-                put(buf, area, (x + name_width + 4, y), &size, theme.text);
-            }
-        }
     }
 }

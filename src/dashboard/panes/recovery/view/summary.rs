@@ -7,10 +7,12 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
+use super::grid::Grid;
 use super::head::{Head, Trend, lines};
-use super::rows::{Grid, Listing};
-use super::{bars, head, notes};
+use super::rows::Listing;
+use super::{bars, crash_cost, head, notes};
 use crate::dashboard::kit::view::{DataTable, Theme};
+use crate::dashboard::panes::recovery::state::progress::Activity;
 use crate::dashboard::panes::recovery::text::{Note, progress};
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
@@ -40,16 +42,21 @@ impl Summary for RecoverySummary {
     fn height(&self, state: &State, width: u16) -> Height {
         let theme = &*UNSTYLED;
         let head = Head::new(state, theme, width, u16::MAX, Trend::Inline);
-        let rest =
-            if head::has_trend(state.shown()) { MAX_CHART } else { grid(state).height(width).min(MAX_WANTED_GRID) };
+        let rest = if head::has_trend(state.shown()) {
+            MAX_CHART
+        } else {
+            Filler::of(state).height(width).min(MAX_WANTED_GRID)
+        };
         let wanted = head.height().saturating_add(table_height(state).min(MAX_WANTED_ROWS) + rest);
-        Height { min: 2, wanted: wanted.max(3) }
+        Height::new(2, wanted.max(3))
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let (world, digest) = (state.shown(), state.view.table.digest());
         if let Some(note) = progress::empty(world, digest).filter(|_| digest.notable.is_empty()) {
             notes::prose(&[note], theme).render(area, buf);
+        } else if bars::show_nothing(world, digest) && digest.notable.is_empty() {
+            render_crash_cost(state, theme, area, buf);
         } else if area.height < MIN_TABLE_HEIGHT {
             render_compact(state, theme, area, buf);
         } else {
@@ -64,11 +71,46 @@ fn table_height(state: &State) -> u16 {
     rows.saturating_add(rows.min(1))
 }
 
-fn grid(state: &State) -> Grid<'_> {
-    let digest = state.view.table.digest();
-    let quiet = [Status::Ok, Status::Waiting, Status::NotScanned, Status::Skipped];
-    let total: u64 = quiet.into_iter().map(|it| digest.total.count(it)).sum();
-    Grid { world: state.shown(), ids: &digest.quiet, total: usize::try_from(total).unwrap_or(usize::MAX) }
+/// What fills the lines below the rows that have a result.
+enum Filler<'a> {
+    Names(Grid<'a>),
+    CrashCost(&'a State),
+}
+
+impl<'a> Filler<'a> {
+    fn of(state: &'a State) -> Self {
+        let world = state.shown();
+        if world.is_live() && Activity::of(world).is_none() {
+            Self::CrashCost(state)
+        } else {
+            Self::Names(Grid::new(world, &state.view.table.digest().quiet))
+        }
+    }
+
+    fn height(&self, width: u16) -> u16 {
+        match self {
+            Self::Names(grid) => grid.height(width),
+            Self::CrashCost(state) => match state.view.table.digest().costliest.len() {
+                0 => 0,
+                rows => lines(rows + 1),
+            },
+        }
+    }
+
+    fn render(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        match self {
+            Self::Names(grid) => grid.render(theme, area, buf),
+            Self::CrashCost(state) => crash_cost::render_costliest(state, theme, area, buf),
+        }
+    }
+}
+
+/// Draws the cost of a crash and the partitions that cause most of it. The other sentences follow if there is room.
+fn render_crash_cost(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let status = progress::status(state.shown(), state.view.table.digest(), state.now);
+    let shown = if area.height < MIN_TABLE_HEIGHT { status.get(..1).unwrap_or_default() } else { &status };
+    let rest = notes::prose(shown, theme).render(area, buf);
+    crash_cost::render_costliest(state, theme, rest, buf);
 }
 
 fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -83,9 +125,9 @@ fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         head = Head::new(state, theme, area.width, budget, Trend::Separate);
         chart = free.min(MAX_CHART);
     }
-    let grid = grid(state);
+    let filler = Filler::of(state);
     // A single line of names out of many says less than a gap does.
-    let names = match (grid.height(area.width), free - chart) {
+    let names = match (filler.height(area.width), free - chart) {
         (2.., 1) => 0,
         (wanted, free) => wanted.min(free),
     };
@@ -114,11 +156,11 @@ fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     if !digest.notable.is_empty() {
         listing.render(&mut DataTable::default(), table, buf);
     }
-    grid.render(theme, names, buf);
+    filler.render(theme, names, buf);
     head::render_chart(world, theme, chart, buf);
 }
 
-/// Draws the bars, the most important sentence and the counts in up to four lines.
+/// Draws the bars or the worst rows, the most important sentence and the counts in up to four lines.
 fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (world, digest) = (state.shown(), state.view.table.digest());
     let fits = |line: &Line<'_>| line.width() <= usize::from(area.width);
@@ -143,9 +185,19 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     }
     text.truncate(usize::from(area.height.saturating_sub(1).max(1)));
     let free = area.height.saturating_sub(lines(text.len()));
-    let bar_lines = if dirs <= free { dirs } else { free.min(1) };
-    let [top, bottom] = Layout::vertical([Constraint::Length(bar_lines), Constraint::Fill(1)]).areas(area);
+    // Once nothing is in progress, the worst rows say more than the bars.
+    let rows = if Activity::of(world).is_none() { lines(digest.notable.len()).min(free) } else { 0 };
+    let bar_lines = if dirs <= free - rows { dirs } else { (free - rows).min(1) };
+    let heights = [Constraint::Length(bar_lines), Constraint::Length(rows), Constraint::Fill(1)];
+    let [top, table, bottom] = Layout::vertical(heights).areas(area);
     bars::render(world, digest, theme, top, buf);
+    if rows > 0 {
+        Listing { world, digest, entries: &digest.notable, view: None, theme }.render(
+            &mut DataTable::default(),
+            table,
+            buf,
+        );
+    }
     Paragraph::new(text).render(bottom, buf);
 }
 

@@ -8,7 +8,7 @@ use super::history::History;
 use super::stored::StoredReplicas;
 use super::summary::{BrokerSummary, ClusterSummary};
 use super::{ClusterView, ReplicaKey};
-use crate::dashboard::kit::{Direction, Filter, cursor, natural, sort_beside};
+use crate::dashboard::kit::{Direction, Filter, Fold, MIN_FOLDED, cursor, is_minor, natural, sort_beside};
 use crate::observe::cluster::{BacklogMeter, ReplicaRow};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Order;
@@ -84,6 +84,9 @@ pub struct ReplicaTable {
     /// On the page of brokers: the order of each broker's rows, so that moving the cursor sorts nothing.
     orders_by_broker: BTreeMap<i32, Vec<usize>>,
     worst: Vec<usize>,
+    fold: Fold,
+    /// For each broker, the replicas of empty and internal partitions that the list leaves out.
+    folded: BTreeMap<i32, u64>,
     history: History,
     summary: ClusterSummary,
     stored: Option<Arc<StoredReplicas>>,
@@ -105,6 +108,8 @@ impl Default for ReplicaTable {
             order: Vec::new(),
             orders_by_broker: BTreeMap::new(),
             worst: Vec::new(),
+            fold: Fold::Closed,
+            folded: BTreeMap::new(),
             history: History::default(),
             summary: ClusterSummary::default(),
             stored: None,
@@ -229,6 +234,7 @@ impl ReplicaTable {
         self.worst = sorted(problems.collect(), ReplicaColumn::Note, Direction::Natural);
         self.worst.truncate(MAX_WORST);
         self.order = order;
+        self.fold_minor(facts);
         self.orders_by_broker.clear();
         if page == ReplicaPage::Brokers {
             for &index in &self.order {
@@ -238,6 +244,45 @@ impl ReplicaTable {
             }
             self.show_selected_broker();
         }
+    }
+
+    /// Removes the empty and internal partitions that have no problem from the default order, unless they are all there is.
+    fn fold_minor(&mut self, facts: &ClusterFacts) {
+        self.folded.clear();
+        let is_default = (self.sort, self.direction) == (ReplicaColumn::Note, Direction::Natural);
+        if self.fold == Fold::Open || !is_default || self.filter.is_active() {
+            return;
+        }
+        let is_pinned =
+            |row: &ReplicaRow| self.pinned.as_ref().is_some_and(|it| (&it.0, it.1) == (&row.partition, row.broker));
+        let is_folded = |index: &usize| {
+            facts.rows.get(*index).is_some_and(|row| {
+                let is_well = !is_behind(row) && row.leader.is_some() && facts.forecast(row).is_none();
+                is_well && !is_pinned(row) && is_minor(&row.partition.topic, row.bytes)
+            })
+        };
+        let (minor, others): (Vec<usize>, Vec<usize>) = self.order.iter().copied().partition(is_folded);
+        if minor.len() < MIN_FOLDED || others.is_empty() {
+            return;
+        }
+        for row in minor.iter().filter_map(|index| facts.rows.get(*index)) {
+            *self.folded.entry(row.broker).or_default() += 1;
+        }
+        self.order = others;
+    }
+
+    /// Returns how many replicas the list on screen leaves out.
+    pub(crate) fn folded(&self) -> u64 {
+        match (self.page(), self.selected_broker()) {
+            (ReplicaPage::Brokers, Some((_, broker))) => self.folded.get(&broker.id).copied().unwrap_or(0),
+            _ => self.folded.values().sum(),
+        }
+    }
+
+    /// Lists the empty and internal partitions, or folds them again.
+    pub(crate) fn toggle_fold(&mut self) {
+        self.fold.toggle();
+        self.touch();
     }
 
     fn show_selected_broker(&mut self) {

@@ -16,15 +16,16 @@ mod tables;
 
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::layout::{Constraint, Layout, Margin, Rect};
 use ratatui::text::Span;
 use ratatui::widgets::{Block, Borders, Padding, Widget as _};
 
 use self::tables::{ReplicaList, Tables};
-use super::state::table::{ReplicaPage, ReplicaScope};
+use super::state::table::{ReplicaPage, ReplicaScope, ReplicaTable};
 use super::text::{Sample, connection, freshness};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme, cells};
+use crate::dashboard::kit::fold_line;
+use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Prose, Theme, cells, with_keys};
 use crate::dashboard::screen::keymap;
 use crate::dashboard::screen::keymap::{
     Binding, NEXT_COLUMN, PREVIOUS_COLUMN, QUERY_BROKERS, REVERSE_ORDER, act, binding,
@@ -53,10 +54,11 @@ const SIDE_BY_SIDE: u16 = 104;
 /// A table keeps this many lines, its header included, however long the text below it is.
 const MIN_TABLE_HEIGHT: u16 = 4;
 
-static KEYS: [Binding; 3] = [
+static KEYS: [Binding; 4] = [
     binding(&[KeyCode::Enter], "Enter", "List the partitions of the broker", act(Action::Enter)),
     binding(&[KeyCode::Esc], "Esc", "Clear the filter, or go back", act(Action::Back)),
     notes::DETAILS,
+    keymap::FOLD,
 ];
 
 /// The Replicas pane.
@@ -176,7 +178,7 @@ impl ReplicasPane {
             (false, _) => text_height.saturating_add(chart::MIN_HEIGHT).max(area.height / 2),
         };
         let table_height = available.saturating_sub(wanted).max(MIN_TABLE_HEIGHT);
-        let table_height = table_height.min(cells(view.order().len() + 1));
+        let table_height = table_height.min(cells(view.order().len() + 1 + usize::from(view.folded() > 0)));
         let [upper, lower] = notes::split_frames(area, table_height.saturating_add(2));
 
         let inner = frame.render(theme, upper, buf);
@@ -189,6 +191,7 @@ impl ReplicasPane {
             cursor: Some(place),
             is_of_one_broker: matches!(view.page(), ReplicaPage::Broker(_)),
         };
+        let inner = render_fold(view, 2, theme, inner, buf);
         tables.replicas(&mut self.replicas, list, inner, buf);
         let graph = if is_wide {
             let widths = [Constraint::Length(text_width), Constraint::Fill(1)];
@@ -205,11 +208,22 @@ impl ReplicasPane {
     }
 }
 
+/// Counts the folded partitions below the rows of the list, and returns the area that is left for those.
+fn render_fold(view: &ReplicaTable, indent: u16, theme: &Theme, area: Rect, buf: &mut Buffer) -> Rect {
+    if view.folded() == 0 || area.height < 3 {
+        return area;
+    }
+    let rows = cells(view.order().len() + 1).min(area.height - 1);
+    let [list, line] = Layout::vertical([rows, 1].map(Constraint::Length)).areas(area);
+    Prose::default().line(with_keys(&fold_line(view.folded()), theme)).render(line.inner(Margin::new(indent, 0)), buf);
+    list
+}
+
 /// Draws the worst partitions of a broker and the chart of its total lag.
 fn render_broker(tables: Tables<'_>, id: i32, area: Rect, buf: &mut Buffer) {
     let Tables { sample, theme } = tables;
     let view = &sample.state.view.replicas;
-    let partitions = plural(view.order().len() as u64, "partition", "partitions");
+    let partitions = plural(view.order().len() as u64 + view.folded(), "partition", "partitions");
     let inner = PaneFrame::titled(format!("Broker {id}"))
         .headline(Span::styled(partitions, theme.text))
         .render(theme, area, buf);
@@ -225,6 +239,7 @@ fn render_broker(tables: Tables<'_>, id: i32, area: Rect, buf: &mut Buffer) {
         [inner, Rect::ZERO]
     };
     let preview = ReplicaList { indexes: view.order(), cursor: None, is_of_one_broker: true };
+    let list = render_fold(view, 0, theme, list, buf);
     tables.replicas(&mut DataTable::default(), preview, list, buf);
     if !graph.is_empty() {
         chart::render(&format!("broker {id}"), &points, theme, graph, buf);

@@ -49,7 +49,12 @@ impl Summary for ReplicasSummary {
                 cells(sample.summary.brokers.len() + 2).saturating_add(text).saturating_add(below)
             }
         };
-        Height { min: 2, wanted: wanted.max(2) }
+        let calm = Sample::of(state).filter(|it| it.is_current() && it.summary.troubled().is_empty());
+        match calm.filter(|it| status(state).is_empty() && lines(&sentences(*it)) == 1) {
+            // One line says that all is well, and only the table of the brokers says more.
+            Some(sample) => Height { min: 1, wanted, next: 2 + cells(sample.summary.brokers.len()).min(4) },
+            None => Height::new(2, wanted.max(2)),
+        }
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {

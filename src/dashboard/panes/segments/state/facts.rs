@@ -105,7 +105,7 @@ pub fn key(log: &RetainedLog) -> LogKey {
     (log.facts.log_dir.clone(), log.facts.dir_name.clone())
 }
 
-pub(super) fn find<'a>(facts: &'a RetentionFacts, wanted: &LogKey) -> Option<(usize, &'a RetainedLog)> {
+pub(crate) fn find<'a>(facts: &'a RetentionFacts, wanted: &LogKey) -> Option<(usize, &'a RetainedLog)> {
     let mut logs = facts.host.logs.iter().enumerate();
     logs.find(|(_, log)| log.facts.dir_name == wanted.1 && log.facts.log_dir == wanted.0)
 }

@@ -1,5 +1,6 @@
 //! The state of the Segments pane: the verdicts on what was read, the selection and the retention form.
 
+pub(crate) mod expiry;
 pub(crate) mod facts;
 pub(crate) mod impact;
 pub(crate) mod keys;
@@ -20,7 +21,7 @@ use self::marks::SegmentMarks;
 use self::outlook::Outlook;
 use crate::dashboard::forms::retention::state::RetentionForm;
 use crate::dashboard::forms::retention::what_if::{WhatIfEdit, WhatIfExtent};
-use crate::dashboard::kit::Filter;
+use crate::dashboard::kit::{Filter, Fold};
 use crate::plan::cleanup::BackupPlace;
 use crate::plan::retention::compacted_size::CompactedSize;
 use crate::plan::retention::{LogRetention, RetainedLog, WhatIf, WhatIfScope};
@@ -79,6 +80,9 @@ pub struct SegmentsView {
     actual: Outlook,
     tried: Option<Outlook>,
     rows: Vec<HostRow>,
+    fold: Fold,
+    /// The empty and internal partitions that `rows` leaves out.
+    folded: u64,
     is_stale: bool,
 }
 
@@ -95,6 +99,26 @@ impl SegmentsView {
             self.selected = None;
             self.touch();
         }
+    }
+
+    /// Lists the partitions of a topic.
+    pub(crate) fn open_topic(&mut self, topic: String) {
+        self.filter.clear();
+        self.open = None;
+        self.host_selected = Some(HostKey::Topic(topic.clone()));
+        self.unfolded = Some(topic);
+        self.touch();
+    }
+
+    /// Lists the empty and internal topics, or folds them again.
+    pub(crate) fn toggle_fold(&mut self) {
+        self.fold.toggle();
+        self.touch();
+    }
+
+    /// Returns how many empty and internal partitions have no row.
+    pub(crate) fn folded(&self) -> u64 {
+        self.folded
     }
 
     /// Returns why a compacted partition is large, by its keys if they were read.
@@ -164,7 +188,16 @@ impl SegmentsView {
         }
         let topics = &self.actual.judged.topics;
         self.unfolded.take_if(|name| topics.iter().all(|it| it.topic != *name));
-        self.rows = self.list_rows(facts);
+        let mut rows = self.list_rows(facts);
+        let is_top_level = self.listed_topic().is_none() && self.form.is_none() && !self.filter.is_active();
+        // A row never disappears from under the cursor.
+        let selected = self.selected_row(facts);
+        self.folded = if is_top_level && self.fold == Fold::Closed {
+            self.outlook().fold(&mut rows, selected.as_ref())
+        } else {
+            0
+        };
+        self.rows = rows;
         if self.form.is_none() && self.host_cursor(facts).is_none() {
             // The cursor stays with its topic when the level changes.
             let topic = self.topic(facts);
@@ -285,14 +318,18 @@ impl SegmentsView {
 
     /// Returns the index of the selected row of the host map.
     pub fn host_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
-        let row = match self.host_selected.as_ref()? {
+        let row = self.selected_row(facts)?;
+        self.rows.iter().position(|it| *it == row)
+    }
+
+    fn selected_row(&self, facts: &RetentionFacts) -> Option<HostRow> {
+        Some(match self.host_selected.as_ref()? {
             HostKey::Log(key) => HostRow::Log(find(facts, key)?.0),
             HostKey::Topic(name) => {
                 let mut topics = self.judged().topics.iter();
                 HostRow::Topic(topics.position(|it| it.topic == *name)?)
             }
-        };
-        self.rows.iter().position(|it| *it == row)
+        })
     }
 
     /// Returns the key of a row of the host map.

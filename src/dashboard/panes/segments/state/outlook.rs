@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{HostRow, Judged};
 use super::marks::SegmentMarks;
-use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, plan_retention};
-use crate::present::retention::fate::Tally;
+use crate::dashboard::kit::{MIN_FOLDED, is_minor};
+use crate::plan::retention::{HostRetention, RetainedLog, RetentionLimits, WhatIf, plan_retention};
+use crate::present::retention::fate::{Fate, Tally};
 use crate::terms::{Order, TopicPartition};
 
 /// The overview lists a host with more partitions than this by topic.
@@ -25,8 +26,10 @@ pub(crate) struct Outlook {
     pub(crate) ranked: Vec<HostRow>,
     /// The numbers of all partitions, most to delete first.
     pub(super) ranked_logs: Vec<usize>,
-    /// The length of the longest partition name.
-    pub(crate) longest_name: usize,
+    /// The empty and internal partitions that [`Self::ranked`] leaves out.
+    pub(crate) folded: u64,
+    /// For each partition, whether it is empty or internal and has no problem.
+    is_minor: Vec<bool>,
     /// The limits that each partition was judged by.
     limits: Vec<RetentionLimits>,
     logs: Vec<Tally>,
@@ -49,7 +52,6 @@ impl Outlook {
             let tally = Tally::of(log, &judged);
             outlook.total += &tally;
             outlook.logs.push(tally);
-            outlook.longest_name = outlook.longest_name.max(log.facts.dir_name.chars().count());
             outlook.limits.push(own);
             let dirty = judged.dirty.map_or(0, |dirty| dirty.dirty_bytes);
             outlook.compaction_backlog = outlook.compaction_backlog.saturating_add(dirty);
@@ -99,11 +101,19 @@ impl Outlook {
         self.marked =
             logs.filter_map(|(number, (log, judged))| Some((number, marks.tally(&log.facts, judged)?))).collect();
         self.total_drawn = self.drawn_logs(&self.ranked_logs);
-        let mut rows: Vec<_> = if host.logs.len() <= MAX_PARTITION_ROWS {
+        let is_minor = |(number, (log, tally)): (usize, (&RetainedLog, &Tally))| {
+            let has_problem = self.marked.contains_key(&number)
+                || tally.get(Fate::Blocked).segments > 0
+                || growing.contains(&log.facts.topic_partition.topic);
+            !has_problem && is_minor(&log.facts.dir_name, Some(tally.all().bytes))
+        };
+        self.is_minor = host.logs.iter().zip(&self.logs).enumerate().map(is_minor).collect();
+        let mut rows: Vec<_> = if self.is_minor.iter().filter(|it| !**it).count() <= MAX_PARTITION_ROWS {
             self.ranked_logs.iter().copied().map(HostRow::Log).collect()
         } else {
             self.ranked_topics.iter().copied().map(HostRow::Topic).collect()
         };
+        self.folded = self.fold(&mut rows, None);
         rows.order_by_cached_key(|row| {
             let logs = self.logs_of(row).iter().filter_map(|&number| host.logs.get(number));
             let [is_damaged, is_loss] = logs.map(|log| marks.danger(&log.facts)).max().unwrap_or_default();
@@ -111,6 +121,19 @@ impl Outlook {
             Reverse((is_damaged && is_loss, is_damaged, is_growing, is_loss))
         });
         self.ranked = rows;
+    }
+
+    /// Removes the rows that have only minor partitions, except for `kept`, and returns the number of their partitions.
+    pub(super) fn fold(&self, rows: &mut Vec<HostRow>, kept: Option<&HostRow>) -> u64 {
+        let is_minor = |row: &HostRow| self.logs_of(row).iter().all(|number| self.is_minor.get(*number) == Some(&true));
+        let (minor, others): (Vec<_>, Vec<_>) =
+            rows.iter().cloned().partition(|row| is_minor(row) && Some(row) != kept);
+        let partitions: usize = minor.iter().map(|row| self.logs_of(row).len()).sum();
+        if partitions < MIN_FOLDED || others.is_empty() && minor.len() < MIN_FOLDED {
+            return 0;
+        }
+        *rows = others;
+        partitions as u64
     }
 
     /// Returns the numbers of the partitions of a row.

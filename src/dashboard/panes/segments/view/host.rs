@@ -9,26 +9,34 @@
 use std::cmp::Reverse;
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
 use super::parts::{add_freed, add_steps, cause_style, headline, render_detail, take_bottom, take_top};
-use super::{legend, map};
+use super::{legend, map, preview};
 use crate::dashboard::action::PaneId;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells, with_keys};
+use crate::dashboard::kit::fold_line;
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells, names, with_keys,
+};
 use crate::dashboard::panes::segments;
-use crate::dashboard::panes::segments::state::facts::{HostRow, MapScale, RetentionFacts};
+use crate::dashboard::panes::segments::state::facts::{HostRow, MapScale, RetentionFacts, key};
 use crate::dashboard::panes::segments::state::map::SegmentMap;
 use crate::dashboard::panes::segments::state::outlook::Outlook;
 use crate::dashboard::panes::segments::text::torn_bytes;
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::writes::Writes;
 use crate::plan::retention::RetainedLog;
 use crate::present::retention::fate::{Fate, Tally};
 use crate::present::text;
 
 /// From this height on, the pane has a line about the whole host and blank lines between its parts.
 const SPACIOUS: u16 = 20;
+/// The names that decide the width of their column, so that it stays while the rows scroll.
+const MEASURED_NAMES: usize = 200;
+/// The map gives way to long names down to this width.
+const MIN_MAP: u16 = 10;
 
 /// The rows of the host map and everything that is needed to draw them.
 #[derive(Clone, Copy)]
@@ -39,6 +47,8 @@ pub(super) struct HostMap<'a> {
     outlook: &'a Outlook,
     rows: &'a [HostRow],
     lists_topics: bool,
+    /// The write rates, if they have a column.
+    writes: Option<&'a Writes>,
 }
 
 impl<'a> HostMap<'a> {
@@ -49,6 +59,7 @@ impl<'a> HostMap<'a> {
             outlook: view.outlook(),
             rows: view.rows(),
             lists_topics: view.listed_topic().is_none() && (view.form.is_some() || !view.filter.is_active()),
+            writes: state.shown().logs.writes(),
             ..Self::of_overview(state, facts, theme)
         }
     }
@@ -56,7 +67,7 @@ impl<'a> HostMap<'a> {
     /// Returns the map of the overview, which shows the host as it is.
     pub(super) fn of_overview(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Self {
         let outlook = state.view.segments.actual();
-        Self { state, facts, theme, outlook, rows: &outlook.ranked, lists_topics: outlook.is_by_topic() }
+        Self { state, facts, theme, outlook, rows: &outlook.ranked, lists_topics: outlook.is_by_topic(), writes: None }
     }
 
     /// Draws the full pane.
@@ -101,11 +112,19 @@ impl<'a> HostMap<'a> {
         }
         // The legend follows the last row, also where the rows do not fill the pane.
         let gap = u16::from(is_spacious);
-        let needed = cells(self.rows.len().max(3)).saturating_add(1 + gap + legend_height);
-        area.height = area.height.min(needed);
+        let fold_height = u16::from(view.folded() > 0);
+        let needed = cells(self.rows.len().max(1)).saturating_add(1 + fold_height + gap + legend_height);
+        let unused = area.height.saturating_sub(needed.max(3));
+        let unused = take_bottom(&mut area, unused);
         Paragraph::new(legend).render(take_bottom(&mut area, legend_height), buf);
         take_bottom(&mut area, gap);
+        let fold = take_bottom(&mut area, fold_height).inner(Margin::new(2, 0));
+        Prose::default().line(with_keys(&fold_line(view.folded()), theme)).render(fold, buf);
         self.render_table(table, cursor, area, buf);
+        let selected = cursor.and_then(|index| self.rows.get(index));
+        if let Some(largest) = selected.and_then(|row| self.logs(row).min_by_key(|log| Reverse(log.facts.bytes()))) {
+            preview::render(self.state, &key(largest), theme, unused, buf);
+        }
     }
 
     /// Returns the size of the host and the age of the map.
@@ -165,18 +184,20 @@ impl<'a> HostMap<'a> {
         detail
     }
 
-    /// Draws the rows. An area of up to three lines gets no column titles.
+    /// Draws the rows. In an area of up to three lines, the column titles give way to the rows.
     pub(super) fn render_table(&self, table: &mut DataTable, cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
         if self.rows.is_empty() {
             let text = if self.facts.host.logs.is_empty() {
                 "No partitions were found in the log dirs. Press r to look again."
+            } else if cursor.is_none() && !self.state.view.segments.filter.is_active() {
+                "No topic has records on this broker."
             } else {
                 "No partition matches the filter. Press Esc to clear it."
             };
             Prose::default().line(with_keys(text, self.theme)).render(area, buf);
             return;
         }
-        let has_titles = area.height > 3;
+        let has_titles = area.height > 3 || usize::from(area.height) > self.rows.len();
         let rows = Rows {
             columns: &self.columns(has_titles, area.width),
             len: self.rows.len(),
@@ -188,33 +209,36 @@ impl<'a> HostMap<'a> {
 
     /// Returns the columns. Titles are padded to the usual content, so that the map keeps its place while the rows scroll.
     fn columns(&self, has_titles: bool, width: u16) -> Vec<Column> {
-        // On a wide screen the map keeps almost half of the width. At 80 columns it leaves room for all three sizes.
-        let least_map = if width < 90 { (width / 3).min(24) } else { width / 20 * 9 };
+        let names = self.rows.iter().take(MEASURED_NAMES).map(|row| names::listed_width(self.label(row)));
+        let name_width = names.max().unwrap_or(0).min(width * 2 / 5);
+        // At 80 columns the map leaves room for the names and the numbers, with their gaps and the cursor.
+        let numbers = if self.writes.is_some() { 46 } else { 34 };
+        let least_map =
+            if width < 90 { width.saturating_sub(name_width + numbers).clamp(MIN_MAP, 24) } else { width / 4 };
         let map = |title| Column::flexible(title, least_map, u16::MAX);
         if !has_titles {
             return vec![Column::name(""), Column::number(""), map(""), Column::number("")];
         }
+        let (by_size, by_time) =
+            if least_map < 18 { ("OLD → NEW", "BY TIME") } else { ("OLDEST → NEWEST", "OLD → NEW, BY TIME") };
         let (name, map_title) = match (self.lists_topics, self.state.view.segments.scale) {
-            (true, _) => ("TOPIC", "OLDEST → NEWEST"),
-            (false, MapScale::Bytes) => ("PARTITION", "OLDEST → NEWEST"),
-            (false, MapScale::Time) => ("PARTITION", "OLD → NEW, BY TIME"),
+            (true, _) => ("TOPIC", by_size),
+            (false, MapScale::Bytes) => ("PARTITION", by_size),
+            (false, MapScale::Time) => ("PARTITION", by_time),
         };
-        let name_width = match width {
-            ..70 => 0,
-            _ => self.outlook.longest_name.min(usize::from(width / 5).max(18)),
-        };
+        let name_width = usize::from(name_width);
         let size = |title| Column::number(format!("{title:>8}"));
         let mut columns = vec![
             Column::name(format!("{name:name_width$}")),
             size("SIZE"),
             map(map_title),
             size("EXPIRED"),
-            size("IN 24 H").optional(1),
-            Column::number("SEGMENTS").optional(3),
-            Column::text("RETENTION").optional(2),
+            size("IN 24 H").optional(2),
         ];
+        columns.extend(self.writes.map(|_| Column::number(format!("{:>10}", "WRITES")).optional(1)));
+        columns.extend([Column::number("SEGMENTS").optional(4), Column::text("RETENTION").optional(3)]);
         if self.outlook.total.get(Fate::Blocked).segments > 0 {
-            columns.push(Column::text(format!("{:22}", "BLOCKED BY")).optional(4));
+            columns.push(Column::text(format!("{:22}", "BLOCKED BY")).optional(5));
         }
         columns
     }
@@ -225,7 +249,6 @@ impl<'a> HostMap<'a> {
         };
         let (theme, tally) = (self.theme, self.outlook.tally(row));
         let topic = self.outlook.topic(&self.facts.host, row);
-        let name = topic.filter(|_| self.lists_topics).unwrap_or_else(|| self.name(row));
         let torn: u64 = self.logs(row).map(|log| torn_bytes(self.state.shown(), log)).sum();
         let drawn = self.outlook.drawn(row);
         let alert = if drawn.get(Fate::Damaged).segments > 0 {
@@ -234,7 +257,7 @@ impl<'a> HostMap<'a> {
             topic.is_some_and(|topic| self.state.view.segments.is_growing(topic)).then_some(("growing", theme.warn))
         };
         let mut cells = vec![
-            Cell::text(name, alert.map_or(theme.text, |(_, style)| style)),
+            Cell::text(self.label(row), alert.map_or(theme.text, |(_, style)| style)),
             Cell::text(text::bytes(tally.all().bytes.saturating_add(torn)), theme.text),
             self.map_cell(row, drawn),
             match alert.filter(|_| !has_titles || tally.expired() == 0) {
@@ -246,17 +269,29 @@ impl<'a> HostMap<'a> {
             let soon = tally.get(Fate::Soon);
             let blocker = segments::text::blocker(self.outlook, row).unwrap_or_default();
             let limits = segments::text::limits_of_row(self.facts, self.outlook, row);
-            cells.extend([
-                match soon.segments {
+            cells.push(match soon.segments {
+                0 => Cell::text("-", theme.dim),
+                _ => Cell::text(text::bytes(soon.bytes), map::style(Fate::Soon, theme)),
+            });
+            cells.extend(self.writes.map(|writes| {
+                match self.logs(row).map(|log| writes.of_partition(&log.facts.topic_partition)).sum() {
                     0 => Cell::text("-", theme.dim),
-                    _ => Cell::text(text::bytes(soon.bytes), map::style(Fate::Soon, theme)),
-                },
+                    rate => Cell::text(text::rate(rate), theme.text),
+                }
+            }));
+            cells.extend([
                 Cell::text(text::count(tally.all().segments), theme.text),
                 Cell::text(limits.unwrap_or_default(), theme.text),
                 Cell::text(blocker, theme.marked),
             ]);
         }
         Row::new(cells)
+    }
+
+    /// Returns the name in the first column. A list of topics also names a topic that has only one partition.
+    fn label(&self, row: &HostRow) -> &'a str {
+        let topic = self.outlook.topic(&self.facts.host, row);
+        topic.filter(|_| self.lists_topics).unwrap_or_else(|| self.name(row))
     }
 
     fn name(&self, row: &HostRow) -> &'a str {

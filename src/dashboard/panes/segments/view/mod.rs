@@ -6,6 +6,7 @@ mod legend;
 mod map;
 mod partition;
 mod parts;
+pub(crate) mod preview;
 mod strip;
 pub(crate) mod summary;
 
@@ -32,7 +33,8 @@ pub static SEGMENTS: [Binding; 6] = [
     binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
 ];
 
-static KEYS: [Binding; 3] = [
+static KEYS: [Binding; 4] = [
+    keymap::FOLD,
     binding(&[KeyCode::Char('K')], "K", "Read the keys of a compacted partition", act(Action::Choose('K'))),
     binding(&[KeyCode::Char('f')], "f", "Plan the step that the pane advises", act(Action::Choose('f'))),
     binding(&[KeyCode::Char('C')], "C", "Show the advised steps with their commands", act(Action::Choose('C'))),

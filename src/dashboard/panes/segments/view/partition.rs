@@ -29,6 +29,8 @@ const MIN_TABLE: u16 = 3;
 const USUAL_ROWS: u16 = 8;
 /// From this height on, the pane names the sources of its facts and has blank lines between its parts.
 const SPACIOUS: u16 = 22;
+/// Below this height, the bars of a compacted partition take the place of the legend. The table names the glyphs too.
+const LEGEND_BESIDE_BARS: u16 = 17;
 /// From this height on, the blocks of the strip are two lines tall.
 const TALL: u16 = 30;
 /// Facts that are older than this are shown with their age.
@@ -55,11 +57,16 @@ impl<'a> PartitionView<'a> {
         if view.form.as_ref().is_some_and(|form| !form.is_only_for(partition)) {
             return None;
         }
+        Self::of(state, facts, number, theme)
+    }
+
+    pub(super) fn of(state: &'a State, facts: &'a RetentionFacts, number: usize, theme: &'a Theme) -> Option<Self> {
+        let view = &state.view.segments;
         Some(Self {
             state,
             facts,
             theme,
-            log,
+            log: facts.host.logs.get(number)?,
             judged: view.judged().logs.get(number)?,
             tally: view.outlook().tally(&HostRow::Log(number)),
             drawn: view.outlook().drawn(&HostRow::Log(number)),
@@ -78,9 +85,12 @@ impl<'a> PartitionView<'a> {
         let strip_height = strip::HEIGHT + u16::from(area.height >= TALL);
         let cursor = view.segment_cursor(self.log).filter(|_| !has_form);
         let legend = legend::with_counts(&self.drawn, area.width, theme);
-        let legend_height = cells(legend.len());
+        let mut legend_height = cells(legend.len());
         let bars = self.bars(area.width).filter(|_| !has_form).unwrap_or_default();
         let bars_height = bars.height(area.width);
+        if !bars.is_empty() && area.height < LEGEND_BESIDE_BARS {
+            legend_height = 0;
+        }
         let spare = |area: Rect| area.height.saturating_sub(MIN_TABLE + legend_height + bars_height);
         if !has_form {
             // A second cause gets only the space that the heading, the strip, the gaps, the rule and some rows leave.
@@ -100,21 +110,25 @@ impl<'a> PartitionView<'a> {
         }
         let gap = u16::from(is_spacious && spare(area) >= strip_height + 3);
         take_top(&mut area, gap);
-        let strip = Strip {
-            log,
-            map: SegmentMap::new(log, self.judged, view.scale, self.facts.host.now, area.width),
-            marks: view.marks(),
-            cursor,
-            now: self.facts.host.now,
-            theme,
-        };
         let height = strip_height.min(spare(area));
-        strip.render(take_top(&mut area, height), buf);
+        self.strip(cursor, area.width).render(take_top(&mut area, height), buf);
         take_top(&mut area, gap);
         Paragraph::new(legend).render(take_top(&mut area, legend_height), buf);
         bars.render(take_top(&mut area, bars_height), buf);
         take_top(&mut area, gap);
         self.render_table(table, cursor, area, buf);
+    }
+
+    /// Draws the strip and the oldest segments, without a frame and a cursor.
+    pub(super) fn render_preview(&self, mut area: Rect, buf: &mut Buffer) {
+        self.strip(None, area.width).render(take_top(&mut area, strip::HEIGHT), buf);
+        self.render_table(&mut DataTable::default(), None, area, buf);
+    }
+
+    fn strip(&self, cursor: Option<usize>, width: u16) -> Strip<'a> {
+        let (view, log, now) = (&self.state.view.segments, &self.log.facts, self.facts.host.now);
+        let map = SegmentMap::new(log, self.judged, view.scale, now, width);
+        Strip { log, map, marks: view.marks(), cursor, now, theme: self.theme }
     }
 
     /// Returns the bars of a compacted partition that has data.

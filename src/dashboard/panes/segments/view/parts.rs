@@ -6,6 +6,7 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::map;
+use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Prose, Theme, with_keys};
 use crate::dashboard::panes::segments::text;
 use crate::dashboard::state::State;
@@ -72,8 +73,16 @@ pub(super) fn render_detail(detail: &Prose, least: u16, theme: &Theme, area: &mu
     detail.render(take_bottom(area, height), buf);
     // The table keeps its header and three rows before the line gets any space.
     if area.height > 4 {
-        let line = take_bottom(area, 1);
-        let rule = format!("├{}┤", "─".repeat(usize::from(line.width) + 2));
-        buf.set_string(line.x.saturating_sub(2), line.y, rule, theme.key);
+        render_rule("", theme, take_bottom(area, 1), buf);
+    }
+}
+
+/// Draws a line across the frame around `line`, with a title unless that is empty.
+pub(super) fn render_rule(title: &str, theme: &Theme, line: Rect, buf: &mut Buffer) {
+    let rule = format!("├{}┤", "─".repeat(usize::from(line.width) + 2));
+    buf.set_string(line.x.saturating_sub(2), line.y, rule, theme.key);
+    if !title.is_empty() {
+        let title = format!(" {} ", cut_middle(title, line.width));
+        buf.set_string(line.x.saturating_sub(1), line.y, title, Style::reset().patch(theme.title));
     }
 }

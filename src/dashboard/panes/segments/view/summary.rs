@@ -7,12 +7,16 @@ use ratatui::widgets::{Paragraph, Widget as _};
 
 use super::host::HostMap;
 use super::legend;
-use super::parts::{headline, no_facts, take_bottom};
-use crate::dashboard::kit::view::canvas::{put, wrap};
-use crate::dashboard::kit::view::{DataTable, Theme, cells};
+use super::parts::{headline, no_facts, take_bottom, take_top};
+use crate::dashboard::kit::minor_label;
+use crate::dashboard::kit::view::canvas::{put, width, wrap};
+use crate::dashboard::kit::view::{DataTable, Theme, cells, names};
 use crate::dashboard::panes::segments;
+use crate::dashboard::panes::segments::state::expiry::{self, Expiry, ExpiryCause};
+use crate::dashboard::panes::segments::state::outlook::Outlook;
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
+use crate::present::pressure::rough_duration;
 use crate::present::text;
 
 /// The summary asks for no more rows than this.
@@ -36,11 +40,13 @@ impl Summary for SegmentsSummary {
     fn height(&self, state: &State, width: u16) -> Height {
         if state.shown().retention.is_none() {
             let lines = cells(wrap(&segments::text::no_facts(state), width).len()).max(2);
-            return Height { min: lines, wanted: lines };
+            return Height::new(lines, lines);
         }
         let outlook = state.view.segments.actual();
         let rows = cells(outlook.ranked.len()).clamp(1, MAX_ROWS);
-        Height { min: 2, wanted: rows + 2 + legend::compact_height(&outlook.total_drawn, width) }
+        let next = u16::from(state.shown().is_live());
+        let legend = legend::compact_height(&outlook.total_drawn, width);
+        Height::new(2 + next, next + rows + 2 + legend)
     }
 
     fn render(&mut self, state: &State, theme: &Theme, mut area: Rect, buf: &mut Buffer) {
@@ -49,30 +55,63 @@ impl Summary for SegmentsSummary {
             return;
         };
         let outlook = state.view.segments.actual();
+        if area.height > 1
+            && let Some(next) = next_expiry(state)
+        {
+            render_expiry(&next, theme, take_top(&mut area, 1), buf);
+        }
         let legend = legend::compact(&outlook.total_drawn, area.width, theme);
         let legend_height = cells(legend.len());
+        // The parts follow each other, also where they do not fill the pane.
+        let rows = cells(outlook.ranked.len()).max(1);
+        let has_fold = outlook.folded > 0;
+        area.height = area.height.min(rows.saturating_add(1 + u16::from(has_fold) + legend_height));
         if area.height >= legend_height + 2 {
             Paragraph::new(legend).render(take_bottom(&mut area, legend_height), buf);
         }
-        if area.height > 5 {
+        if has_fold && area.height > rows || area.height > 5 && area.height <= rows {
             let line = take_bottom(&mut area, 1);
-            let hidden = outlook.ranked.len().saturating_sub(usize::from(area.height) - 1);
-            let (one, many) = if outlook.is_by_topic() {
-                ("more topic", "more topics")
-            } else {
-                ("more partition", "more partitions")
-            };
-            if hidden > 0 {
-                let rows = text::plural(hidden as u64, one, many);
-                let shown = outlook.ranked.iter().take(outlook.ranked.len() - hidden);
-                let more =
-                    match outlook.total.expired().saturating_sub(shown.map(|row| outlook.tally(row).expired()).sum()) {
-                        0 => format!("… {rows}"),
-                        bytes => format!("… {rows}, with {} expired", text::bytes(bytes)),
-                    };
-                put(buf, line, (0, 0), &more, theme.dim);
-            }
+            let shown = if area.height == rows && rows <= 3 { rows } else { area.height - 1 };
+            put(buf, line, (0, 0), &rest_text(outlook, shown.into()), theme.dim);
         }
         HostMap::of_overview(state, facts, theme).render_table(&mut self.table, None, area, buf);
+    }
+}
+
+/// Returns the segment that a running broker deletes next, unless the headline names expired ones.
+fn next_expiry(state: &State) -> Option<Expiry<'_>> {
+    let (world, outlook) = (state.shown(), state.view.segments.actual());
+    if !world.is_live() || outlook.total.expired() > 0 {
+        return None;
+    }
+    expiry::next(&world.retention.as_ref()?.host, &outlook.judged, world.logs.writes())
+}
+
+fn render_expiry(next: &Expiry<'_>, theme: &Theme, line: Rect, buf: &mut Buffer) {
+    let time = rough_duration(next.seconds);
+    let start = format!("Next to expire: {} of ", text::bytes(next.bytes));
+    let end = match next.cause {
+        ExpiryCause::Time => format!(", in {time}."),
+        ExpiryCause::TimeUnlessWritten => format!(", in {time} or later."),
+        ExpiryCause::Size => format!(", in about {time}."),
+    };
+    let name = names::listed(&next.log.facts.dir_name, line.width.saturating_sub(width(&start) + width(&end)), line);
+    put(buf, line, (0, 0), &[start, name, end].concat(), theme.text);
+}
+
+/// Counts what follows the first `shown` rows.
+fn rest_text(outlook: &Outlook, shown: usize) -> String {
+    let hidden = outlook.ranked.get(shown..).unwrap_or_default();
+    if hidden.is_empty() {
+        return format!("▸ {}", minor_label(outlook.folded));
+    }
+    let rows = if outlook.is_by_topic() {
+        text::plural(hidden.len() as u64, "more topic", "more topics")
+    } else {
+        text::plural(hidden.len() as u64 + outlook.folded, "more partition", "more partitions")
+    };
+    match hidden.iter().map(|row| outlook.tally(row).expired()).sum() {
+        0 => format!("… {rows}"),
+        bytes => format!("… {rows}, with {} expired", text::bytes(bytes)),
     }
 }

@@ -6,7 +6,7 @@ use ratatui::text::Span;
 
 use super::parts;
 use super::parts::{frame, order, split};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, size_bar};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::VolumesView;
 use crate::dashboard::panes::volumes::state::items::{ItemData, UsageItem, UsageKey};
@@ -86,7 +86,7 @@ fn cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Theme) 
     vec![
         Cell::text(item.name(), if item.note.is_some() { theme.warn } else { theme.text }),
         plain(text::bytes(bytes)),
-        Cell::drawn(move |width| parts::size_bar(bytes, total, width, style, theme)),
+        Cell::drawn(move |width| size_bar(bytes, total, width, style, theme)),
         parts::share_cell(bytes, total, theme),
         or_dash((item.segments > 0).then(|| text::bytes(data.log_bytes))),
         parts::growth_cell(data.written, theme),

@@ -10,7 +10,7 @@ use super::chart::used_style;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::Direction;
 use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, SortOrder, Theme, cells, gauge, stacked_bar,
+    Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, SortOrder, Theme, cells, size_bar, stacked_bar,
 };
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::model::Volume;
@@ -207,12 +207,6 @@ pub(super) fn largest(volume: &Volume, theme: &Theme, area: Rect, buf: &mut Buff
         row,
     };
     DataTable::default().render(&rows, theme, area, buf);
-}
-
-/// Returns a bar whose length compares `bytes` with `whole`. It is lower than a cell, so that rows stay apart.
-pub(super) fn size_bar(bytes: u64, whole: u64, width: u16, style: Style, theme: &Theme) -> Vec<Span<'static>> {
-    let filled = gauge(bytes, whole, width, style, theme).into_iter().take(1);
-    filled.map(|span| Span::styled("▅".repeat(span.width()), style)).collect()
 }
 
 pub(super) fn frame(state: &State, theme: &Theme) -> PaneFrame {

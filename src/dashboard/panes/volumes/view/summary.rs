@@ -8,13 +8,15 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
 use super::{chart, parts};
-use crate::dashboard::kit::view::canvas::{cut_middle, width};
+use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Prose, Theme, cells};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::model::Volume;
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
+use crate::present::pressure::outlook_text;
 use crate::present::text;
 use crate::present::urgency::Urgency;
 use crate::present::volumes::VolumesFacts;
@@ -41,11 +43,11 @@ impl Summary for VolumesSummary {
         let count = cells(volumes.len());
         let rows = volumes.iter().map(parts::largest_height).max();
         let pictures = match rows {
-            None => return Height { min: 2, wanted: 2 },
+            None => return Height::new(2, 2),
             Some(_) if width >= CHART_WIDTH => PICTURE_HEIGHT,
             Some(rows) => rows.min(PICTURE_HEIGHT),
         };
-        Height { min: count.clamp(2, 3), wanted: count.saturating_mul(2).saturating_add(pictures).saturating_add(4) }
+        Height::new(count.clamp(2, 3), count.saturating_mul(2).saturating_add(pictures).saturating_add(4))
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -178,6 +180,9 @@ impl Content<'_> {
             }
             if let Some((urgency, word)) = self.condition(volume) {
                 line.push_span(Span::styled(format!("  {word}"), theme.urgency(urgency)));
+            } else if let Some(forecast) = parts::projection(self.state, self.facts, volume) {
+                let style = theme.urgency(volumes::text::outlook_urgency(forecast));
+                line.push_span(Span::styled(format!("  {}", outlook_text(forecast)), style));
             }
             line
         };
