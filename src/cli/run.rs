@@ -316,7 +316,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Evacuate(args) => command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Elect(args) => command::elect(&plain()?, args, out),
         Command::Groups(args) => command::groups(&plain()?, args, out),
-        Command::Explain(args) => command::explain(args.code.as_deref(), args.json, out),
+        Command::Explain(args) => command::explain(&args.code, args.json, out),
         Command::Json => print_topic("json", out),
         Command::Options => print_topic("options", out),
         Command::Incomplete(incomplete) => Ok(list_choices(incomplete, global)),

@@ -86,6 +86,12 @@ pub(crate) fn log_dirs_named(context: &Context, name: &Path) -> Vec<PathBuf> {
     dirs.filter(|dir| dir.ends_with(name)).collect()
 }
 
+/// Returns the broker's log dir, if it has exactly one.
+pub(crate) fn only_log_dir(context: &Context) -> Option<PathBuf> {
+    let mut dirs = find_candidates(context).and_then(only_candidate).ok()?.broker.log_dirs.value;
+    if dirs.len() == 1 { dirs.pop() } else { None }
+}
+
 /// Returns the broker's first log dir on the volume that is mounted at `path`, unless `path` is a log dir itself.
 pub(crate) fn log_dir_mounted_at(context: &Context, path: &Path) -> Option<PathBuf> {
     let real = real_path(path);

@@ -79,7 +79,7 @@ fn the_catalog_has_exactly_the_codes_that_krescue_prints() {
         let aliases = line["aliases"].as_array().unwrap();
         names.extend(aliases.iter().map(|name| name.as_str().unwrap().to_owned()));
         names.insert(code.clone());
-        if line["group"] != "terms" {
+        if line["group"] != "terms" && line["group"] != "verdicts" {
             codes.insert(code);
         }
     }
@@ -87,6 +87,22 @@ fn the_catalog_has_exactly_the_codes_that_krescue_prints() {
     assert!(missing.is_empty(), "add {missing:?} to assets/explain");
     let unused: Vec<_> = codes.difference(&printed).collect();
     assert!(unused.is_empty(), "krescue never prints {unused:?}");
+}
+
+#[test]
+fn every_verdict_has_an_entry_in_each_spelling() {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let files =
+        ["check/label.rs", "check/verdict.rs", "plan/preflight/stop_verdict.rs", "plan/preflight/failed_disk.rs"];
+    let labels = files.iter().flat_map(|file| captures(r#""([A-Z]{2,}(?: [A-Z]+)*)[":]"#, &source(&src.join(file))));
+    for label in labels {
+        let dashed = label.to_lowercase().replace(' ', "-");
+        let words: Vec<&str> = label.split(' ').collect();
+        for spelling in [vec![label.as_str()], vec![dashed.as_str()], words] {
+            let ran = explain(&[spelling.as_slice(), &["--json"]].concat());
+            assert_eq!(ran.kind("explanation").len(), 1, "add {label} to assets/explain/verdicts.txt");
+        }
+    }
 }
 
 #[test]

@@ -158,7 +158,7 @@ pub(in crate::cli) enum Command {
     Elect(ElectArgs),
     /// Show consumer groups, or reset those that would skip records
     Groups(GroupsArgs),
-    /// Explain the code of a finding, lint or error, and its fix
+    /// Explain a verdict or the code of a finding, lint or error
     Explain(ExplainArgs),
     // clap's `help` accepts only commands, so each help topic is a hidden command.
     #[command(hide = true)]

@@ -47,14 +47,7 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
     if words.iter().any(|it| it.is_value_of("broker")) {
         return Ok(());
     }
-    let values = |long: &'static str| words.iter().filter(move |it| it.is_value_of(long)).map(|it| it.text.as_os_str());
-    let log_dirs: Vec<_> = values("log-dirs").flat_map(items).map(PathBuf::from).collect();
-    let global = GlobalArgs {
-        config: values("config").next().map(PathBuf::from),
-        state_dir: values("state-dir").next().map(PathBuf::from),
-        log_dirs: Some(log_dirs).filter(|it| !it.is_empty()),
-        ..GlobalArgs::default()
-    };
+    let global = broker_options(words);
     for word in words {
         if word.is_value_of("on") {
             word.text = log_dir_of_volume(&global, word.command, Path::new(&word.text))?.into();
@@ -76,6 +69,18 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
         word.text = paths.join(OsStr::new(","));
     }
     Ok(())
+}
+
+/// Returns the options among `words` that say where the broker is.
+pub(super) fn broker_options(words: &[Word<'_>]) -> GlobalArgs {
+    let values = |long: &'static str| words.iter().filter(move |it| it.is_value_of(long)).map(|it| it.text.as_os_str());
+    let log_dirs: Vec<_> = values("log-dirs").flat_map(items).map(PathBuf::from).collect();
+    GlobalArgs {
+        config: values("config").next().map(PathBuf::from),
+        state_dir: values("state-dir").next().map(PathBuf::from),
+        log_dirs: Some(log_dirs).filter(|it| !it.is_empty()),
+        ..GlobalArgs::default()
+    }
 }
 
 /// Returns a log dir on the volume that `name` stands for, or else `name`.

@@ -7,6 +7,7 @@
 //! | `--set a=1,b=[x,y]`, as for `kafka-configs.sh` | `--set a=1 b=x,y` |
 //! | `segments -x-0 --json`, for the topic `-x` | `segments --json -- -x-0` |
 //! | `cleanup --free 10% --on DIR` | `--free` with a tenth of the size of that volume |
+//! | `cleanup --free 1GiB`, on a broker with one log dir | `--on` with that log dir |
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
@@ -16,10 +17,13 @@ use std::path::Path;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command};
 
-use super::printed::{expand_log_dirs, is_unit_of, ungroup_digits};
+use super::printed::{broker_options, expand_log_dirs, is_unit_of, ungroup_digits};
 use super::word::{Word, items};
 use crate::disk::VolumeSpace;
 use crate::format::argument::{parse_percent, share_of};
+use crate::host::names::only_log_dir;
+use crate::ops::Context;
+use crate::settings::Flags;
 use crate::terms::shell::has_name_form;
 
 /// Returns the rewritten `words`, whose first is the program's name.
@@ -34,6 +38,7 @@ pub(super) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsSt
     }
     words.iter_mut().for_each(ungroup_digits);
     expand_log_dirs(&mut words)?;
+    add_only_log_dir(root, &mut words);
     resolve_percentage(&mut words)?;
     check_single_values(&words)?;
     let words = with_dashed_values_escaped(words);
@@ -226,6 +231,29 @@ fn check_single_values(words: &[Word<'_>]) -> Result<(), clap::Error> {
         }
     }
     Ok(())
+}
+
+/// Adds `--on` to a cleanup that needs it, if the broker has only one log dir.
+fn add_only_log_dir<'a>(root: &'a Command, words: &mut Vec<Word<'a>>) {
+    let Some(cleanup) = root.find_subcommand("cleanup") else { return };
+    let Some(first) = words.iter().position(|word| word.command == cleanup.get_name()) else { return };
+    let needs_volume = |word: &Word<'_>| {
+        word.is_value_of("free")
+            || word.is_value_of("select")
+            || word.text == "--while-running"
+            || word.text == "--beside-broker"
+    };
+    let has_volume = |word: &Word<'_>| word.is_value_of("on") || word.text == "--on";
+    if words.iter().any(has_volume) || !words.iter().any(needs_volume) {
+        return;
+    }
+    // The command reports invalid settings.
+    let Ok(context) = Context::read(&broker_options(words), Flags::default()) else { return };
+    if let Some(dir) = only_log_dir(&context) {
+        let value_of = cleanup.get_arguments().find(|arg| arg.get_long() == Some("on"));
+        let on = Word { prefix: "--on=".into(), text: dir.into(), command: cleanup.get_name(), value_of, depth: 2 };
+        words.insert(first, on);
+    }
 }
 
 /// Replaces the percentage of `--free` with bytes of the volume of `--on`.

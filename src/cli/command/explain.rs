@@ -13,12 +13,12 @@ use crate::terms::{CommandLine, Placeholder};
 
 pub(super) const HELP: &str = "\
 == explain
-Findings, lints and errors show their code in brackets. Terms such as set-aside,
-hand-over and class-c have entries too. Needs no broker and no configuration.
+Findings, lints and errors show their code in brackets. Verdicts, and terms such
+as set-aside, have entries too. Needs no broker and no configuration.
 
 Examples:
   krescue explain crc_mismatch
-  krescue explain set-aside
+  krescue explain DISK FULL
   krescue explain                # list all codes
 ";
 
@@ -26,9 +26,9 @@ Examples:
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 pub(in crate::cli) struct ExplainArgs {
-    /// The code to explain [default: list all codes]
+    /// The code or verdict to explain [default: list all codes]
     #[arg(value_name = "CODE")]
-    pub(in crate::cli) code: Option<String>,
+    pub(in crate::cli) code: Vec<String>,
     /// Print JSON lines
     #[arg(long)]
     pub(in crate::cli) json: bool,
@@ -50,8 +50,10 @@ struct ExplanationLine<'a> {
 }
 
 /// Explains `code`, or lists all codes. Reads no configuration and needs no broker.
-pub(in crate::cli) fn explain(code: Option<&str>, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    match code {
+pub(in crate::cli) fn explain(code: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
+    // A verdict has several words, and needs no quotes.
+    let code = (!code.is_empty()).then(|| code.join(" "));
+    match code.as_deref() {
         Some(code) => {
             let (group, entry) = catalog::find(code).ok_or_else(|| unknown_code(code))?;
             if json {

@@ -46,6 +46,7 @@ macro_rules! group {
 
 static CATALOG: LazyLock<Vec<Group>> = LazyLock::new(|| {
     vec![
+        group!("verdicts", "Verdicts"),
         group!("terms", "Risk classes, repairs and other terms"),
         group!("partitions", "Damage in a partition"),
         group!("files", "Indexes, checkpoints and metadata"),

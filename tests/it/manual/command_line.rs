@@ -107,6 +107,20 @@ fn each_spelling_makes_the_same_plan() {
 }
 
 #[test]
+fn the_only_log_dir_needs_no_on() {
+    let tree = Tree::t4();
+    for amount in ["1KiB", "1%"] {
+        let line = format!("--log-dirs d1 cleanup --free {amount} --quarantine none --json");
+        let (implied, named) = (run_line(&tree, &line), run_line(&tree, &format!("{line} --on d1")));
+        assert!(!named.kind("freeable").is_empty(), "{}", named.err);
+        assert_eq!(implied.kind("freeable"), named.kind("freeable"), "{}", implied.err);
+    }
+    tree.add_log_dir("d2", 2);
+    let error = run_line(&tree, "--log-dirs d1,d2 cleanup --free 1KiB").exits(2).err;
+    assert!(error.contains("--on"), "{error}");
+}
+
+#[test]
 fn an_unclear_or_contradictory_line_is_refused() {
     let tree = Tree::t4();
     for (line, cause) in [

@@ -54,7 +54,7 @@ pub struct CleanupArgs {
     /// The files or segments to delete.
     #[command(flatten)]
     pub what: CleanupWhat,
-    /// The volume that needs the space: a log dir, or its mount point
+    /// A log dir or its mount point [default: the broker's only log dir]
     #[arg(long, value_name = "DIR")]
     pub on: Option<PathBuf>,
     /// Work on the log dir of --on while the broker is running. That dir must be offline, unless --select names only files that are not Kafka's

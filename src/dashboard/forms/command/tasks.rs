@@ -96,7 +96,7 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
         ("preflight", _) if given.has("fix") => return Ok(None),
         ("preflight", []) if given.has("stop") => report("Is it safe to stop?"),
         ("preflight", []) if given.has("failed") => report("A failed log dir"),
-        ("explain", [_]) => report("Explanation"),
+        ("explain", [_, ..]) => report("Explanation"),
         ("groups", _) if given.has("reset") => {
             let groups = given.values("group").map(str::to_owned);
             Task::Cluster(ClusterRequest::ResetGroups(groups.collect()))
