@@ -63,12 +63,29 @@ pub struct TruncationForecast {
     pub cut_to: Offset,
     /// The number of deleted offsets. A compacted log has fewer records.
     pub records: u64,
-    /// How many of these offsets are below the checkpointed high watermark, and so were acknowledged.
+    /// How many of these offsets are below the checkpointed high watermark, and so were acknowledged. Offsets that
+    /// have expired on the leader do not count.
     pub acknowledged: u64,
     /// The last common epoch. `None` if there is none or it was not needed.
     pub epoch: Option<LeaderEpoch>,
     /// The reason for the truncation, or `None` if nothing is truncated.
     pub cause: Option<TruncationCause>,
+}
+
+impl TruncationForecast {
+    /// Checks whether the follower deletes only records that the leader's retention has deleted already.
+    pub(crate) fn is_expired(&self) -> bool {
+        self.records > 0 && self.unexpired_records() == 0
+    }
+
+    /// Returns the number of deleted offsets that have not expired. A follower that restarts at the leader's log start
+    /// offset has such offsets only if its log has diverged.
+    pub(crate) fn unexpired_records(&self) -> u64 {
+        if self.cause != Some(TruncationCause::LeaderStartsBehind) {
+            return self.records;
+        }
+        u64::try_from(self.log_end.0.saturating_sub(self.cut_to.0)).unwrap_or(0).min(self.records)
+    }
 }
 
 /// Simulates the follower's search for the truncation point. The caller queries the leader for each epoch.
@@ -148,7 +165,7 @@ impl TruncationSearch {
                 _ => self.end,
             },
             records,
-            acknowledged: gone(self.end, high_watermark.min(self.before.log_end)),
+            acknowledged: gone(self.end.max(self.leader.log_start), high_watermark.min(self.before.log_end)),
             epoch: self.epoch.filter(|_| records > 0),
             cause: self.cause.filter(|_| records > 0),
         }
@@ -255,6 +272,15 @@ mod tests {
         let (forecast, _) = meet(follower(100, &[(2, 0)]), 900, 500, &[(2, 500), (3, 600)]);
         assert_eq!((forecast.records, forecast.cut_to), (100, Offset(500)));
         assert_eq!(forecast.cause, Some(TruncationCause::LeaderStartsBehind));
+        assert_eq!((forecast.acknowledged, forecast.unexpired_records()), (0, 0));
+    }
+
+    #[test]
+    fn a_diverged_follower_loses_only_what_follows_the_start_of_the_leader() {
+        // The logs diverge at 40, the leader starts at 60, and the follower's high watermark is 70.
+        let (forecast, _) = meet(follower(100, &[(0, 0)]), 200, 60, &[(0, 0), (1, 40)]);
+        assert_eq!((forecast.records, forecast.unexpired_records(), forecast.acknowledged), (100, 40, 10));
+        assert!(!forecast.is_expired());
     }
 
     #[test]

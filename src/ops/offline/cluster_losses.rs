@@ -130,17 +130,16 @@ fn entry_of(
     plan: Option<&PartitionPlan>,
 ) -> Option<LossEntry> {
     let end = forecast.log_end;
-    let first = Offset(end.0.saturating_sub_unsigned(forecast.records));
+    let records = if forecast.is_expired() { forecast.records } else { forecast.unexpired_records() };
+    let first = Offset(end.0.saturating_sub_unsigned(records));
     let may_be_resent = plan.and_then(|it| it.high_watermark).is_some_and(|it| it <= first);
     let (state, other_copies) = match forecast.cause? {
-        // A producer that got no acknowledgement sends its records again, to the new leader.
-        TruncationCause::Diverged | TruncationCause::LeaderEndsBefore if may_be_resent => {
-            (RecordState::Valid, Copies::Unknown)
-        }
-        // Any other replica that has these records truncates them too.
-        TruncationCause::Diverged | TruncationCause::LeaderEndsBefore => (RecordState::Valid, Copies::None),
-        TruncationCause::LeaderStartsBehind => (RecordState::Expired, Copies::None),
+        _ if forecast.is_expired() => (RecordState::Expired, Copies::None),
         TruncationCause::HighWatermark => (RecordState::Valid, Copies::Unknown),
+        // A producer that got no acknowledgement sends its records again, to the new leader.
+        _ if may_be_resent => (RecordState::Valid, Copies::Unknown),
+        // Any other replica that has these records truncates them too.
+        _ => (RecordState::Valid, Copies::None),
     };
     let name = partition.to_string();
     let range = (Some(first), Some(end));
@@ -149,9 +148,32 @@ fn entry_of(
     // The size of a part of a segment is unknown, so only a log that is deleted whole has one.
     let whole = plan.filter(|_| state == RecordState::Expired);
     Some(LossEntry {
-        count: if is_exact { Count::Exact(forecast.records) } else { entry.count },
+        count: if is_exact { Count::Exact(records) } else { entry.count },
         bytes: whole.map_or(0, |it| it.segments.iter().map(|it| it.bytes).sum()),
         other_copies,
         ..entry
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_records_before_the_start_of_the_leader_have_expired() {
+        let entry = |leader_start| {
+            let forecast = TruncationForecast {
+                log_end: Offset(100),
+                cut_to: Offset(leader_start),
+                records: 100,
+                acknowledged: 0,
+                epoch: None,
+                cause: Some(TruncationCause::LeaderStartsBehind),
+            };
+            let entry = entry_of(&TopicPartition::new("orders", 0), &forecast, None).unwrap();
+            (entry.state, entry.first_offset)
+        };
+        assert_eq!(entry(500), (RecordState::Expired, Some(Offset(0))));
+        assert_eq!(entry(60), (RecordState::Valid, Some(Offset(60))));
+    }
 }

@@ -5,6 +5,7 @@ use super::evidence::hold_unproven;
 use super::facts::LogFacts;
 use super::limits::RetentionLimits;
 use super::passes::{Passes, Victims};
+use super::surprise::USUAL_SKEW_MS;
 use super::totals::RetentionTotals;
 use super::verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetention};
 use crate::terms::Timestamp;
@@ -175,10 +176,16 @@ impl Evaluator<'_> {
     }
 
     /// Returns whether a time limit applies and the segment's largest timestamp is in the future.
+    ///
+    /// A record that arrives while the files are read is a little ahead too, and so is one from a producer with a fast
+    /// clock. Such a timestamp counts only if it keeps an expired segment.
     fn is_future(&self, index: usize) -> bool {
-        self.passes.limits.deletes()
-            && self.passes.limits.retention_ms >= 0
-            && self.passes.age_ms(index).is_some_and(|age| age < 0)
+        let has_time_limit = self.passes.limits.deletes() && self.passes.limits.retention_ms >= 0;
+        let ahead_ms = -self.passes.age_ms(index).unwrap_or(0);
+        if !has_time_limit || ahead_ms <= 0 {
+            return false;
+        }
+        ahead_ms > i128::from(USUAL_SKEW_MS) || self.passes.is_expired(index + 1)
     }
 
     fn keep_reason(&self, index: usize) -> RetentionReason {
@@ -307,6 +314,20 @@ mod tests {
 
     fn labels(judged: &LogRetention) -> Vec<String> {
         judged.segments.iter().map(|it| format!("{} {}", it.verdict.name(), it.reason.name())).collect()
+    }
+
+    #[test]
+    fn a_record_that_arrives_during_the_read_has_no_future_timestamp() {
+        let judged = plan_retention(&log(&[(100, 3 * DAY), (100, -2_000)]), &limits(DAY, -1), Timestamp(NOW));
+        assert_eq!(labels(&judged), ["delete time", "keep active"]);
+        let rolled = plan_retention(&log(&[(100, -1_000), (100, -2_000)]), &limits(DAY, -1), Timestamp(NOW));
+        assert_eq!(labels(&rolled), ["keep time", "keep active"]);
+    }
+
+    #[test]
+    fn a_near_future_timestamp_counts_if_it_keeps_an_expired_segment() {
+        let judged = plan_retention(&log(&[(100, -60_000), (100, 3 * DAY)]), &limits(DAY, -1), Timestamp(NOW));
+        assert_eq!(labels(&judged), ["held future_timestamp"; 2]);
     }
 
     #[test]

@@ -92,7 +92,7 @@ pub(crate) fn features_text(facts: &ClusterFacts) -> Option<String> {
 pub fn truncation_summary<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
     let (mut records, mut committed) = (0_u64, 0_u64);
     for it in forecasts {
-        records = records.saturating_add(it.forecast.records);
+        records = records.saturating_add(it.forecast.unexpired_records());
         committed = committed.saturating_add(it.forecast.acknowledged);
     }
     let loss = match committed {

@@ -147,8 +147,12 @@ pub fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
             format!("the log diverges from the leader's at offset {at}")
         }
         (TruncationCause::LeaderEndsBefore, _) => format!("the leader's log ends at offset {at}"),
+        (TruncationCause::LeaderStartsBehind, _) if !cut.is_expired() => {
+            format!("the log diverges from the leader's, which starts at offset {at}")
+        }
         (TruncationCause::LeaderStartsBehind, _) => {
-            format!("the leader's log starts at offset {at}")
+            let records = plural(cut.records, "expired record", "expired records");
+            return Some(format!("will delete {records}: the leader's log starts at offset {at}"));
         }
         (TruncationCause::HighWatermark, _) => {
             format!("the log has no leader epoch and falls back to its high watermark {at}")
@@ -163,6 +167,7 @@ pub fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
 
 fn truncation_advice(forecast: &ReplicaForecast) -> Vec<(String, Advice)> {
     let mut lines = match truncation_note(forecast) {
+        Some(text) if forecast.forecast.is_expired() => vec![(format!("At startup Kafka {text}."), Advice::Says)],
         Some(text) => vec![(format!("At startup Kafka {text}."), Advice::Says), (COPY_FIRST.to_owned(), Advice::Next)],
         None => vec![("The log does not diverge from the leader's.".to_owned(), Advice::Says)],
     };

@@ -15,7 +15,9 @@ use crate::observe::cluster::{Cause, InSyncIn, Quorum, QuorumReplica, ReplicaRow
 use crate::plan::{TruncationCause, TruncationForecast};
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::recording::{Fact, Recorded};
+use crate::present::replicas::cluster::truncation_summary;
 use crate::present::replicas::facts::{ClusterFacts, ReplicaForecast};
+use crate::present::replicas::truncation_note;
 use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 use crossterm::event::KeyCode;
 
@@ -169,7 +171,7 @@ fn sampled(facts: ClusterFacts) -> Session {
 }
 
 /// Returns a sample of `partitions` partitions of `orders` that are in sync on three brokers, each with 1,000 records of 1 KiB.
-fn healthy(partitions: i32) -> ClusterFacts {
+pub(super) fn healthy(partitions: i32) -> ClusterFacts {
     let row = |(partition, broker)| ReplicaRow {
         log_start: Some(Offset(0)),
         log_end: Some(Offset(1_000)),
@@ -282,6 +284,21 @@ fn v_shows_this_broker_as_a_follower() {
     keep("replicas-follower", &mut session);
     session.type_keys("v");
     session.assert_readable("This broker leads no replicated partition.");
+}
+
+#[test]
+fn records_that_have_expired_on_the_leader_are_no_loss() {
+    let diverged = facts();
+    let mut expired = facts();
+    for replica in expired.forecasts.values_mut() {
+        replica.forecast.cause = Some(TruncationCause::LeaderStartsBehind);
+        replica.forecast.cut_to = replica.forecast.log_end.plus(1_000);
+    }
+    let warns = |facts| sampled(facts).screen(200, 50).contains("that its leaders lack");
+    assert_eq!([warns(diverged), warns(expired.clone())], [true, false]);
+    assert_eq!(truncation_summary(expired.forecasts.values()), None);
+    let note = truncation_note(expired.forecasts.values().next().unwrap()).unwrap();
+    assert!(note.contains(" expired records: the leader's log starts at offset "), "{note}");
 }
 
 #[test]

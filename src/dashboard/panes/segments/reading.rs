@@ -7,6 +7,7 @@ use super::keys;
 use super::state::LastRead;
 use super::state::facts::RetentionFacts;
 use super::text::waits_for_pane;
+use crate::check::health::cluster::Membership;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::{AppEffect, Effects, Target};
 use crate::dashboard::state::notice::Level;
@@ -50,6 +51,8 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
         ended: None,
         after_job: last_job(state),
         broker_was_stopped: is_stopped(state),
+        broker_was_starting: state.world.booting().is_some(),
+        broker_was_serving: is_serving(state),
         is_outdated: false,
     };
     state.view.segments.is_reading = true;
@@ -85,7 +88,7 @@ pub(crate) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
     let took = ended.0.saturating_sub(started.0);
     let is_due = now.0.saturating_sub(ended.0) >= pause.max(took.saturating_mul(per_read));
     let is_shown = matches!(state.view.pane, PaneId::Overview | PaneId::Segments);
-    if is_due && is_shown && state.world.running().is_none() {
+    if (is_due || has_begun_to_serve(state)) && is_shown && state.world.running().is_none() {
         read(state, effects);
     }
 }
@@ -128,6 +131,18 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<RetentionFacts>, Str
 fn host_has_changed(state: &State) -> bool {
     let last = &state.view.segments.last_read;
     last.after_job != last_job(state) || last.broker_was_stopped != is_stopped(state)
+}
+
+/// Checks whether the broker serves now, but was starting or did not answer during the last read.
+fn has_begun_to_serve(state: &State) -> bool {
+    let last = &state.view.segments.last_read;
+    let was_unanswered = state.world.retention.as_ref().is_some_and(|facts| facts.sources.silence.is_some());
+    (last.broker_was_starting || was_unanswered) && !last.broker_was_serving && is_serving(state)
+}
+
+fn is_serving(state: &State) -> bool {
+    let world = &state.world;
+    world.booting().is_none() && world.cluster.lost.is_none() && world.health.membership == Membership::Active
 }
 
 fn last_job(state: &State) -> Option<Timestamp> {

@@ -175,6 +175,23 @@ pub(crate) fn limits_of_row(facts: &RetentionFacts, outlook: &Outlook, row: &Hos
     Some(marked_limits_label(log, outlook.limits(row)?))
 }
 
+/// Returns whether this broker leads the partition or follows another one, or `None` if it does neither or that is unknown.
+fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<bool> {
+    // The metadata on the disk is out of date until the broker has started.
+    if !facts.host.is_served || world.booting().is_some() {
+        return None;
+    }
+    // Leaders change far more often than the segments are read.
+    if let Some(cluster) = world.cluster.facts.as_ref().filter(|_| world.cluster.lost.is_none())
+        && let Some(node_id) = cluster.node_id
+        && let Some(row) = cluster.rows.iter().find(|row| row.partition == log.facts.topic_partition)
+    {
+        return Some(row.leader? == node_id);
+    }
+    let is_sole_replica = log.placement.is_some_and(|placement| placement.replicas == 1);
+    log.leads.filter(|leads| *leads || !is_sole_replica)
+}
+
 /// Returns what the columns of a row do not show: where it is, its limits, and what blocks it.
 pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> String {
     let tally = outlook.tally(row);
@@ -185,8 +202,7 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
             .get(number)
             .map(|it| format!("{}.", text::plural(it.logs.len() as u64, "partition", "partitions"))),
         HostRow::Log(number) => facts.host.logs.get(number).map(|log| {
-            // The metadata on the disk of a stopped broker is out of date.
-            let role = match log.leads.filter(|_| facts.host.is_served) {
+            let role = match leads(state.shown(), facts, log) {
                 Some(true) => "Leader, on",
                 Some(false) => "Follower, on",
                 None => "On",

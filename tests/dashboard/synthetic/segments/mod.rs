@@ -13,8 +13,9 @@ use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
-use crate::dashboard::panes::segments::state::facts::RetentionFacts;
+use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
 use crate::dashboard::panes::segments::state::marks::{OpenPlan, SegmentMarks};
+use crate::dashboard::panes::segments::text::explain_row;
 use crate::dashboard::screen::root::Charset;
 use crate::dashboard::state::world::FinishedJob;
 use crate::dashboard::state::{Setup, Subject};
@@ -22,7 +23,7 @@ use crate::engine::JobOutcome;
 use crate::plan::StopState;
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::plan::retention::{
-    BrokerRules, CleanerGaveUp, FactSources, HighWatermark, RetentionLimits, StaleSegment, StaleSegmentKind,
+    BrokerRules, CleanerGaveUp, FactSources, HighWatermark, Placement, RetentionLimits, StaleSegment, StaleSegmentKind,
 };
 use crate::present::facts::Presence;
 use crate::terms::{Offset, Timestamp};
@@ -100,6 +101,57 @@ fn an_idle_dashboard_reads_at_most_once_a_minute_and_less_often_if_that_is_slow(
     assert_eq!(reads(&mut session), 0);
     session.later(1_000);
     assert_eq!(reads(&mut session), 1);
+}
+
+/// Returns a sample in which this host's broker 3 is alive, and `leader` leads `orders-2`.
+fn cluster(leader: Option<i32>) -> AppEvent {
+    let mut facts = super::replicas::healthy(3);
+    for row in &mut facts.rows {
+        row.leader = leader;
+    }
+    AppEvent::Cluster(Box::new(facts))
+}
+
+#[test]
+fn a_read_that_no_broker_answered_is_repeated_once_when_the_broker_answers() {
+    let mut unanswered = facts();
+    unanswered.sources.silence = Some("Connection refused".to_owned());
+    let mut session = listed();
+    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    answer(&mut session, unanswered.clone());
+    // The slow read would otherwise be followed by a pause of several minutes.
+    session.later(2_000);
+    answer(&mut session, unanswered.clone());
+    session.take();
+    session.later(1_000);
+    assert_eq!(reads(&mut session), 0);
+    session.event(cluster(Some(3)));
+    session.later(1_000);
+    assert_eq!(reads(&mut session), 1);
+    answer(&mut session, unanswered);
+    session.later(1_000);
+    assert_eq!(reads(&mut session), 0);
+}
+
+#[test]
+fn the_role_of_a_replica_follows_the_cluster() {
+    let mut leaderless = facts();
+    leaderless.host.logs.truncate(1);
+    leaderless.host.logs[0].leads = Some(false);
+    leaderless.host.logs[0].placement = Some(Placement { partitions: 12, replicas: 1 });
+    let mut session = with_facts(leaderless);
+    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    let explanation = |session: &mut Session| {
+        session.state.refresh();
+        let (state, facts) = (&session.state, session.state.world.retention.as_ref().unwrap());
+        explain_row(state, facts, state.view.segments.outlook(), &HostRow::Log(0))
+    };
+    assert!(explanation(&mut session).starts_with("On data2."));
+    for (leader, role) in [(Some(3), "Leader, on data2."), (Some(1), "Follower, on data2."), (None, "On data2.")] {
+        session.event(cluster(leader));
+        let text = explanation(&mut session);
+        assert!(text.starts_with(role), "{text}");
+    }
 }
 
 #[test]

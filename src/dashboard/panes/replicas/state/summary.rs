@@ -92,7 +92,7 @@ impl ClusterSummary {
         }
         let sum = &mut summary.truncation;
         for forecast in facts.forecasts.values().map(|it| &it.forecast) {
-            sum.records = sum.records.saturating_add(forecast.records);
+            sum.records = sum.records.saturating_add(forecast.unexpired_records());
             sum.acknowledged = sum.acknowledged.saturating_add(forecast.acknowledged);
         }
         summary

@@ -208,7 +208,7 @@ impl ReplicaTable {
             let replica = Replica {
                 row,
                 track: self.history.track(index)?,
-                truncated: facts.forecast(row).map_or(0, |it| it.forecast.records),
+                truncated: facts.forecast(row).map_or(0, |it| it.forecast.unexpired_records()),
                 name_rank: (rank, row.partition.partition),
             };
             Some((index, replica))

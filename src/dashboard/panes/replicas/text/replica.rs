@@ -11,7 +11,7 @@ use crate::present::text::count;
 impl Sample<'_> {
     /// Returns the most important fact about a replica, for a table cell.
     pub(crate) fn status(self, row: &ReplicaRow) -> Note {
-        let truncated = self.facts.forecast(row).map_or(0, |it| it.forecast.records);
+        let truncated = self.facts.forecast(row).map_or(0, |it| it.forecast.unexpired_records());
         let cause = row.causes.iter().find_map(|cause| match cause {
             Cause::BrokerGone | Cause::NoAnswer { .. } => {
                 let mut brokers = self.summary.brokers.iter();

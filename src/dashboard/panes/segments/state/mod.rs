@@ -37,6 +37,9 @@ pub(crate) struct LastRead {
     /// The end of the newest job at the start of the read.
     pub(crate) after_job: Option<Timestamp>,
     pub(crate) broker_was_stopped: bool,
+    pub(crate) broker_was_starting: bool,
+    /// Whether the broker answered the dashboard's polls at the start of the read.
+    pub(crate) broker_was_serving: bool,
     /// Whether the log dirs have changed since, in a way that no sample covers.
     pub(crate) is_outdated: bool,
 }
