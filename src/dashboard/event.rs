@@ -31,7 +31,7 @@ use crate::engine::{JobEvent, Progress};
 use crate::observe::cluster::HiddenTopics;
 use crate::observe::{BootReport, History};
 use crate::plan::cleanup::BackupPlace;
-use crate::plan::volumes::{FileUsage, Pressure, SpaceFacts, UsedSample};
+use crate::plan::volumes::{FileUsage, Past, Pressure, SpaceFacts, UsedSample};
 use crate::plan::{BrokerResult, RecoveryPlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
@@ -219,6 +219,8 @@ pub(crate) enum AppEvent {
     FormAnswered(Submission, Box<FormResult>),
     /// The usage samples that earlier runs stored in the state dir.
     StoredUsage(Vec<UsedSample>),
+    /// The writes and the growth of each volume in the last day.
+    VolumesPast(Vec<Past>),
     /// The space of each log dir that could be measured.
     SpaceMeasured {
         at: Timestamp,

@@ -75,8 +75,16 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
         let dirs: Vec<&str> = logs.map(|log| log.name.as_str()).collect();
         usage_text(kind, files, &dirs)
     };
-    let kinds = row.kinds.kinds();
-    kinds.map(|(kind, usage)| (usage.allocated, describe(kind, usage.files))).collect()
+    let mut contents = Vec::new();
+    for (kind, usage) in row.kinds.kinds() {
+        let preallocated = row.facts.preallocated(|of_log| of_log == kind);
+        contents.push((usage.allocated.saturating_sub(preallocated), describe(kind, usage.files)));
+    }
+    let preallocated = row.facts.preallocated(|_| true);
+    if preallocated > 0 {
+        contents.push((preallocated, "preallocated by the file system for segments to grow into".to_owned()));
+    }
+    contents
 }
 
 /// Returns the forecast of a volume and its past trend, a sentence each.
@@ -99,7 +107,7 @@ pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: b
     let trend = format!("Trend: {}.", rates.collect::<Vec<_>>().join(", "));
     let mut known = row.growth.iter().flatten();
     let is_estimate = known.any(|it| it.source == GrowthSource::Segments && it.bytes_per_s > 0);
-    let caveat = "The trend is estimated from file times and does not count deletions.";
+    let caveat = "The trend is estimated from the times of the segments and does not count deletions.";
     let caveat = is_estimate.then(|| caveat.to_owned());
     let sentences = [now, Some(trend), caveat];
     sentences.into_iter().flatten().collect()

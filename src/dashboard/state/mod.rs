@@ -100,7 +100,6 @@ impl State {
         self.view.mirror.refresh(world.mirror.as_ref());
         let retention = self.shown().retention.clone();
         self.view.segments.refresh(retention.as_ref());
-        self.view.volumes.set_retention(retention.as_ref());
         let volumes = self.shown().volumes.clone();
         self.view.volumes.refresh(volumes.as_deref());
     }

@@ -99,7 +99,8 @@ fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
         AppEvent::Sampled(new) => sample::on_sample(state, new),
         AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
         AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
-        AppEvent::ProjectionBegun => state.view.volumes.loads.on_walk_begun(),
+        AppEvent::ProjectionBegun => volumes::update::on_walk_begun(state),
+        AppEvent::VolumesPast(past) => volumes::update::on_past(state, past),
         AppEvent::Pressures(all) => state.view.volumes.loads.on_walked(&all),
         AppEvent::RowClicked { pane, index, name } => {
             clicks::on_row(state, pane, index, &name, effects);

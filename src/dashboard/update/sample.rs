@@ -69,6 +69,7 @@ pub(crate) fn join_volumes(state: &mut State) {
         // What is not Kafka's is a difference, so the space must be from the same moment as the files.
         let mut facts = VolumeFacts { space: dir.space, ..row.facts.clone() };
         facts.usage.logs = dir.files.partitions.iter().map(|it| it.usage.clone()).collect();
+        view.add_writes(&mut facts);
         facts
     });
     let counted = of(dirs.collect());

@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::HashMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::disk::{MAX_WAITING, RealStorage, Storage, map_while_waiting};
 use crate::format::file_name::{FileKind, segment_file_name};
@@ -52,13 +52,29 @@ fn record_times(dir: &Path, base_offset: i64) -> Option<RecordTimes> {
     Some(RecordTimes { oldest: time(0)?, newest: time(count.checked_sub(1)?) })
 }
 
-/// Dates the busiest replicas. The first and the last closed segment of each are read ahead, for many replicas at once.
+/// Dates the busiest replicas.
 pub(super) fn date_by_records(load: &mut VolumeLoad) {
-    let ends_of = |replica: &mut ReplicaLoad| {
-        let mut closed = replica.segments.iter().map(|it| it.base_offset);
-        (replica.path.clone(), [closed.next(), closed.nth_back(1)])
-    };
     let replicas: Vec<_> = load.datable().map(ends_of).collect();
+    with_read_ahead(&replicas, |read| load.date_by_records(read));
+}
+
+/// Dates the other replicas that were written in the last day.
+pub(super) fn date_the_rest(load: &mut VolumeLoad) {
+    let first_only = |(dir, [first, _]): Ends| (dir, [first, None]);
+    let replicas: Vec<_> = load.undated().map(ends_of).map(first_only).collect();
+    with_read_ahead(&replicas, |read| load.date_the_rest(read));
+}
+
+/// A partition dir, with the base offsets of its first and its last closed segment.
+type Ends = (PathBuf, [Option<i64>; 2]);
+
+fn ends_of(replica: &mut ReplicaLoad) -> Ends {
+    let mut closed = replica.segments.iter().map(|it| it.base_offset);
+    (replica.path.clone(), [closed.next(), closed.nth_back(1)])
+}
+
+/// Gives `date` a reader of time indexes that reads the ends of many `replicas` at once.
+fn with_read_ahead(replicas: &[Ends], date: impl FnOnce(&dyn Fn(&ReplicaLoad, i64) -> Option<RecordTimes>)) {
     let places: HashMap<_, _> = replicas.iter().enumerate().map(|(at, (dir, _))| (dir.as_os_str(), at)).collect();
     let groups: Vec<_> = replicas.chunks(MAX_WAITING).map(|group| (group, OnceCell::new())).collect();
     let read_ahead = |dir: &Path, base_offset| {
@@ -68,9 +84,7 @@ pub(super) fn date_by_records(load: &mut VolumeLoad) {
             || map_while_waiting(group, |(dir, ends)| ends.map(|end| end.map(|base| (base, record_times(dir, base)))));
         times.get_or_init(read).get(at % MAX_WAITING)?.iter().flatten().find(|it| it.0 == base_offset).map(|it| it.1)
     };
-    load.date_by_records(|replica, base| {
-        read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base))
-    });
+    date(&|replica, base| read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base)));
 }
 
 /// Dates the active segments that the broker has fetched since it `started`.

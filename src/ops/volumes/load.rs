@@ -8,15 +8,15 @@ use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, Par
 
 use crate::host::Host;
 use crate::log::UsageKind;
-use crate::plan::volumes::{Cause, MIN_WRITING_MS, Quota, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad};
+use crate::plan::volumes::{
+    Cause, MIN_PREALLOCATED, MIN_WRITING_MS, Quota, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad,
+};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// Kafka writes its high watermarks this often by default, in ms.
 const CHECKPOINT_MS: i64 = 5_000;
 /// Kafka has forgotten a deleted or temporary file that has not changed for this many ms.
 const FORGOTTEN_MS: i64 = 660_000;
-/// A file system that allocates this many bytes more than a segment has will take them back.
-const MIN_PREALLOCATED: u64 = 64 << 10;
 
 /// What is needed to read the size of a partition dir again.
 struct ReplicaDir {

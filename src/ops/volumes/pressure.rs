@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::cleaned::add_cleaner_progress;
-use super::indexes::{add_earlier_samples, date_by_records, date_fetched_ends};
+use super::indexes::{add_earlier_samples, date_by_records, date_fetched_ends, date_the_rest};
 use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::ListedVolume;
 pub(crate) use super::watch::Examine;
@@ -20,7 +20,9 @@ use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
-use crate::plan::volumes::{Cause, CleanerSettings, NEARLY_FULL, Pressure, Projection, Quota, SizeLimits, VolumeLoad};
+use crate::plan::volumes::{
+    Cause, CleanerSettings, NEARLY_FULL, Past, Pressure, Projection, Quota, SizeLimits, VolumeLoad,
+};
 use crate::terms::{Order, Timestamp};
 
 const NEW_LIMIT_MS: i64 = 86_400_000;
@@ -37,56 +39,72 @@ pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<
 
 /// Works like [`pressures`]. The first call for a host decides what is examined.
 pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -> Vec<Pressure> {
-    host.remembered_pressures(|| {
-        let changes = active_changes(context, host);
-        let mut volumes = ListedVolume::all(host, context.now, quota(&changes).filter(|_| !host.presence.is_down()));
-        for volume in &mut volumes {
-            volume.load.limited = limited_topics(&changes, context.now);
-        }
-        add_moves(&mut volumes);
-        let is_short = |it: &VolumeLoad| it.quota.is_some() || it.space.used_percent() >= NEARLY_FULL;
-        let is_wanted =
-            examine != Examine::IfTight || volumes.iter().any(|it| is_short(&it.load) || has_history(&it.load));
-        if is_wanted || host.topics().image.is_some() || volumes.iter_mut().any(|it| !it.load.busiest().is_empty()) {
-            let topics = host.current_topics();
-            add_limits(&mut volumes, host, topics);
-            if let Some((image, broker)) = topics.image.as_ref().zip(host.node_id()) {
-                for volume in &mut volumes {
-                    add_replication(volume, image, broker);
-                }
-            }
-            // The alarm of a running broker needs a few batch headers, even in a check that scans no segment.
-            for volume in volumes.iter_mut().filter(|it| it.load.is_served || !host.skips_batches()) {
-                add_cleaner_progress(volume, host.disk());
-            }
-            // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
-            let may_wait = starting_process(host).is_err();
-            let may_fill = |it: &ListedVolume| it.load.is_served && Projection::of(&it.load).may_fill();
-            if is_live(context) && (is_wanted || volumes.iter().any(may_fill)) {
-                watch(&mut volumes, if may_wait || examine == Examine::UntilDecided { examine } else { Examine::Once });
-            }
-            let cleaned_up = std::cell::LazyCell::new(|| cleaned_up_topics(context, host));
+    host.remembered_pressures(|| worst_first(&read_volumes(context, host, examine)))
+}
+
+/// Works like [`read_pressures`], and also returns the last day of each volume. That costs one index file for each
+/// partition that was written in that day.
+pub(crate) fn read_pressures_and_past(context: &Context, host: &Host, examine: Examine) -> (Vec<Pressure>, Vec<Past>) {
+    let mut read = None;
+    let pressures = host.remembered_pressures(|| worst_first(read.insert(read_volumes(context, host, examine))));
+    let mut volumes = read.unwrap_or_else(|| read_volumes(context, host, examine));
+    for volume in &mut volumes {
+        date_the_rest(&mut volume.load);
+    }
+    (pressures, volumes.iter().map(|volume| Past::of(&volume.load)).collect())
+}
+
+fn worst_first(volumes: &[ListedVolume]) -> Vec<Pressure> {
+    let mut all: Vec<Pressure> = volumes.iter().map(|it| Pressure::of(&it.load)).collect();
+    all.order_by_key(Pressure::rank);
+    all
+}
+
+fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedVolume> {
+    let changes = active_changes(context, host);
+    let mut volumes = ListedVolume::all(host, context.now, quota(&changes).filter(|_| !host.presence.is_down()));
+    for volume in &mut volumes {
+        volume.load.limited = limited_topics(&changes, context.now);
+    }
+    add_moves(&mut volumes);
+    let is_short = |it: &VolumeLoad| it.quota.is_some() || it.space.used_percent() >= NEARLY_FULL;
+    let is_wanted = examine != Examine::IfTight || volumes.iter().any(|it| is_short(&it.load) || has_history(&it.load));
+    if is_wanted || host.topics().image.is_some() || volumes.iter_mut().any(|it| !it.load.busiest().is_empty()) {
+        let topics = host.current_topics();
+        add_limits(&mut volumes, host, topics);
+        if let Some((image, broker)) = topics.image.as_ref().zip(host.node_id()) {
             for volume in &mut volumes {
-                if may_wait && !volume.load.is_served {
-                    add_outage(volume, host);
-                } else if let Some(image) = topics.image.as_ref().filter(|_| may_wait) {
-                    add_catch_ups(volume, context, host, image);
-                }
-                if let Some(started) = follower_start(host, topics) {
-                    date_fetched_ends(&mut volume.load, started);
-                }
-                date_by_records(&mut volume.load);
-                if examine == Examine::UntilDecided || is_short(&volume.load) || Projection::of(&volume.load).may_fill()
-                {
-                    add_earlier_samples(&mut volume.load);
-                    volume.load.cleaned_up.clone_from(&cleaned_up);
-                }
+                add_replication(volume, image, broker);
             }
         }
-        let mut all: Vec<Pressure> = volumes.iter().map(|it| Pressure::of(&it.load)).collect();
-        all.order_by_key(Pressure::rank);
-        all
-    })
+        // The alarm of a running broker needs a few batch headers, even in a check that scans no segment.
+        for volume in volumes.iter_mut().filter(|it| it.load.is_served || !host.skips_batches()) {
+            add_cleaner_progress(volume, host.disk());
+        }
+        // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
+        let may_wait = starting_process(host).is_err();
+        let may_fill = |it: &ListedVolume| it.load.is_served && Projection::of(&it.load).may_fill();
+        if is_live(context) && (is_wanted || volumes.iter().any(may_fill)) {
+            watch(&mut volumes, if may_wait || examine == Examine::UntilDecided { examine } else { Examine::Once });
+        }
+        let cleaned_up = std::cell::LazyCell::new(|| cleaned_up_topics(context, host));
+        for volume in &mut volumes {
+            if may_wait && !volume.load.is_served {
+                add_outage(volume, host);
+            } else if let Some(image) = topics.image.as_ref().filter(|_| may_wait) {
+                add_catch_ups(volume, context, host, image);
+            }
+            if let Some(started) = follower_start(host, topics) {
+                date_fetched_ends(&mut volume.load, started);
+            }
+            date_by_records(&mut volume.load);
+            if examine == Examine::UntilDecided || is_short(&volume.load) || Projection::of(&volume.load).may_fill() {
+                add_earlier_samples(&mut volume.load);
+                volume.load.cleaned_up.clone_from(&cleaned_up);
+            }
+        }
+    }
+    volumes
 }
 
 /// Returns when the running broker started, if it has peers to fetch from.

@@ -8,7 +8,10 @@ use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, Usage, UsageByKind, UsageKind};
 use crate::terms::{CommandLine, Timestamp};
 
-/// The bytes appended to a log recently, estimated from segment modification times. Deletions are not included.
+/// A file system that allocates this many bytes more than a segment has will take them back.
+pub(crate) const MIN_PREALLOCATED: u64 = 64 << 10;
+
+/// The bytes appended to a log recently, estimated from the times of its segments. Deletions are not included.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Written {
     /// The bytes appended in the last 10 minutes.
@@ -50,6 +53,12 @@ impl LogUsage {
     /// Returns the bytes that it takes on its volume.
     pub fn allocated(&self) -> u64 {
         self.usage.sum(|_| true).allocated
+    }
+
+    /// Returns the bytes that are allocated after the ends of its `.log` files, unless whole blocks explain them.
+    fn beyond_ends(&self) -> u64 {
+        let beyond = self.data.allocated.saturating_add(self.holes).saturating_sub(self.data.len);
+        if beyond > self.segments.saturating_mul(MIN_PREALLOCATED) { beyond } else { 0 }
     }
 
     /// Returns the topic that it belongs to, if its name gives one.
@@ -267,4 +276,19 @@ pub struct VolumeFacts {
     pub usage: DirUsage,
     /// The deleted files on the volume that are still open.
     pub held: Vec<OpenDeletedFiles>,
+}
+
+impl VolumeFacts {
+    /// Returns the bytes that the file system has reserved for future writes to the segments of a partition, as XFS does.
+    pub(crate) fn preallocated_in(&self, log: &LogUsage) -> u64 {
+        // The allocated size on ZFS includes parity and padding, which never come back.
+        let is_zfs = self.fs_type.as_deref() == Some("zfs");
+        if is_zfs || log.elsewhere || log.kind.is_leftover() { 0 } else { log.beyond_ends() }
+    }
+
+    /// Returns the preallocated bytes of the partitions whose kind `is_counted`.
+    pub(crate) fn preallocated(&self, is_counted: impl Fn(UsageKind) -> bool) -> u64 {
+        let logs = self.usage.logs.iter().filter(|log| is_counted(log.kind));
+        logs.map(|log| self.preallocated_in(log)).sum()
+    }
 }

@@ -1,8 +1,10 @@
 //! How fast a volume fills.
 
+use std::path::PathBuf;
+
 use serde::{Deserialize, Serialize};
 
-use super::Written;
+use super::{Cause, ReplicaLoad, Written};
 use crate::terms::{Order, Timestamp};
 
 /// The windows over which rates are reported, in ms: 10 minutes and 24 hours.
@@ -34,30 +36,15 @@ impl Written {
     /// Estimates the recently appended bytes from segments in any order.
     ///
     /// A segment is assumed to have filled evenly between the previous segment's last write and its own. The first
-    /// segment starts at `created`, or counts as written at once if that is unknown.
+    /// segment starts at `created`. If that is unknown, so is the age of its records, and they are not counted.
     pub fn of(segments: &mut [SegmentTimes], created: Option<Timestamp>, now: Timestamp) -> Self {
         segments.order_by_key(|segment| segment.base_offset);
-        let mut begun = created;
-        let mut sum = Self::default();
-        for segment in segments {
-            let end = segment.written_at;
-            let start = begun.filter(|start| *start < end).unwrap_or(end);
-            for (window, bytes) in WINDOWS_MS.into_iter().zip([&mut sum.minutes, &mut sum.day]) {
-                let from = now.0.saturating_sub(window);
-                let within = end.0.saturating_sub(start.0.max(from)).max(0);
-                let all = end.0.saturating_sub(start.0);
-                let share = match all {
-                    _ if end.0 < from => 0,
-                    0 => u128::from(segment.bytes),
-                    all => {
-                        u128::from(segment.bytes) * u128::from(within.unsigned_abs()) / u128::from(all.unsigned_abs())
-                    }
-                };
-                *bytes = bytes.saturating_add(u64::try_from(share).unwrap_or(u64::MAX));
-            }
-            begun = Some(end);
-        }
-        sum
+        let replica = ReplicaLoad {
+            segments: segments.to_vec(),
+            begun: created.filter(|at| segments.first().is_some_and(|first| *at <= first.written_at)),
+            ..ReplicaLoad::new(PathBuf::new(), Cause::Unexplained)
+        };
+        replica.written(now)
     }
 }
 
@@ -139,7 +126,7 @@ mod tests {
         // 1000 bytes in 20 minutes, and 4000 in 2980 minutes, of which 1420 are within the day.
         assert_eq!(written, Written { minutes: 500, day: 1000 + 4000 * 1420 / 2980 });
         let alone = Written::of(&mut [segment(0, 700, 5)], None, NOW);
-        assert_eq!(alone, Written { minutes: 700, day: 700 });
+        assert_eq!(alone, Written::default());
     }
 
     #[test]

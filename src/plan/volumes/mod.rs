@@ -4,6 +4,7 @@
 //! allocated bytes, because preallocated indexes look large but occupy little space.
 //!
 //! The forecast goes from a `VolumeLoad`, through the `Trace` and the `Rate` of each source, to one `Projection`.
+//! The same traces give the `Past`.
 
 mod brokers;
 mod cleaner;
@@ -14,6 +15,7 @@ mod forecast;
 mod growth;
 mod heading;
 mod layout;
+mod past;
 mod pressure;
 mod projection;
 mod rate;
@@ -29,6 +31,7 @@ mod trace;
 pub(crate) use brokers::{BrokerSpace, ReportedDir};
 pub(crate) use cleaner::{CleanerProgress, CleanerSettings};
 pub(crate) use curve::Curve;
+pub(crate) use facts::MIN_PREALLOCATED;
 pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, VolumeFacts, Written,
 };
@@ -37,6 +40,7 @@ pub(crate) use forecast::{Forecast, Outlook};
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
 pub(crate) use heading::{Heading, SegmentSaving};
 pub(crate) use layout::{Layout, ReplicaMove, WEEK_SECONDS, move_limit};
+pub(crate) use past::Past;
 pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
 pub(crate) use projection::{Change, Projection};
 pub(crate) use rate::is_proved_by;

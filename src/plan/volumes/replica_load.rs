@@ -21,6 +21,8 @@ const PROBES: usize = 6;
 /// The search for copies ends after this many replicas in a row without one, or after this many in all.
 const MAX_ORIGINALS: usize = 64;
 const MAX_DATED: usize = 2_000;
+/// By default, Kafka indexes a segment once it has this many bytes.
+const INDEX_INTERVAL: u64 = 4_096;
 /// If the cleaner keeps less than this share, the cleaned segments do not show how fast they were written.
 const MIN_TRACEABLE_SHARE: f64 = 0.05;
 /// Replicas that hold less than one part in this many of the free space cannot fill it soon.
@@ -136,14 +138,20 @@ impl VolumeLoad {
     /// Returns the replicas that were written in the last day, those with the most bytes of that day first. There are
     /// none if they are too small to matter, so that nothing more is read about them.
     pub(crate) fn busiest(&mut self) -> Vec<&mut ReplicaLoad> {
-        let (at, least) = (self.measured_at(), self.space.free / NEGLIGIBLE_DIVISOR);
+        let least = self.space.free / NEGLIGIBLE_DIVISOR;
+        let all = self.recently_written();
+        if all.iter().map(|replica| replica.bytes).sum::<u64>() < least {
+            return Vec::new();
+        }
+        all
+    }
+
+    fn recently_written(&mut self) -> Vec<&mut ReplicaLoad> {
+        let at = self.measured_at();
         let recent = |replica: &ReplicaLoad| -> u64 {
             replica.segments.iter().rev().take_while(|it| age(it.written_at, at) < DAY).map(|it| it.bytes).sum()
         };
         let mut all: Vec<_> = self.replicas_mut().map(|it| (recent(it), it)).filter(|it| it.0 > 0).collect();
-        if all.iter().map(|it| it.1.bytes).sum::<u64>() < least {
-            return Vec::new();
-        }
         all.order_by_key(|it| std::cmp::Reverse(it.0));
         all.into_iter().map(|it| it.1).collect()
     }
@@ -155,15 +163,44 @@ impl VolumeLoad {
 
     /// Dates the busiest replicas by their records. `read` takes a replica and the base offset of one of its segments.
     pub(crate) fn date_by_records(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
-        let (mut originals, has_filled_up) = (0, !self.is_served && self.space.used_percent() >= NEARLY_FULL);
+        let (mut originals, has_filled_up) = (0, self.has_filled_up());
         for replica in self.datable() {
-            // A producer can write old records too, as a mirror does. Only a replica that is in sync can show that.
-            let is_produced = replica.replication == Replication::InSync && (has_filled_up || replica.keeps_its_rate());
-            originals = if replica.date_by_records(&read, is_produced) == Some(true) { 0 } else { originals + 1 };
+            originals = if replica.date_by_records(&read, has_filled_up) == Some(true) { 0 } else { originals + 1 };
             if originals == MAX_ORIGINALS {
                 break;
             }
         }
+    }
+
+    /// Returns the replicas that [`Self::date_the_rest`] asks for, in that order.
+    pub(crate) fn undated(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
+        let needs_dating = |replica: &&mut ReplicaLoad| {
+            let is_indexed = replica.segments.first().is_some_and(|first| first.bytes >= INDEX_INTERVAL);
+            is_indexed && !replica.is_dated && !replica.is_copying()
+        };
+        self.recently_written().into_iter().filter(needs_dating).take(MAX_DATED)
+    }
+
+    /// Dates the replicas that are too small to change the projection. The figures of their topics still need that.
+    /// Only the first segment is read, unless its records are older than its file, as in a copy.
+    pub(crate) fn date_the_rest(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
+        let has_filled_up = self.has_filled_up();
+        for replica in self.undated() {
+            let Some(first) = replica.segments.first().copied() else { continue };
+            let Some(head) = read(replica, first.base_offset) else { continue };
+            let may_be_copy = head.newest.is_some_and(|newest| age(newest, first.written_at) > 2.0 * MIN_PERIOD);
+            let read_if_needed = |replica: &ReplicaLoad, base_offset: i64| {
+                if base_offset == first.base_offset {
+                    return Some(head);
+                }
+                if may_be_copy { read(replica, base_offset) } else { None }
+            };
+            replica.date_by_records(&read_if_needed, has_filled_up);
+        }
+    }
+
+    fn has_filled_up(&self) -> bool {
+        !self.is_served && self.space.used_percent() >= NEARLY_FULL
     }
 }
 
@@ -180,6 +217,8 @@ pub(crate) struct ReplicaLoad {
     pub(crate) segments: Vec<SegmentTimes>,
     /// When the first segment was created, if that is known.
     pub(crate) begun: Option<Timestamp>,
+    /// Whether its indexes were asked when its records were written.
+    pub(crate) is_dated: bool,
     /// The sizes at which the active segments were seen, oldest first.
     pub(crate) samples: Vec<SegmentTimes>,
     pub(crate) replication: Replication,
@@ -207,6 +246,7 @@ impl ReplicaLoad {
             returning: 0,
             segments: Vec::new(),
             begun: None,
+            is_dated: false,
             samples: Vec::new(),
             replication: Replication::Unknown,
             incoming: 0,
@@ -263,8 +303,15 @@ impl ReplicaLoad {
         self.scaled_trace(until, 1.0)
     }
 
-    /// Returns the trace if the cleaned segments have the share `kept` of their original size.
+    /// Works like [`Self::full_trace`], but is empty if the writes were too brief to show a rate.
     fn scaled_trace(&self, until: Timestamp, kept: f64) -> Trace {
+        let trace = self.full_trace(until, kept);
+        let least = if self.samples.is_empty() { float(MIN_WRITING_MS) / 1000.0 } else { MIN_PERIOD };
+        if trace.span() - trace.idle() < least { Trace::new([]) } else { trace }
+    }
+
+    /// Returns the trace if the cleaned segments have the share `kept` of their original size.
+    pub(super) fn full_trace(&self, until: Timestamp, kept: f64) -> Trace {
         let cleaned = self.cleaned_segments();
         let (mut points, mut after) = (Vec::<Point>::new(), 0.0);
         let mut samples = self.samples.iter().rev().peekable();
@@ -281,9 +328,7 @@ impl ReplicaLoad {
             }
         }
         points.extend(self.begun.map(|at| Point { age: age(at, until), bytes: after }));
-        let trace = Trace::new(points);
-        let least = if self.samples.is_empty() { float(MIN_WRITING_MS) / 1000.0 } else { MIN_PERIOD };
-        if trace.span() - trace.idle() < least { Trace::new([]) } else { trace }
+        Trace::new(points)
     }
 
     /// Gives the active segment the time of its `newest` record, if its last write was a fetch of older records just
@@ -324,8 +369,11 @@ impl ReplicaLoad {
     fn date_by_records(
         &mut self,
         read: &impl Fn(&Self, i64) -> Option<RecordTimes>,
-        is_produced: bool,
+        has_filled_up: bool,
     ) -> Option<bool> {
+        self.is_dated = true;
+        // A producer can write old records too, as a mirror does. Only a replica that is in sync can show that.
+        let is_produced = self.replication == Replication::InSync && (has_filled_up || self.keeps_its_rate());
         let (first, closed) = (*self.segments.first()?, self.segments.len() - 1);
         let head = read(self, first.base_offset)?;
         let newest = |index: usize| {

@@ -419,7 +419,7 @@ fn held_back(trace: &Trace, rate: &Rate, quota: f64) -> Option<Rate> {
 }
 
 /// Without its settings, a topic that is being written and has lost its first segments is taken to be at its time limit.
-fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
+pub(super) fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
     replicas.iter().find_map(|it| it.limits).unwrap_or_else(|| {
         let kept = |it: &&ReplicaLoad| {
             let oldest = age(it.segments.first()?.written_at, until);
@@ -430,7 +430,7 @@ fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
 }
 
 /// Returns the growth of a replica in the last day. A time limit has deleted at about the rate of its oldest records.
-fn grown(replica: &ReplicaLoad, trace: &Trace, limits: SizeLimits, until: Timestamp) -> f64 {
+pub(super) fn grown(replica: &ReplicaLoad, trace: &Trace, limits: SizeLimits, until: Timestamp) -> f64 {
     let cleaned = replica.cleaned.map(|_| replica.trace(until));
     let trace = cleaned.as_ref().unwrap_or(trace);
     let span = trace.span();

@@ -74,6 +74,11 @@ impl Trace {
         Self(points)
     }
 
+    /// Returns the trace with `factor` times the bytes.
+    pub(super) fn scaled(&self, factor: f64) -> Self {
+        Self(self.0.iter().map(|point| Point { bytes: point.bytes * factor, ..*point }).collect())
+    }
+
     /// Continues the trace back to `span` at its average rate.
     pub(super) fn extend_to(&mut self, span: f64) {
         if span > self.span() {

@@ -2,10 +2,11 @@
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 
-use crate::support::fixture::Tree;
+use crate::support::fixture::{Tree, set_modified};
 use crate::support::namespace::{inside, mount, mount_tmpfs};
 use crate::support::program::{RunOutput, run};
 use crate::support::volumes::remount_tmpfs;
@@ -158,10 +159,10 @@ fn a_second_run_measures_the_growth() {
         let ran = run(&tree.path("."), &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()]);
         volume(&ran, "d1")
     };
-    // The fixture's files were just made: all of them were written in the last 10 minutes, by their times.
+    // The fixture's files were just made, but its records are years old.
     let first = volumes();
     assert_eq!(first["rate_10m_source"], "segments");
-    assert_eq!(first["rate_10m"].as_i64(), Some(460_400 / 600));
+    assert_eq!(first["rate_10m"].as_i64(), Some(0));
     let samples = tree.path("state/krescue/volumes.jsonl");
     let text = std::fs::read_to_string(&samples).unwrap();
     let mut sample: Value = serde_json::from_str(text.lines().next().unwrap()).unwrap();
@@ -171,6 +172,49 @@ fn a_second_run_measures_the_growth() {
     let second = volumes();
     assert_eq!(second["rate_10m_source"], "samples");
     assert!(second["rate_10m"].as_i64().unwrap() > 0);
+}
+
+#[test]
+fn a_segment_counts_as_new_only_by_the_age_of_its_records() {
+    const DAY_MS: i64 = 86_400_000;
+    let tree = Tree::t4();
+    let now = jiff::Timestamp::now().as_millisecond();
+    let rate = || {
+        let ran = run(&tree.path("."), &["volumes", "--json", "--log-dirs", "d1", "--now", &now.to_string()]);
+        volume(&ran, "d1")["rate_24h"].as_i64().unwrap()
+    };
+    let before = rate();
+    // The one segment was restored a minute ago, and has 30 days of records at 10 bytes a second.
+    std::fs::create_dir(tree.path("d1/audit-0")).unwrap();
+    let created = tree.path("d1/audit-0/partition.metadata");
+    std::fs::copy(tree.path("d1/t-0/partition.metadata"), &created).unwrap();
+    set_modified(&created, SystemTime::now() - Duration::from_secs(60));
+    tree.write("d1/audit-0/00000000000000000000.log", vec![1; 30 * 864_000]);
+    let first_entry = [&(now - 30 * DAY_MS).to_be_bytes()[..], &1_u32.to_be_bytes()].concat();
+    tree.write("d1/audit-0/00000000000000000000.timeindex", [first_entry, vec![0; 1_200]].concat());
+    assert_eq!(rate() - before, 10);
+}
+
+#[test]
+fn blocks_after_the_end_of_a_segment_are_listed_apart() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4();
+    mount_tmpfs(&tree.path("v"), "size=16m");
+    crate::support::apply::copy_tree(&tree.path("d1"), &tree.path("v/d1"));
+    let volumes = |more: &[&str]| run(&tree.path("."), &[&["--log-dirs", "v/d1", "volumes"], more].concat());
+    assert_eq!(volume(&volumes(&["--json"]), "d1")["preallocated"], 0);
+    std::fs::create_dir(tree.path("v/d1/audit-0")).unwrap();
+    let path = tree.path("v/d1/audit-0/00000000000000000000.log");
+    std::fs::write(&path, vec![1; 1 << 20]).unwrap();
+    let segment = std::fs::File::options().write(true).open(path).unwrap();
+    rustix::fs::fallocate(&segment, rustix::fs::FallocateFlags::KEEP_SIZE, 0, 5 << 20).unwrap();
+    let line = volume(&volumes(&["--json"]), "d1");
+    assert_eq!(line["preallocated"], 4 << 20);
+    assert_eq!(line["kafka"], blocks(&tree.path("v/d1")));
+    let text = volumes(&[]).out;
+    assert!(text.contains("4.00 MiB  preallocated"), "{text}");
 }
 
 #[test]

@@ -34,6 +34,8 @@ pub(crate) struct VolumeLine {
     /// The disk space of Kafka's files in this log dir.
     pub(crate) kafka: Option<u64>,
     pub(crate) kafka_logical: Option<u64>,
+    /// The part of `kafka` that the file system has reserved after the ends of segments.
+    preallocated: Option<u64>,
     /// The used space on the volume that does not belong to Kafka's files.
     pub(crate) foreign: Option<u64>,
     /// The disk space of the files in this log dir that are not Kafka's.
@@ -139,6 +141,7 @@ impl VolumeLine {
             free_inodes: space.and_then(|space| space.free_inodes),
             kafka: is_counted.then_some(kafka.allocated),
             kafka_logical: is_counted.then_some(kafka.len),
+            preallocated: is_counted.then(|| facts.preallocated(|_| true)),
             foreign: row.foreign,
             foreign_in_dir: is_counted.then(|| row.kinds.of(UsageKind::Foreign).allocated),
             kinds: row.kinds.kinds().map(|(kind, usage)| (kind, usage.allocated)).collect(),

@@ -22,11 +22,11 @@ use crate::ops::check::{Depth, check};
 use crate::ops::listing::metadata_lines;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
-use crate::ops::volumes::pressure::{Examine, read_pressures};
+use crate::ops::volumes::pressure::{Examine, read_pressures_and_past};
 use crate::ops::volumes::usage;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::volumes::VolumeRow;
+use crate::plan::volumes::{Past, VolumeRow};
 use crate::route;
 
 pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
@@ -41,8 +41,11 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     }
     let mut walk = Walk::new(context, volumes);
     walk.run(host.disk(), |_| ControlFlow::Continue(()));
+    let (pressures, past) = read_pressures_and_past(context, &host, Examine::UntilDecided);
+    for facts in &mut walk.facts {
+        Past::add_writes(&past, facts);
+    }
     let report = walk.report(u64::from(args.full_at));
-    let pressures = read_pressures(context, &host, Examine::UntilDecided);
     let is_stopped = host.presence.is_down();
     let run = host.run_line(context, "volumes", Reading::Structure);
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();

@@ -17,7 +17,7 @@ use crate::dashboard::state::{State, Subject};
 use crate::dashboard::update::common::notify;
 use crate::dashboard::update::sample;
 use crate::plan::cleanup::is_outside_dir;
-use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
+use crate::plan::volumes::{FileUsage, Past, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
 use crate::present::facts::Presence;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
@@ -104,7 +104,7 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, Strin
                     state.view.volumes.loads.note_recorded(&facts.report);
                 }
                 state.world.volumes = Some(facts);
-                state.view.volumes.touch();
+                join_writes(state);
                 sample::join_volumes(state);
             }
         }
@@ -119,6 +119,26 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, Strin
             read(state, effects);
         }
     }
+}
+
+pub(crate) fn on_walk_begun(state: &mut State) {
+    state.view.volumes.loads.on_walk_begun();
+    state.view.volumes.past.get_or_insert_default();
+}
+
+pub(crate) fn on_past(state: &mut State, past: Vec<Past>) {
+    state.view.volumes.past = Some(past);
+    join_writes(state);
+}
+
+/// Gives the partitions of the last walk their writes. The next sample of the space derives the trend from them.
+fn join_writes(state: &mut State) {
+    if let Some(facts) = &mut state.world.volumes {
+        for row in &mut Arc::make_mut(facts).report.rows {
+            state.view.volumes.add_writes(&mut row.facts);
+        }
+    }
+    state.view.volumes.touch();
 }
 
 /// Puts the cursor on a failed log dir, or else on the fullest, until the operator moves it.

@@ -18,7 +18,7 @@ use crate::ops::Context;
 use crate::ops::cleanup::reclaimable;
 use crate::ops::clock::now;
 use crate::ops::volumes::load::space_of;
-use crate::ops::volumes::pressure::{Examine, read_pressures};
+use crate::ops::volumes::pressure::{Examine, read_pressures_and_past};
 use crate::ops::volumes::usage::{self, FailureLog};
 use crate::ops::volumes::walk::Walk;
 use crate::plan::cleanup::is_outside_dir;
@@ -69,7 +69,8 @@ pub(crate) fn read_volumes(
         send_progress(&walk, &messages);
         let dirs = walk.facts.into_iter().map(|facts| facts.dir);
         send(&messages, measure(dirs, with_current_time(&context).now));
-        let pressures = read_pressures(&context, &host, Examine::Once);
+        let (pressures, past) = read_pressures_and_past(&context, &host, Examine::Once);
+        send(&messages, AppEvent::VolumesPast(past));
         send(&messages, AppEvent::Pressures(pressures));
     });
 }

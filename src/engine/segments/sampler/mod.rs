@@ -77,8 +77,8 @@ impl LogDirSampler {
         }
         take_turns(&mut self.partitions, &pass, request.open);
 
-        let with_offsets = |tracked: &mut Tracked| {
-            let sample = tracked.sample(request.now);
+        let with_offsets = |tracked: &Tracked| {
+            let sample = tracked.sample.clone();
             let offset = |of: &Checkpoint| of.offsets.get(sample.partition.as_ref()?).copied();
             PartitionSample {
                 recovery_point: offset(&self.recovery_points),
@@ -89,7 +89,7 @@ impl LogDirSampler {
         };
         Ok(LogDirSample {
             path: self.path.clone(),
-            partitions: self.partitions.iter_mut().map(with_offsets).collect(),
+            partitions: self.partitions.iter().map(with_offsets).collect(),
             checkpoints: CheckpointTimes {
                 high_watermarks: self.high_watermarks.stat.as_ref().map(modified),
                 log_starts: self.log_starts.stat.as_ref().map(modified),

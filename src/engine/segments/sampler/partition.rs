@@ -10,7 +10,7 @@ use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::log::Usage;
 use crate::plan::retention::{SegmentFacts, TimeSource};
 use crate::plan::sample::{LogTail, PartitionSample};
-use crate::plan::volumes::{SegmentTimes, Written};
+use crate::plan::volumes::SegmentTimes;
 use crate::terms::{Offset, Timestamp};
 
 /// File times are coarse, so a dir can change again for this many ms without getting a new time.
@@ -38,7 +38,6 @@ pub(super) struct Tracked {
     is_settled: bool,
     active: Option<(PathBuf, FileStat)>,
     writes: Vec<SegmentTimes>,
-    created: Option<Timestamp>,
     pub(super) sample: PartitionSample,
 }
 
@@ -55,15 +54,15 @@ impl Tracked {
             _ => None,
         };
         let mut is_settled = listed.is_ok() && pass.now.0.abs_diff(modified(&entry.stat).0) >= TIME_STEP_MS;
-        let (listed, mut created) = (listed.unwrap_or_default(), None);
-        for file in &listed {
-            match PartitionFile::parse(&file.name) {
-                PartitionFile::PartitionMetadata => created = Some(modified(&file.stat)),
-                // These grow beside the active segment.
-                PartitionFile::Cleaned { .. } | PartitionFile::MetadataSnapshotPart => is_settled = false,
-                _ => {}
-            }
-        }
+        let listed = listed.unwrap_or_default();
+        // These grow beside the active segment.
+        let is_growing = |file: &Listed| {
+            matches!(
+                PartitionFile::parse(&file.name),
+                PartitionFile::Cleaned { .. } | PartitionFile::MetadataSnapshotPart
+            )
+        };
+        is_settled &= !listed.iter().any(is_growing);
         let (groups, stale) = group(&listed);
         add_files(&mut usage, &dir, listed, pass.now);
         let mut reader = LogRead::new(pass.files, &dir);
@@ -78,7 +77,6 @@ impl Tracked {
             is_settled,
             active: groups.last().and_then(|it| Some((reader.path(it.base_offset, FileKind::Log), it.log?))),
             writes: groups.iter().filter_map(|it| Some(write_of(it.base_offset.0, &it.log?))).collect(),
-            created,
             sample: PartitionSample {
                 usage,
                 partition,
@@ -121,11 +119,6 @@ impl Tracked {
         }
         (self.sample.tail, self.has_unread_tail) = (None, true);
         true
-    }
-
-    pub(super) fn sample(&mut self, now: Timestamp) -> PartitionSample {
-        self.sample.usage.written = Written::of(&mut self.writes, self.created, now);
-        self.sample.clone()
     }
 
     /// Returns the facts of a segment, unless its `.log` has changed since the dir was listed.

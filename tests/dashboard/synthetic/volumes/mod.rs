@@ -15,8 +15,8 @@ use crate::dashboard::panes::volumes::text as volume_pane;
 use crate::log::{FindingCode, Usage, UsageByKind, UsageKind};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::volumes::{
-    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts,
-    VolumeReport, Written,
+    Cause, DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, Past, ReplicaLoad, SegmentTimes,
+    SizeLimits, SpaceFacts, UsedSample, VolumeFacts, VolumeLoad, VolumeReport, Written,
 };
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::volumes::VolumesFacts;
@@ -358,6 +358,39 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
         assert_shows(&mut session, size, &texts);
     }
     keep("volumes-filling", &mut session);
+}
+
+#[test]
+fn a_volume_at_its_retention_limit_is_steady_and_has_a_day_of_writes() {
+    // A week of hourly segments of 1 GiB. The walk alone would count 8.4 GiB as written in the last day.
+    let hour = |number: i64| Timestamp(NOW.0 - (168 - number) * 3_600_000);
+    let segment = |number: i64| SegmentTimes { base_offset: 500 + number, bytes: GIB, written_at: hour(number + 1) };
+    let facts = volume(0, 1_600 << 10, orders(168 << 10));
+    let replica = ReplicaLoad {
+        segments: (0..168).map(segment).collect(),
+        begun: Some(hour(0)),
+        limits: Some(SizeLimits { ms: Some(7 * 86_400_000), deletes: true, ..SizeLimits::NONE }),
+        ..ReplicaLoad::new(facts.dir.join("orders-0"), Cause::Topic("orders".to_owned()))
+    };
+    let load = VolumeLoad::new(vec![facts.dir.clone()], facts.space.unwrap(), NOW);
+    let mut session = with_volumes(vec![facts]);
+    session.event(AppEvent::VolumesPast(vec![Past::of(&VolumeLoad { replicas: Some(vec![replica]), ..load })]));
+    assert_shows(&mut session, (120, 32), &["steady for 24 h (estimated)"]);
+    session.type_keys("4");
+    assert_shows(&mut session, (120, 32), &["+24.0 GiB", "USED  estimated", "••••"]);
+}
+
+#[test]
+fn preallocated_blocks_are_shown_apart_from_the_records() {
+    let mut log = used(UsageKind::Topics, "orders-0", 100 << 10);
+    let reserved = Usage { allocated: 32 * GIB, ..Usage::default() };
+    log.data.add(reserved);
+    log.usage.add(UsageKind::Topics, reserved);
+    let mut session = with_volumes(vec![volume(0, 1_600 << 10, vec![log])]);
+    session.type_keys("4");
+    assert_shows(&mut session, (80, 24), &["topics 100 GiB", "preallocated 32.0 GiB"]);
+    session.type_keys("\n");
+    assert_shows(&mut session, (80, 24), &["The file system has preallocated 32.0 GiB"]);
 }
 
 #[test]

@@ -1,19 +1,20 @@
-//! The usage of a volume over time: measured where there are samples, and estimated from segment timestamps before them.
+//! The usage of a volume over time: measured where there are samples, and estimated before them if the segments show
+//! what was deleted.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 
-use crate::plan::retention::LogFacts;
-use crate::plan::volumes::{UsedSample, WINDOWS_MS};
+use crate::plan::volumes::{Past, UsedSample, WINDOWS_MS};
 use crate::terms::{Order, Timestamp};
 
-/// The number of points of a history, and of buckets of the write history.
+/// The number of points of a history.
 const POINTS: i64 = 120;
 /// The shortest and the usual time span of a history.
 const MIN_SPAN_MS: i64 = WINDOWS_MS[0];
 const DAY_MS: i64 = WINDOWS_MS[1];
 /// Samples are kept at least this far apart, except for the newest one.
 const SAMPLE_GAP_MS: i64 = 30_000;
+/// The usage between two samples counts as measured if they are at most 1/N of the history apart, or ten minutes.
+const MAX_GAP_DIVISOR: i64 = 12;
 
 /// The used bytes of each volume over time, oldest first.
 #[derive(Debug, Clone, Default)]
@@ -52,92 +53,6 @@ impl Samples {
     }
 }
 
-/// When the segments that are on disk were written. Deleted segments leave no trace, so this shows only growth.
-#[derive(Debug, Clone)]
-pub(super) struct Writes {
-    from: i64,
-    step: i64,
-    /// For each log dir, the bytes that were written in each step.
-    by_dir: BTreeMap<PathBuf, Vec<u64>>,
-}
-
-/// The period in which a segment was filled.
-#[derive(Debug, Clone, Copy)]
-struct Fill {
-    start: i64,
-    end: i64,
-    bytes: u64,
-}
-
-impl Writes {
-    /// Covers the last day, or all segments if none was written in that time. Returns `None` without segments.
-    pub(super) fn of<'a>(logs: impl Iterator<Item = &'a LogFacts> + Clone, now: Timestamp) -> Option<Self> {
-        let all = || logs.clone().flat_map(|log| fills(log, now));
-        let age = |time: i64| now.0.saturating_sub(time);
-        let oldest = age(all().map(|fill| fill.start).min()?);
-        let is_recent = all().any(|fill| age(fill.end) < DAY_MS);
-        let span = if is_recent { oldest.min(DAY_MS) } else { oldest };
-        let step = span.max(MIN_SPAN_MS).saturating_add(POINTS - 1) / POINTS;
-        let mut writes =
-            Self { from: now.0.saturating_sub(step.saturating_mul(POINTS)), step, by_dir: BTreeMap::new() };
-        for log in logs {
-            let mut buckets = writes.by_dir.remove(&log.log_dir).unwrap_or_default();
-            buckets.resize(usize::try_from(POINTS).unwrap_or(0), 0);
-            fills(log, now).for_each(|fill| writes.spread(fill, &mut buckets));
-            writes.by_dir.insert(log.log_dir.clone(), buckets);
-        }
-        Some(writes)
-    }
-
-    /// Adds the bytes of a segment evenly to the steps that it spans.
-    fn spread(&self, fill: Fill, buckets: &mut [u64]) {
-        let first = (fill.start.saturating_sub(self.from) / self.step).clamp(0, POINTS - 1);
-        let skipped = usize::try_from(first).unwrap_or(0);
-        for (index, bucket) in (first..).zip(buckets.iter_mut().skip(skipped)) {
-            let start = self.from.saturating_add(index.saturating_mul(self.step));
-            if start >= fill.end {
-                break;
-            }
-            let written_by = |time: i64| {
-                let length = fill.end.saturating_sub(fill.start);
-                share(fill.bytes, time.saturating_sub(fill.start), length)
-            };
-            let bytes = written_by(start.saturating_add(self.step)) - written_by(start);
-            *bucket = bucket.saturating_add(bytes);
-        }
-    }
-
-    /// Returns the bytes that were written to `dirs` after `time`.
-    fn after(&self, dirs: &[&Path], time: i64) -> u64 {
-        let of_bucket = |(index, &bytes): (i64, &u64)| {
-            let end = self.from.saturating_add((index + 1).saturating_mul(self.step));
-            share(bytes, end.saturating_sub(time), self.step)
-        };
-        let dirs = dirs.iter().filter_map(|dir| self.by_dir.get(*dir));
-        dirs.flat_map(|buckets| (0..).zip(buckets).map(of_bucket)).fold(0, u64::saturating_add)
-    }
-}
-
-/// Assumes that a segment was filled evenly since the newest record of the segment before it. The first segment is
-/// assumed to have taken as long as the second.
-fn fills(log: &LogFacts, now: Timestamp) -> impl Iterator<Item = Fill> {
-    let segments = log.segments.iter();
-    let dated = segments.filter(|it| it.bytes > 0 && it.largest_timestamp.0 > 0);
-    let mut times = dated.clone().map(|it| it.largest_timestamp.0.min(now.0));
-    let mut previous = match (times.next(), times.next()) {
-        (Some(first), Some(second)) => first.saturating_sub(second.saturating_sub(first)),
-        _ => i64::MAX,
-    };
-    dated.map(move |segment| {
-        let end = segment.largest_timestamp.0.min(now.0);
-        Fill {
-            start: std::mem::replace(&mut previous, end).min(end.saturating_sub(1)),
-            end,
-            bytes: segment.bytes.min(segment.allocated),
-        }
-    })
-}
-
 /// Returns `part / whole` of `bytes`, from none to all of them.
 fn share(bytes: u64, part: i64, whole: i64) -> u64 {
     let whole = whole.max(1);
@@ -161,16 +76,21 @@ pub(crate) struct History {
     pub(crate) measure: Measure,
     pub(crate) span_seconds: u64,
     /// The values, oldest first. The last one is the current value.
-    pub(crate) points: Vec<u64>,
-    /// How many of the first points are estimated from segment timestamps.
-    pub(crate) estimated: usize,
+    pub(crate) points: Vec<Point>,
+}
+
+/// One value of a history.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Point {
+    pub(crate) bytes: u64,
+    /// Whether samples show it. Otherwise it comes from the segments, or is between two distant samples.
+    pub(crate) is_measured: bool,
 }
 
 /// The inputs of a history.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Sources<'a> {
-    pub(super) dirs: &'a [&'a Path],
-    pub(super) writes: Option<&'a Writes>,
+    pub(super) past: Option<&'a Past>,
     /// Earlier values, oldest first.
     pub(super) samples: &'a [(Timestamp, u64)],
     pub(super) now: Timestamp,
@@ -178,44 +98,42 @@ pub(super) struct Sources<'a> {
 }
 
 impl History {
-    /// Returns `None` if there is neither an earlier sample nor a segment.
+    /// Returns `None` if there is no earlier sample, and the segments do not show the growth.
     pub(super) fn of(measure: Measure, sources: Sources<'_>) -> Option<Self> {
         let now = sources.now.0;
         let earlier = sources.samples.iter().filter(|sample| sample.0.0 < now);
         let mut known: Vec<(i64, u64)> = earlier.map(|&(at, used)| (at.0, used)).collect();
         let sampled = known.first().map(|it| now.saturating_sub(it.0).min(DAY_MS));
-        let written = sources.writes.map(|it| it.step.saturating_mul(POINTS));
-        let span = sampled.max(written)?;
+        let known_since = sources.past.and_then(Past::known_since);
+        let span = sampled.max(known_since.map(|since| now.saturating_sub(since.0).max(MIN_SPAN_MS)))?;
         known.push((now, sources.current));
         let &(first_time, first_value) = known.first()?;
-        let written_after = |time| sources.writes.map_or(0, |it| it.after(sources.dirs, time));
-        let since_first = written_after(first_time);
-        let time_of = |index: i64| now.saturating_sub(span.saturating_mul(POINTS - index) / POINTS);
-        let value = |time: i64| {
-            if time < first_time {
-                first_value.saturating_sub(written_after(time).saturating_sub(since_first))
-            } else {
-                interpolate(&known, time)
+        let grown_since = |time| sources.past.map_or(0, |past| past.grown_since(Timestamp(time)));
+        let point = |index: i64| {
+            let time = now.saturating_sub(span.saturating_mul(POINTS - index) / POINTS);
+            if time >= first_time {
+                return interpolate(&known, time, MIN_SPAN_MS.max(span / MAX_GAP_DIVISOR));
             }
+            let grown = grown_since(time).saturating_sub(grown_since(first_time));
+            Point { bytes: first_value.saturating_sub(grown), is_measured: false }
         };
-        let times = (0..=POINTS).map(time_of);
-        Some(Self {
-            measure,
-            span_seconds: span.unsigned_abs() / 1000,
-            estimated: times.clone().filter(|time| *time < first_time).count(),
-            points: times.map(value).collect(),
-        })
+        Some(Self { measure, span_seconds: span.unsigned_abs() / 1000, points: (0..=POINTS).map(point).collect() })
+    }
+
+    /// Counts the points that are not measured.
+    pub(crate) fn estimated(&self) -> usize {
+        self.points.iter().filter(|point| !point.is_measured).count()
     }
 
     /// Returns the smallest and the largest value.
     pub(crate) fn range(&self) -> (u64, u64) {
-        let values = self.points.iter().copied();
+        let values = self.points.iter().map(|point| point.bytes);
         (values.clone().min().unwrap_or(0), values.max().unwrap_or(0))
     }
 
     /// Returns the current value less the oldest one.
     pub(crate) fn change(&self) -> i64 {
-        let value = |point: Option<&u64>| point.copied().unwrap_or(0);
+        let value = |point: Option<&Point>| point.map_or(0, |point| point.bytes);
         let change = value(self.points.last()).checked_signed_diff(value(self.points.first()));
         change.unwrap_or(0)
     }
@@ -226,91 +144,84 @@ impl History {
         let last = self.points.len().saturating_sub(1);
         let point = |column: usize| self.points.get((column + 1) * last / count);
         let values = (0..count).filter_map(point);
-        values.map(|value| value - lowest).collect()
+        values.map(|value| value.bytes - lowest).collect()
     }
 }
 
-/// Returns the value at `time` on the line through the samples.
-fn interpolate(samples: &[(i64, u64)], time: i64) -> u64 {
+/// Returns the point at `time` on the line through the samples. It is measured unless they are over `max_gap` ms apart.
+fn interpolate(samples: &[(i64, u64)], time: i64, max_gap: i64) -> Point {
     let (before, after) = samples.split_at(samples.partition_point(|it| it.0 <= time));
     match (before.last(), after.first()) {
         (Some(&(start, from)), Some(&(end, to))) => {
             let (elapsed, length) = (time.saturating_sub(start), end.saturating_sub(start));
             let moved = share(from.abs_diff(to), elapsed, length);
-            if to > from { from + moved } else { from - moved }
+            let bytes = if to > from { from + moved } else { from - moved };
+            Point { bytes, is_measured: elapsed == 0 || length <= max_gap }
         }
-        (Some(only), None) | (None, Some(only)) => only.1,
-        (None, None) => 0,
+        (Some(only), None) | (None, Some(only)) => Point { bytes: only.1, is_measured: true },
+        (None, None) => Point { bytes: 0, is_measured: false },
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::retention::{HighWatermark, LogRole, SegmentFacts, TimeSource};
-    use crate::terms::{Offset, TopicPartition};
+    use crate::plan::volumes::{Cause, ReplicaLoad, SegmentTimes, SizeLimits, SpaceFacts, VolumeLoad};
 
     const HOUR: i64 = 3_600_000;
     const NOW: Timestamp = Timestamp(1000 * HOUR);
 
-    /// Returns a partition with a segment of 1,200 bytes that ends at each of these hours before now.
-    fn log(hours_ago: &[i64]) -> LogFacts {
-        let segment = |&hours: &i64| SegmentFacts {
-            base_offset: Offset(0),
-            bytes: 1200,
-            allocated: 4096,
-            freed: 4096,
-            largest_timestamp: Timestamp(NOW.0 - hours * HOUR),
-            time_source: TimeSource::TimeIndex,
-        };
-        LogFacts {
-            log_dir: "/d1".into(),
-            dir_name: "a-0".to_owned(),
-            topic_partition: TopicPartition::new("a", 0),
-            role: LogRole::Current,
-            segments: hours_ago.iter().map(segment).collect(),
-            log_start_offset: Offset(0),
-            log_end_offset: None,
-            high_watermark: HighWatermark::Unknown,
-            active_since: None,
-            cleaner_offset: None,
-            cleaner_written_at: None,
-            open_transaction: None,
-            recovered_from: None,
-            leftovers: vec![],
-            findings: vec![],
-        }
+    fn hours_ago(hours: i64) -> Timestamp {
+        Timestamp(NOW.0 - hours * HOUR)
     }
 
-    fn history(log: &LogFacts, samples: &[(Timestamp, u64)]) -> Option<History> {
-        let writes = Writes::of(std::iter::once(log), NOW);
-        let sources =
-            Sources { dirs: &[Path::new("/d1")], writes: writes.as_ref(), samples, now: NOW, current: 10_000 };
-        History::of(Measure::Volume, sources)
+    /// Returns the past of a partition that gets 100 bytes an hour, and has the `hours` that its retention keeps.
+    fn past(hours: i64, first_offset: i64) -> Past {
+        let segment = |hour| SegmentTimes {
+            base_offset: first_offset + hour,
+            bytes: 100,
+            written_at: hours_ago(hours - 1 - hour),
+        };
+        let replica = ReplicaLoad {
+            segments: (0..hours).map(segment).collect(),
+            begun: Some(hours_ago(hours)),
+            limits: Some(SizeLimits { ms: Some((hours * HOUR).unsigned_abs()), deletes: true, ..SizeLimits::NONE }),
+            ..ReplicaLoad::new("/d1/a-0".into(), Cause::Topic("a".to_owned()))
+        };
+        let space = SpaceFacts { total: 90_000, free: 80_000, free_root: 80_000, inodes: None, free_inodes: None };
+        Past::of(&VolumeLoad { replicas: Some(vec![replica]), ..VolumeLoad::new(vec!["/d1".into()], space, NOW) })
+    }
+
+    fn history(past: &Past, samples: &[(Timestamp, u64)]) -> Option<History> {
+        History::of(Measure::Volume, Sources { past: Some(past), samples, now: NOW, current: 10_000 })
     }
 
     #[test]
     fn without_samples_the_segments_give_an_estimate() {
-        let history = history(&log(&[24, 12, 0]), &[]).unwrap();
-        assert_eq!((history.span_seconds, history.estimated), (86_400, 120));
-        let points = [0, 30, 60, 120].map(|index| history.points[index]);
+        let history = history(&past(72, 0), &[]).unwrap();
+        assert_eq!((history.span_seconds, history.estimated()), (86_400, 120));
+        let points = [0, 30, 60, 120].map(|index| history.points[index].bytes);
         assert_eq!(points, [7600, 8200, 8800, 10_000]);
     }
 
     #[test]
-    fn samples_replace_the_estimate_from_the_first_one_on() {
-        let sample = (Timestamp(NOW.0 - 12 * HOUR), 20_000);
-        let history = history(&log(&[24, 12, 0]), &[sample]).unwrap();
-        assert_eq!(history.estimated, 60);
-        let points = [0, 60, 90, 120].map(|index| history.points[index]);
-        assert_eq!(points, [18_800, 20_000, 15_000, 10_000]);
+    fn a_volume_whose_retention_keeps_up_is_level() {
+        assert_eq!(history(&past(72, 500), &[]).unwrap().range(), (10_000, 10_000));
     }
 
     #[test]
-    fn old_segments_extend_the_span_and_nothing_gives_no_history() {
-        let old = history(&log(&[96, 72]), &[]).unwrap();
-        assert_eq!((old.span_seconds, old.change()), (120 * 3600, 2400));
-        assert_eq!(history(&log(&[]), &[]), None);
+    fn samples_replace_the_estimate_from_the_first_one_on() {
+        let samples = [(hours_ago(12), 20_000), (hours_ago(1), 9_000)];
+        let history = history(&past(72, 0), &samples).unwrap();
+        let points = [0, 60, 90, 118].map(|index| (history.points[index].bytes, history.points[index].is_measured));
+        assert_eq!(points, [(18_800, false), (20_000, true), (14_000, false), (9_600, true)]);
+    }
+
+    #[test]
+    fn with_unknown_deletions_the_history_begins_at_the_first_sample() {
+        assert_eq!(history(&past(6, 500), &[]), None);
+        let history = history(&past(6, 500), &[(Timestamp(NOW.0 - 60_000), 9_000)]).unwrap();
+        assert_eq!((history.span_seconds, history.estimated(), history.change()), (60, 0, 1000));
     }
 
     #[test]

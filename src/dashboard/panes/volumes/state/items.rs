@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::dashboard::kit::natural;
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::is_outside_dir;
-use crate::plan::volumes::{FileUsage, LogUsage, VolumeRow};
+use crate::plan::volumes::{FileUsage, LogUsage, VolumeFacts, VolumeRow};
 use crate::terms::Timestamp;
 
 /// One step on the path from a log dir to a segment.
@@ -111,6 +111,8 @@ impl UsageItem {
 pub(crate) struct ItemData {
     /// The length of its `.log` files, which the other panes show as SIZE.
     pub(crate) log_bytes: u64,
+    /// The bytes that the file system has reserved after the ends of those files.
+    pub(crate) preallocated: u64,
     /// The bytes written in the last 24 hours.
     pub(crate) written: u64,
 }
@@ -130,7 +132,7 @@ impl Entry {
     }
 
     /// Adds the files of one kind in a partition dir.
-    fn add_log(&mut self, log: &LogUsage, kind: UsageKind) {
+    fn add_log(&mut self, facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) {
         let Self { item, data } = self;
         item.usage.add(log.usage.of(kind));
         item.logs += 1;
@@ -139,13 +141,14 @@ impl Entry {
         if log.kind == kind {
             item.segments += log.segments;
             data.log_bytes = data.log_bytes.saturating_add(log.data.len);
+            data.preallocated = data.preallocated.saturating_add(facts.preallocated_in(log));
             data.written = data.written.saturating_add(log.written.day);
         }
     }
 
-    fn of_log(log: &LogUsage, kind: UsageKind) -> Self {
+    fn of_log(facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) -> Self {
         let mut entry = Self::new(UsageKey::Log(log.name.clone()));
-        entry.add_log(log, kind);
+        entry.add_log(facts, log, kind);
         entry.item.note.clone_from(&log.error);
         entry
     }
@@ -168,7 +171,7 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
         [] => {
             let of_kind = |(kind, total)| {
                 let mut entry = Entry::new(UsageKey::Kind(kind));
-                logs_with(kind).for_each(|log| entry.add_log(log, kind));
+                logs_with(kind).for_each(|log| entry.add_log(&row.facts, log, kind));
                 entry.item.usage = total;
                 entry
             };
@@ -182,7 +185,7 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
                 entry.item.note = foreign.stops_boot.then(|| note.to_owned());
                 entry
             });
-            let logs = logs_with(kind).map(|log| Entry::of_log(log, kind));
+            let logs = logs_with(kind).map(|log| Entry::of_log(&row.facts, log, kind));
             entries.chain(logs).collect()
         }
         &[UsageKey::Kind(kind)] => {
@@ -191,13 +194,14 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
                 topics
                     .entry(topic_of(log))
                     .or_insert_with_key(|topic| Entry::new(UsageKey::Topic(topic.clone())))
-                    .add_log(log, kind);
+                    .add_log(&row.facts, log, kind);
             }
             topics.into_values().collect()
         }
-        [UsageKey::Kind(kind), UsageKey::Topic(topic)] => {
-            logs_with(*kind).filter(|log| topic_of(log) == *topic).map(|log| Entry::of_log(log, *kind)).collect()
-        }
+        [UsageKey::Kind(kind), UsageKey::Topic(topic)] => logs_with(*kind)
+            .filter(|log| topic_of(log) == *topic)
+            .map(|log| Entry::of_log(&row.facts, log, *kind))
+            .collect(),
         [UsageKey::Kind(kind), .., UsageKey::Log(name)] => {
             let is_open = |of: &&FilesOfLog| of.dir == row.facts.dir && of.name == *name;
             match files.filter(is_open).map(|of| &of.files) {

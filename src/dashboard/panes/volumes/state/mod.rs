@@ -10,17 +10,15 @@ pub(crate) mod sort;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use self::history::{Samples, Writes};
+use self::history::Samples;
 use self::items::{FilesOfLog, ItemData, UsageItem, UsageKey, entries_of};
 use self::load::Loads;
 use self::model::{DirNotes, Volume};
 use self::sort::{VolumeColumn, VolumeSort};
 use crate::dashboard::kit::{Filter, cursor, sort_beside};
-use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::log::UsageKind;
-use crate::plan::volumes::{FileUsage, VolumeReport, VolumeRow};
+use crate::plan::volumes::{FileUsage, Past, VolumeFacts, VolumeReport, VolumeRow};
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
@@ -70,6 +68,8 @@ pub struct VolumesView {
     pub(crate) polling: Polling,
     pub(crate) samples: Samples,
     pub(crate) loads: Loads,
+    /// The last day of each volume. It is empty until the first walk has read it, and `None` in a replay.
+    pub(crate) past: Option<Vec<Past>>,
     /// The used bytes of the volume of each log dir when its files were counted.
     pub(crate) counted: BTreeMap<PathBuf, u64>,
     pub(crate) reclaimable: BTreeMap<PathBuf, u64>,
@@ -85,8 +85,6 @@ pub struct VolumesView {
     items_total: u64,
     volumes: Vec<Volume>,
     notes: Vec<DirNotes>,
-    retention: Option<Arc<RetentionFacts>>,
-    writes: Option<Writes>,
     outdated: Outdated,
 }
 
@@ -106,6 +104,7 @@ impl Default for VolumesView {
             polling: Polling::default(),
             samples: Samples::default(),
             loads: Loads::default(),
+            past: None,
             counted: BTreeMap::new(),
             reclaimable: BTreeMap::new(),
             is_sampled: false,
@@ -118,8 +117,6 @@ impl Default for VolumesView {
             items_total: 0,
             volumes: Vec::new(),
             notes: Vec::new(),
-            retention: None,
-            writes: None,
             outdated: Outdated::Everything,
         }
     }
@@ -150,19 +147,11 @@ impl VolumesView {
         self.touch();
     }
 
-    /// Sets the segments from whose timestamps the histories are estimated.
-    pub(crate) fn set_retention(&mut self, retention: Option<&Arc<RetentionFacts>>) {
-        if self.retention.as_ref().map(Arc::as_ptr) == retention.map(Arc::as_ptr) {
-            return;
+    /// Gives the partitions of a log dir the writes that the projection has found.
+    pub(crate) fn add_writes(&self, facts: &mut VolumeFacts) {
+        if let Some(past) = &self.past {
+            Past::add_writes(past, facts);
         }
-        let before = std::mem::replace(&mut self.retention, retention.cloned());
-        // The estimate spans hours, so it need not follow each sample.
-        if self.is_sampled && before.map(|it| it.at) == retention.map(|it| it.at) {
-            return;
-        }
-        self.writes =
-            retention.and_then(|facts| Writes::of(facts.host.logs.iter().map(|log| &log.facts), facts.host.now));
-        self.touch_space();
     }
 
     /// Returns the log dirs on screen, as indexes into the report.
@@ -242,7 +231,7 @@ impl VolumesView {
             self.refresh_items(report);
         }
         for volume in &mut self.volumes {
-            volume.update(report, &self.samples, self.writes.as_ref());
+            volume.update(report, &self.samples, self.past.as_deref().unwrap_or_default());
             let counted = volume.dirs(report).find_map(|row| self.counted.get(&row.facts.dir));
             volume.has_shrunk = !self.is_sampled
                 && volume.space.zip(counted).is_some_and(|(space, counted)| {
@@ -416,7 +405,7 @@ pub fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow>
 mod tests {
     use super::*;
     use crate::log::{Usage, UsageByKind};
-    use crate::plan::volumes::{DirUsage, ForeignEntry, LogUsage, VolumeFacts, Written};
+    use crate::plan::volumes::{DirUsage, ForeignEntry, LogUsage, Written};
 
     fn log(name: &str, kind: UsageKind, allocated: u64) -> LogUsage {
         let mut usage = UsageByKind::default();

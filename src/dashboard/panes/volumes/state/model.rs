@@ -2,12 +2,11 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use super::history::{History, Measure, Samples, Sources, Writes};
+use super::history::{History, Measure, Samples, Sources};
 use super::items::topic_of;
 use crate::log::{Finding, UsageKind};
-use crate::plan::volumes::{SpaceFacts, VolumeReport, VolumeRow};
+use crate::plan::volumes::{Past, SpaceFacts, VolumeReport, VolumeRow};
 use crate::present::volumes::NEARLY_FULL;
 use crate::terms::Order;
 
@@ -35,6 +34,8 @@ pub(crate) struct Volume {
     pub(crate) topics: u64,
     /// The part of `topics` in internal topics, the metadata log and checkpoints.
     pub(crate) system: u64,
+    /// The part of `topics` that the file system has reserved after the ends of segments. `system` does not include it.
+    pub(crate) preallocated: u64,
     pub(crate) stale: u64,
     /// The bytes that are not Kafka's; `None` until all of Kafka's files are counted.
     pub(crate) other: Option<u64>,
@@ -75,9 +76,12 @@ impl Volume {
             let stale: u64 = dirs.iter().map(|row| row.leftovers().allocated).sum();
             let of_users = dirs.iter().map(|row| row.kinds.of(UsageKind::Topics));
             let of_users: u64 = of_users.map(|usage| usage.allocated).sum();
+            let preallocated: u64 = dirs.iter().map(|row| row.facts.preallocated(|_| true)).sum();
+            let for_system: u64 = dirs.iter().map(|row| row.facts.preallocated(|kind| kind != UsageKind::Topics)).sum();
             Self {
                 rows,
-                system: kafka.saturating_sub(stale).saturating_sub(of_users),
+                system: kafka.saturating_sub(stale).saturating_sub(of_users).saturating_sub(for_system),
+                preallocated,
                 space: head.facts.space,
                 topics: kafka.saturating_sub(stale),
                 stale,
@@ -100,8 +104,7 @@ impl Volume {
     }
 
     /// Updates what changes between two walks: the space and the history.
-    pub(super) fn update(&mut self, report: &VolumeReport, samples: &Samples, writes: Option<&Writes>) {
-        let dirs: Vec<&Path> = self.dirs(report).map(|row| &*row.facts.dir).collect();
+    pub(super) fn update(&mut self, report: &VolumeReport, samples: &Samples, past: &[Past]) {
         let Some(head) = self.dirs(report).next() else {
             return;
         };
@@ -110,14 +113,15 @@ impl Volume {
             self.history = None;
             return;
         };
+        let past = past.iter().find(|past| past.holds(&head.facts.dir) && past.known_since().is_some());
         let is_minor =
             self.other.is_some() && self.kafka() < space.used() / MIN_KAFKA_SHARE && space.used_percent() < NEARLY_FULL;
         let (measure, current, samples) = match &head.facts.volume {
-            _ if is_minor && writes.is_some() => (Measure::Kafka, self.topics, &[][..]),
+            _ if is_minor && past.is_some() => (Measure::Kafka, self.topics, &[][..]),
             Some(volume) => (Measure::Volume, space.used(), samples.of(volume)),
             None => (Measure::Volume, space.used(), &[][..]),
         };
-        let sources = Sources { dirs: &dirs, writes, samples, now: report.at, current };
+        let sources = Sources { past, samples, now: report.at, current };
         self.history = History::of(measure, sources);
     }
 }

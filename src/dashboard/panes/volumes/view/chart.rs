@@ -9,7 +9,7 @@ use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Widget as _};
 
 use crate::dashboard::kit::view::{Prose, Theme, cells, sparkline, thin_line};
 use crate::dashboard::panes::volumes;
-use crate::dashboard::panes::volumes::state::history::{History, Measure};
+use crate::dashboard::panes::volumes::state::history::{History, Measure, Point};
 use crate::dashboard::panes::volumes::state::model::Volume;
 use crate::plan::volumes::Forecast;
 use crate::present::pressure::outlook_text;
@@ -42,7 +42,7 @@ pub(super) fn trend(volume: &Volume, width: u16, theme: &Theme) -> Option<Vec<Sp
         change => format!("{change} in {span}"),
     };
     let subject = if history.measure == Measure::Kafka { "topics " } else { "" };
-    let source = if history.estimated > 0 { " (estimated)" } else { "" };
+    let source = if history.estimated() > 0 { " (estimated)" } else { "" };
     let label = format!("  {subject}{change}{source}");
     let length = width.checked_sub(cells(label.len()))?.min(MAX_SPARKLINE_WIDTH);
     let heights = if is_steady { vec![0; length.into()] } else { history.heights(length) };
@@ -50,8 +50,8 @@ pub(super) fn trend(volume: &Volume, width: u16, theme: &Theme) -> Option<Vec<Sp
     (length >= MIN_SPARKLINE_WIDTH).then(|| vec![line, Span::raw(label)])
 }
 
-/// Draws the history under a caption that names its source. The projection continues it as a dotted line, on a time
-/// scale of its own.
+/// Draws the history under a caption that names its source. Only measured usage is a solid line, and an estimate is
+/// dotted. The projection continues it, on a time scale of its own.
 pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let Some(history) = &volume.history else {
         return;
@@ -63,9 +63,10 @@ pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &The
         Measure::Kafka => history.range().1,
     };
     let steps = u32::try_from(history.points.len().saturating_sub(1)).unwrap_or(1).max(1);
-    let point =
-        |(step, &bytes): (u32, &u64)| (f64::from(step) / f64::from(steps) - 1.0, f64::from(scaled(bytes, whole)));
-    let points: Vec<(f64, f64)> = (0..).zip(&history.points).map(point).collect();
+    let place = |(step, point): (u32, &Point)| {
+        (f64::from(step) / f64::from(steps) - 1.0, f64::from(scaled(point.bytes, whole)))
+    };
+    let points: Vec<(f64, f64)> = (0..).zip(&history.points).map(place).collect();
     let ahead = projection.map(|it| match it.outlook.level() {
         Some((_, 0)) => history.span_seconds,
         _ => volumes::text::future_span(it),
@@ -80,7 +81,18 @@ pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &The
         let dataset = Dataset::default().graph_type(GraphType::Line);
         dataset.data(data).marker(marker).style(style)
     };
-    let datasets = vec![line(&future, Marker::Dot, style), line(&points, Marker::Block, used_style(volume, theme))];
+    let mut datasets = vec![line(future.as_slice(), Marker::Dot, style)];
+    let mut rest = points.as_slice();
+    for run in history.points.chunk_by(|a, b| a.is_measured == b.is_measured) {
+        let Some((own, later)) = rest.split_at_checked(run.len()) else { break };
+        datasets.push(if run.iter().all(|point| point.is_measured) {
+            line(own, Marker::Block, used_style(volume, theme))
+        } else {
+            // The dots lead up to the next measured point.
+            line(rest.get(..=run.len()).unwrap_or(own), Marker::Dot, theme.dim)
+        });
+        rest = later;
+    }
     let span = volumes::text::span(history.span_seconds);
     let mut times = vec![format!("{span} ago"), "now".to_owned()];
     times.extend(ahead.map(|seconds| format!("+{}", volumes::text::span(seconds))));
@@ -101,7 +113,7 @@ fn caption(history: &History, projection: Option<&Forecast>, theme: &Theme) -> P
         Measure::Volume => "USED",
         Measure::Kafka => "TOPICS",
     };
-    let source = match history.estimated {
+    let source = match history.estimated() {
         0 => "measured",
         count if count + 1 >= history.points.len() => "estimated",
         _ => "partly estimated",

@@ -112,6 +112,10 @@ fn detail(item: &UsageItem, data: ItemData, theme: &Theme) -> Prose {
         let size = text::bytes(data.log_bytes);
         let size = format!("{size} in .log files, as the other panes show it");
         prose.labelled(label("SIZE"), Span::raw(size));
+        if data.preallocated > 0 {
+            let size = text::bytes(data.preallocated);
+            prose.text(format!("The file system has preallocated {size} for segments to grow into."), theme.text);
+        }
     } else if file_count(item).is_some() {
         prose.labelled(label("ON DISK"), Span::raw(format!("{size} allocated by {files}")));
     }

@@ -26,6 +26,8 @@ pub(super) const SIDE_BY_SIDE: u16 = 72;
 pub(super) const MIN_CHART_HEIGHT: u16 = 6;
 /// A part that is usually tiny is named from 1/N of the volume on.
 const NAMED_SHARE: u64 = 50;
+/// Preallocated blocks are a part of their own from 1/N of the volume on.
+const PREALLOCATED_SHARE: u64 = 1000;
 /// Below this height only a few topics are listed. Enter lists all.
 const TALL: u16 = 14;
 const FEW_TOPICS: usize = 5;
@@ -48,10 +50,13 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let counted = volume.kafka().saturating_add(volume.other.unwrap_or(0));
     let uncounted = space.map(|it| it.used().saturating_sub(counted));
     let is_large = |bytes: u64| space.is_some_and(|it| bytes > it.total / NAMED_SHARE);
-    let topics = volume.topics.saturating_sub(volume.system);
+    let is_notable = space.is_some_and(|it| volume.preallocated > it.total / PREALLOCATED_SHARE);
+    let preallocated = if is_notable { volume.preallocated } else { 0 };
+    let topics = volume.topics.saturating_sub(volume.system).saturating_sub(preallocated);
     let parts = [
         Some(("topics", Some(topics), '█', used_style(volume, theme))),
         is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
+        Some(("preallocated", Some(preallocated), '▄', theme.dim)),
         Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
         (volume.other).map(|it| ("other files", Some(it), '▒', theme.busy)),
         (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some(("uncounted", uncounted, '▒', theme.dim)),
