@@ -1,12 +1,13 @@
 //! The drill-down of the Volumes pane: what fills a log dir, a kind, a topic or a partition.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Span;
 
 use super::parts;
 use super::parts::{frame, order, split};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, size_bar};
+use crate::dashboard::panes::segments::view::preview;
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::VolumesView;
 use crate::dashboard::panes::volumes::state::items::{ItemData, UsageItem, UsageKey};
@@ -51,6 +52,11 @@ pub(super) fn render(table: &mut DataTable, state: &State, theme: &Theme, area: 
         },
     };
     table.render(&rows, theme, inner, buf);
+    if let (Some(dir), UsageKey::Log(name)) = (&view.open, &item.key) {
+        let used = u16::try_from(view.items().len() + 1).unwrap_or(u16::MAX);
+        let [_, unused] = Layout::vertical([Constraint::Length(used), Constraint::Fill(1)]).areas(inner);
+        preview::render(state, &(dir.clone(), name.clone()), theme, unused, buf);
+    }
 }
 
 fn columns(view: &VolumesView) -> Vec<Column> {
@@ -63,7 +69,7 @@ fn columns(view: &VolumesView) -> Vec<Column> {
     vec![
         Column::name("NAME").sorted(order(sort, VolumeColumn::Name)),
         number("ON DISK", VolumeColumn::Bytes, 0),
-        Column::flexible("SHARE", 14, 90),
+        Column::flexible("SHARE", 8, 90),
         Column::number(""),
         number("SIZE", VolumeColumn::Length, 0),
         Column::number("LAST 24 H").optional(1),

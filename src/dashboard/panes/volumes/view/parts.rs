@@ -28,9 +28,6 @@ pub(super) const MIN_CHART_HEIGHT: u16 = 6;
 const NAMED_SHARE: u64 = 50;
 /// Preallocated blocks are a part of their own from 1/N of the volume on.
 const PREALLOCATED_SHARE: u64 = 1000;
-/// Below this height only a few topics are listed. Enter lists all.
-const TALL: u16 = 14;
-const FEW_TOPICS: usize = 5;
 const LEGEND_GAP: &str = "   ";
 
 /// One part of a volume's bar.
@@ -176,7 +173,7 @@ pub(super) fn pictures(volume: &Volume, projection: Option<&Forecast>, theme: &T
 
 /// Returns the rows that the largest topics can fill.
 pub(super) fn largest_height(volume: &Volume) -> u16 {
-    cells(volume.largest.len().min(FEW_TOPICS) + usize::from(!volume.largest.is_empty()))
+    cells(volume.largest.len() + usize::from(!volume.largest.is_empty()))
 }
 
 /// Draws the largest topics as bars of their share of Kafka's files.
@@ -205,12 +202,7 @@ pub(super) fn largest(volume: &Volume, theme: &Theme, area: Rect, buf: &mut Buff
         });
         Row::new(cells.unwrap_or_default())
     };
-    let rows = Rows {
-        columns: &columns,
-        len: volume.largest.len().min(if area.height < TALL { FEW_TOPICS } else { usize::MAX }),
-        cursor: None,
-        row,
-    };
+    let rows = Rows { columns: &columns, len: volume.largest.len(), cursor: None, row };
     DataTable::default().render(&rows, theme, area, buf);
 }
 
