@@ -201,6 +201,18 @@ mod tests {
     }
 
     #[test]
+    fn a_copy_that_has_caught_up_and_rolled_is_dated_by_its_records() {
+        // A week of records arrived two hours ago. The segment then took new ones for an hour.
+        let segments = vec![
+            SegmentTimes { base_offset: 500, bytes: 168 * MIB, written_at: hours_ago(1) },
+            SegmentTimes { base_offset: 900, bytes: MIB, written_at: NOW },
+        ];
+        let mut load = volume(vec![ReplicaLoad { segments, begun: Some(hours_ago(2)), ..hourly(168, 500) }]);
+        load.date_the_rest(|_, _| Some(RecordTimes { oldest: hours_ago(169), newest: Some(hours_ago(1)) }));
+        assert_eq!(Past::of(&load).written[Path::new("/d/a-0")].day, 24 * MIB);
+    }
+
+    #[test]
     fn every_restored_log_is_dated_by_its_records_however_small() {
         // Each has 30 days of records in one segment, in a dir that was created an hour ago.
         let replica = |number: u32| ReplicaLoad {

@@ -383,10 +383,9 @@ impl ReplicaLoad {
         };
         let tail = closed.checked_sub(1).and_then(newest);
         let tail_lag = tail.and_then(|(index, at)| Some(age(at, self.segments.get(index)?.written_at)));
-        let lag = match head.newest {
-            Some(newest) => age(newest, first.written_at),
-            None => self.begun.map_or(0.0, |begun| age(head.oldest, begun)),
-        };
+        // A copy that has caught up within its first segment is late only at the start of that.
+        let start_lag = self.begun.map_or(0.0, |begun| age(head.oldest, begun));
+        let lag = head.newest.map_or(0.0, |newest| age(newest, first.written_at)).max(start_lag);
         // A copy is written much faster than its records were.
         let took = age(self.begun.unwrap_or(first.written_at), self.written_at()?);
         let is_late = tail_lag.is_some_and(|it| it > MAX_LAG);
