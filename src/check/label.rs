@@ -20,6 +20,8 @@ pub(crate) enum Label {
     DiskFilling,
     DiskFull,
     Degraded,
+    /// The broker is degraded, and partitions refuse the writes of producers.
+    WritesFail,
     Healthy,
     /// The facts that any other verdict needs are not available.
     Unknown,
@@ -44,6 +46,7 @@ impl Label {
             Self::DiskFilling => "DISK FILLING",
             Self::DiskFull => "DISK FULL",
             Self::Degraded => "DEGRADED",
+            Self::WritesFail => "WRITES FAIL",
             Self::Healthy => "HEALTHY",
             Self::Unknown => "UNKNOWN",
             Self::NoBroker => "NO BROKER",
@@ -54,6 +57,7 @@ impl Label {
     pub(crate) fn name(self) -> String {
         match self {
             Self::Healthy | Self::Unknown => "running".to_owned(),
+            Self::WritesFail => Self::Degraded.name(),
             label => label.text().to_lowercase().replace(' ', "_"),
         }
     }
@@ -86,9 +90,11 @@ impl Label {
             | Self::DiskFilling
             | Self::Degraded
             | Self::Unknown => Urgency::Work,
-            Self::Start(StartVerdict::DoNotStart) | Self::CrashLoop | Self::StartupFailed | Self::DiskFull => {
-                Urgency::Danger
-            }
+            Self::Start(StartVerdict::DoNotStart)
+            | Self::CrashLoop
+            | Self::StartupFailed
+            | Self::DiskFull
+            | Self::WritesFail => Urgency::Danger,
         }
     }
 }

@@ -111,8 +111,8 @@ pub enum Effect {
 /// An effect without a released variant of its own becomes a [`FormRequest`].
 pub(crate) fn released(effect: AppEffect) -> Option<Effect> {
     Some(match effect {
-        // A route comes from the check, which the event loop of another program does not run.
-        AppEffect::Route(_) => return None,
+        // The event loop of another program runs no check, so it has no route and no page for Kafka's log.
+        AppEffect::Route(_) | AppEffect::FollowKafkaLog(_) => return None,
         AppEffect::OpenBroker(index) => Effect::OpenBroker(index),
         AppEffect::List => Effect::List,
         AppEffect::ReadRetention => Effect::ReadRetention,

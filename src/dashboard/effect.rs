@@ -118,6 +118,8 @@ pub(crate) enum AppEffect {
     Submit(Submission),
     CancelSubmission,
     Route(RouteTask),
+    /// Starts or stops following the broker's server log.
+    FollowKafkaLog(bool),
 }
 
 /// The effects of one event, in the order in which they run.

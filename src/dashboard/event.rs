@@ -14,6 +14,7 @@ use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
 use crate::dashboard::forms::route::state::RouteEvent;
 use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::forms::submission::{FormResult, Submission};
+use crate::dashboard::panes::kafka_log::state::LogRead;
 use crate::dashboard::panes::recovery::state::detail::BytesView;
 use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
@@ -211,6 +212,8 @@ pub(crate) enum AppEvent {
     Answered(Answer),
     Service(ServiceEvent),
     Route(RouteEvent),
+    /// The broker's server log has changed, or cannot be read.
+    KafkaLog(LogRead),
     CleanupCandidates(Arc<CleanupCandidates>),
     CleanupAlternatives(Box<FreeOffer>),
     FreeFacts(Box<FreeFacts>),

@@ -49,6 +49,11 @@ pub(crate) fn is_dedicated_controller(node: &BrokerConfig) -> bool {
     has_role(node, "controller") && !has_role(node, "broker")
 }
 
+/// Returns what a message calls the node.
+pub(crate) fn node_noun(node: &BrokerConfig) -> &'static str {
+    if is_dedicated_controller(node) { "controller" } else { "broker" }
+}
+
 /// A listener that a broker opens.
 struct Listener<'a> {
     /// The entry in `listeners`.

@@ -116,17 +116,17 @@ impl GroupRow {
                 "The commit is after the log end. Once the log has grown, the group skips new records.".to_owned()
             }
             (Some(cut), _) => format!(
-                "The log was cut at offset {} after this commit, so the group can skip the new records from there.",
+                "The partition was truncated at offset {} after this commit, so the group can skip the new records from there.",
                 offset(cut.offset)
             ),
             (None, CommitState::Unknown) if self.log.is_none() => "The partition's log is not available.".to_owned(),
             (None, _) if let Some(at) = self.suspected_cut => format!(
-                "The commit's leader epoch points to a cut at offset {}, but some clients commit an old epoch. If the \
-                 log was cut there, reset the group with kafka-consumer-groups.sh --reset-offsets --to-offset {at}.",
+                "The commit's leader epoch points to a truncation at offset {}, but some clients commit an old epoch. If the \
+                 partition was truncated there, reset the group with kafka-consumer-groups.sh --reset-offsets --to-offset {at}.",
                 offset(at)
             ),
             (None, CommitState::Unknown) => {
-                "The log may have been cut below this commit, but nothing proves it.".to_owned()
+                "The partition may have been truncated below this commit, but nothing proves it.".to_owned()
             }
             _ => return None,
         })
@@ -178,15 +178,17 @@ impl GroupReport {
             let groups = self.rows.iter().filter(is_wanted).map(|it| &it.group);
             groups.collect::<BTreeSet<_>>().len() as u64
         };
-        let all = plural(count(|_| true), "group", "groups");
+        let groups = count(|_| true);
+        let all = plural(groups, "group", "groups");
         let place = if self.is_from_disk { " The broker is stopped, so this comes from its disk." } else { "" };
         match count(|it| it.cut.is_some()) {
             0 if self.has_findings() => format!(
-                "UNKNOWN: no commit of {all} is known to be beyond a cut, but not everything could be checked.{place}"
+                "UNKNOWN: not everything could be checked, so a group may have committed an offset that was truncated.{place}"
             ),
-            0 => format!("No commit of {all} is known to be beyond a cut.{place}"),
+            0 if groups == 0 => format!("No consumer group has committed an offset.{place}"),
+            0 => format!("Checked {all}, and found no commit of an offset that was truncated.{place}"),
             some => format!(
-                "BEYOND CUT: {} committed beyond the point where a log was cut, and can skip new records.{place}",
+                "BEYOND CUT: {} committed an offset that was truncated, and can skip new records.{place}",
                 plural(some, "group has", "groups have")
             ),
         }

@@ -8,22 +8,32 @@ use super::replicas;
 use super::start_verdict::disk_damage_text;
 use super::text::{age, bytes, clock, count, duration, finding_sentence, plural, progress, sentence};
 use crate::check::health::cluster::{ClusterHealth, Membership};
-use crate::check::health::{Health, HealthCause, PartitionState, StartupProgress};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::{Health, HealthCause, PartitionState, StartupProgress, Writes};
+use crate::check::label::Label;
 use crate::check::verdict::subject;
 use crate::observe::server_log::BootPhase;
 use crate::plan::preflight::out_of_reach_text;
 
 /// Returns the verdict and its reason, with the times of this host's zone.
 pub(crate) fn health_headline(health: &Health) -> String {
-    format!("{}: {}", health.label.text(), health_sentences(health, &TimeZone::system()).join(" "))
+    let (label, reason) = (health.label.text(), health_sentences(health, &TimeZone::system()).join(" "));
+    if health.label == Label::WritesFail {
+        // Scripts look for DEGRADED at the start of this line.
+        return format!("{}: {label}. {reason}", Label::Degraded.text());
+    }
+    format!("{label}: {reason}")
 }
 
 /// Returns the reason for a verdict.
 pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> {
     let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
-    let also = health.also.as_ref().map(|it| format!("Also: {}", statement(it, zone)));
+    // The sentence about the writes names the partitions that refuse them.
+    let also = health.also.as_ref().filter(|also| !matches!(also, HealthCause::Unavailable(_)));
+    let also = also.map(|it| format!("Also: {}", statement(it, zone)));
     let mut sentences = Vec::from_iter(losses);
     sentences.push(statement(&health.cause, zone));
+    sentences.extend(writes_text(health));
     sentences.extend(match &health.cause {
         HealthCause::Quorum(_) => {
             Vec::from_iter(health.node_kind.sample().and_then(|sample| cluster_trouble(sample.log.as_ref()?)))
@@ -35,6 +45,25 @@ pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> 
     sentences.extend(also);
     sentences.retain(|it| !it.is_empty());
     sentences
+}
+
+/// Says what happens to the writes of producers, if partitions lack replicas and the cause does not say it.
+fn writes_text(health: &Health) -> Option<String> {
+    let is_diagnosed = health.cause.diagnosis().is_some_and(|found| found.code == Diagnosis::WRITES_REFUSED);
+    match (&health.cause, health.writes) {
+        (HealthCause::Unavailable(_), _) => None,
+        (_, Writes::RefusedInLog) if is_diagnosed => None,
+        (_, Writes::Refused(state)) => Some(state_text(state)),
+        (_, Writes::RefusedInLog) => Some("Kafka's log shows that it refuses writes.".to_owned()),
+        (HealthCause::PeerFault { effect, .. }, Writes::Accepted { .. }) => {
+            Some(format!("{} {WRITES_SUCCEED}", state_text(*effect)))
+        }
+        (HealthCause::PeerFault { effect, .. }, Writes::Unknown) => {
+            Some(format!("{} It is unknown whether writes succeed.", state_text(*effect)))
+        }
+        (_, Writes::Accepted { under_replicated: 1.. }) => Some(WRITES_SUCCEED.to_owned()),
+        (_, Writes::Accepted { .. } | Writes::Unknown) => None,
+    }
 }
 
 /// Says why the cluster gave no answer, whatever the verdict is.
@@ -131,7 +160,6 @@ fn details(cause: &HealthCause) -> Vec<String> {
         HealthCause::StalledStartup { progress, .. } => {
             vec![startup_text(StartupProgress { seconds_left: None, ..*progress })]
         }
-        HealthCause::PeerFault { effect, .. } => vec![state_text(*effect)],
         HealthCause::CrashLoop { .. } => vec!["This one may succeed.".to_owned()],
         HealthCause::FailuresOvercome { failed, .. } => {
             vec![format!("The cause of the {failed} failed startups before it is gone.")]
@@ -162,12 +190,21 @@ fn details(cause: &HealthCause) -> Vec<String> {
 
 fn state_text(state: PartitionState) -> String {
     match state {
-        PartitionState::Leaderless(count) => format!("{} offline, without a leader.", partitions_are(count)),
-        PartitionState::BelowMinIsr(count) => format!("{} below min.insync.replicas.", partitions_are(count)),
+        PartitionState::Leaderless(count) => {
+            format!(
+                "{} no leader, so all writes to {} fail.",
+                plural(count, "partition has", "partitions have"),
+                if count == 1 { "it" } else { "them" }
+            )
+        }
+        PartitionState::BelowMinIsr(count) => {
+            format!("{} below min.insync.replicas, so writes with acks=all fail.", partitions_are(count))
+        }
         PartitionState::UnderReplicated(count) => format!("{} under-replicated.", partitions_are(count)),
     }
 }
 
+const WRITES_SUCCEED: &str = "Writes still succeed.";
 const NOT_LOADING: &str = "Kafka has not begun to load its partitions.";
 
 fn startup_text(startup: StartupProgress) -> String {

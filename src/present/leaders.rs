@@ -94,7 +94,9 @@ pub(super) fn nothing_text(plan: &ClusterPlan) -> &'static str {
     match plan.action {
         ClusterAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
         ClusterAction::Keep { .. } => "There is nothing to keep: this host saved no such change.",
-        ClusterAction::ResetGroups { .. } => "There is nothing to reset: no commit is known to be beyond a cut.",
+        ClusterAction::ResetGroups { .. } => {
+            "There is nothing to reset: no group is known to have committed an offset that was truncated."
+        }
         ClusterAction::CancelReassignments { .. } => {
             "There is nothing to cancel: the partitions are not being reassigned."
         }

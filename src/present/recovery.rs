@@ -1,5 +1,6 @@
 //! Describes findings and the steps of a recovery plan.
 
+use crate::format::file_name::LOCK;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{HandOver, LossDecision, LossReason, Quarantine, Repair, Step, StepAction, StopState};
 use crate::present::text;
@@ -70,7 +71,31 @@ pub fn finding(finding: &Finding) -> String {
 
 /// Returns the kind of a finding as the label of a table cell.
 pub(crate) fn finding_label(finding: &Finding) -> String {
-    capitalized(&code(finding.code))
+    match finding.code {
+        FindingCode::LogDir if finding.file.as_deref() == Some(LOCK) => "Unused .lock file".to_owned(),
+        // These codes name only a place, so the message must say what is wrong there.
+        FindingCode::LogDir | FindingCode::Volume | FindingCode::HostAdvice => first_clause(finding.statement()),
+        other => capitalized(&code(other)),
+    }
+}
+
+/// Returns the beginning of a sentence that fits a table cell.
+fn first_clause(sentence: &str) -> String {
+    const MAX_CHARS: usize = 32;
+    let mut clause = String::new();
+    for word in sentence.split(' ') {
+        let bare = word.trim_end_matches([',', ':', ';', '.']);
+        if clause.chars().count() + bare.chars().count() > MAX_CHARS {
+            clause.extend(bare.chars().take(MAX_CHARS.saturating_sub(clause.chars().count())));
+            return format!("{}…", clause.trim_end());
+        }
+        clause.push_str(bare);
+        if bare != word {
+            break;
+        }
+        clause.push(' ');
+    }
+    clause.trim_end().to_owned()
 }
 
 pub(crate) fn offset(offset: impl Into<Option<Offset>>) -> String {
@@ -210,5 +235,25 @@ pub fn hand_over(hand_over: HandOver) -> &'static str {
         HandOver::None => "the checkpoints stay as they are, so Kafka repeats the whole recovery",
         HandOver::Verify => "the recovery points are updated, so Kafka reads only each last segment again",
         HandOver::Clean => "a clean shutdown is marked, so Kafka skips recovery",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_label_of_a_log_dir_finding_says_what_was_found() {
+        let finding = |text| Finding::new(FindingCode::LogDir, Severity::Warning, text);
+        assert_eq!(finding_label(&finding("The log dir is offline: the broker is running.")), "The log dir is offline");
+        assert_eq!(
+            finding_label(&finding("The log dir does not exist. Kafka will exit.")),
+            "The log dir does not exist"
+        );
+        assert_eq!(
+            finding_label(&finding("A former log dir held 12 partitions in sync.")),
+            "A former log dir held 12 partiti…"
+        );
+        assert_eq!(finding_label(&finding("It is harmless.").file(LOCK)), "Unused .lock file");
     }
 }

@@ -147,7 +147,7 @@ pub(crate) fn writes_refused(
         short_list(partitions, 3)
     );
     let step = format!("{} To accept writes now, with fewer copies: {lower}", capitalized(&what));
-    Diagnosis::new("writes_refused", Harm::Outage, reason, step).on_screen(None, what)
+    Diagnosis::new(Diagnosis::WRITES_REFUSED, Harm::Outage, reason, step).on_screen(None, what)
 }
 
 /// `seconds` is the time that the follower needs if the producers write nothing more.

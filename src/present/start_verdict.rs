@@ -3,20 +3,27 @@
 use crate::check::problems::DiskDamage;
 use crate::check::report::{HostReport, StartRisk};
 use crate::check::verdict::{Assessment, Impact, StartCause, StartVerdict, subject};
-use crate::log::Damage;
+use crate::log::{Damage, FindingCode};
 use crate::plan::LossDecision;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, out_of_reach_text};
 use crate::present::account;
-use crate::present::text::{bytes, capitalized, count, plural};
+use crate::present::text::{bytes, capitalized, count, finding_sentence, plural};
 use crate::terms::{CommandLine, Order};
 
 /// Returns the verdict of a report and its reason.
 pub(crate) fn start_headline(report: &HostReport) -> String {
-    let statements = start_statements(&report.assessment, &report.loss);
-    let statements =
-        statements.iter().enumerate().map(|(index, it)| if index == 0 { it.clone() } else { capitalized(it) });
-    format!("{}: {}.", report.assessment.verdict.label(), statements.collect::<Vec<_>>().join(". "))
+    let assessment = &report.assessment;
+    let mut statements = start_statements(assessment, &report.loss).into_iter();
+    let mut sentences = Vec::from_iter(statements.next().map(|main| format!("{main}.")));
+    if assessment.cause == StartCause::Failure
+        && let Some(problem) = &assessment.problem
+        && named_cause(problem).is_none()
+    {
+        sentences.push(finding_sentence(problem.finding.statement()));
+    }
+    sentences.extend(statements.map(|statement| format!("{}.", capitalized(&statement))));
+    format!("{}: {}", assessment.verdict.label(), sentences.join(" "))
 }
 
 /// Returns the reason for a verdict as sentences without their final periods, the main one first. What they say about
@@ -96,14 +103,39 @@ pub(crate) fn failure_text(problem: &Problem) -> &'static str {
 }
 
 fn failure_reason(problem: &Problem) -> String {
+    let failure = failure_text(problem);
+    match (named_cause(problem), place_of(problem)) {
+        (Some(cause), _) => format!("{failure}, because {cause}"),
+        (None, Some(place)) => format!("{failure} because of {place}"),
+        (None, None) => failure.to_owned(),
+    }
+}
+
+/// Returns the cause of a fatal problem as a clause, if its code and its place say all about it. Any other cause needs
+/// the statement of its finding.
+pub(crate) fn named_cause(problem: &Problem) -> Option<String> {
+    let (dir, place) = (problem.dir.as_ref()?.display(), place_of(problem)?);
+    Some(match problem.finding.code {
+        FindingCode::NoSpace => format!("the volume of {dir} is full"),
+        FindingCode::NoInodes => format!("the volume of {dir} has too few free inodes"),
+        FindingCode::ReadOnlyVolume => format!("the volume of {dir} is mounted read-only"),
+        FindingCode::NotMounted => format!("the volume of {dir} is not mounted"),
+        FindingCode::LockHeld => format!("another process has locked {dir}"),
+        FindingCode::WrongOwner => format!("the broker's user lacks permissions for {place}"),
+        FindingCode::ForeignName => format!("it does not accept the name of {place}"),
+        FindingCode::NotAFile => format!("{place} is not a regular file"),
+        _ => return None,
+    })
+}
+
+/// Returns the file that a problem is in, or else its partition or log dir.
+fn place_of(problem: &Problem) -> Option<String> {
     let file = problem.finding.file.as_deref().filter(|file| *file != ".");
-    let cause = match (subject(problem), file) {
-        (Some(subject), Some(file)) if !file.starts_with('/') => format!(" because of {subject}/{file}"),
-        (_, Some(file)) => format!(" because of {file}"),
-        (Some(subject), None) => format!(" because of {subject}"),
-        (None, None) => String::new(),
-    };
-    format!("{}{cause}", failure_text(problem))
+    match (subject(problem), file) {
+        (Some(subject), Some(file)) if !file.starts_with('/') => Some(format!("{subject}/{file}")),
+        (_, Some(file)) => Some(file.to_owned()),
+        (subject, None) => subject,
+    }
 }
 
 /// Names the partitions, but no number: a finding counts only valid records, and the loss account counts all.
@@ -175,5 +207,32 @@ impl StartRisk {
                 plural(count, "partition", "partitions")
             ),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::check::report::BrokerState;
+    use crate::check::{CheckFacts, judge};
+
+    fn headline(code: FindingCode, text: &str) -> String {
+        let problem = Problem::new(code, StartupEffect::Exits, text).dir(Path::new("/data1"));
+        let facts = CheckFacts { broker: BrokerState::Stopped, by_rules: vec![problem], ..CheckFacts::default() };
+        start_headline(&judge(&facts, None))
+    }
+
+    #[test]
+    fn a_startup_that_would_fail_names_the_cause_and_not_only_its_place() {
+        assert_eq!(
+            headline(FindingCode::NoSpace, "Kafka needs about 648 KiB."),
+            "DO NOT START: Kafka would fail to start, because the volume of /data1 is full."
+        );
+        assert_eq!(
+            headline(FindingCode::LogDir, "The log dir does not exist. Kafka will exit."),
+            "DO NOT START: Kafka would fail to start because of /data1. The log dir does not exist."
+        );
     }
 }

@@ -17,6 +17,7 @@ pub(crate) enum Membership {
 
 /// The sums of one sample of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ClusterHealth {
     /// This host's broker. Only the partitions that concern it are counted.
     pub(crate) node_id: Option<i32>,
@@ -32,6 +33,8 @@ pub struct ClusterHealth {
     pub(crate) silent_peer: Option<i32>,
     /// Whether no controller answers either. Only a controller can shrink an ISR.
     pub(crate) is_isr_frozen: bool,
+    /// Whether `min.insync.replicas` of some partition is unknown.
+    pub(crate) lacks_min_isr: bool,
     /// The lowest id of a live broker with a replica outside the ISR.
     pub(crate) lagging_broker: Option<i32>,
 }
@@ -51,6 +54,7 @@ impl ClusterHealth {
         Self {
             silent_peer: silent.map(|(id, _)| *id),
             is_isr_frozen: silent.is_some() && lacks_controller,
+            lacks_min_isr: facts.judged_rows().any(|row| row.min_isr.is_none()),
             lagging_broker: lagging.filter(is_alive).min(),
             dead_peer: holders.filter(|id| Some(*id) != facts.node_id && !is_alive(id)).min(),
             node_id: facts.node_id,

@@ -12,6 +12,7 @@ mod rules;
 pub(crate) mod startup;
 #[cfg(test)]
 mod tests;
+mod writes;
 
 pub(crate) use self::all_clear::HEALTH_SOURCES;
 pub(crate) use self::cause::{HealthCause, PartitionState, StartupProgress};
@@ -19,6 +20,7 @@ use self::controller::NodeKind;
 pub(crate) use self::facts::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
+pub(crate) use self::writes::Writes;
 use super::label::Label;
 use crate::check::urgency::Urgency;
 
@@ -29,6 +31,7 @@ pub(crate) struct Health {
     pub(crate) label: Label,
     pub(crate) urgency: Urgency,
     pub(crate) cause: HealthCause,
+    pub(crate) writes: Writes,
     /// Whether this broker is in danger or one of its volumes is filling, even if the verdict names another problem.
     pub(crate) needs_attention: bool,
     /// The worst problem that does not follow from the cause.

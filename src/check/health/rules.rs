@@ -6,8 +6,10 @@ use super::diagnosis::{Diagnosis, Harm, is_replaced};
 use super::facts::Known;
 use super::progress::startup_stall;
 use super::startup::{is_overcome, may_recover, registration_remedy};
+use super::writes::{Writes, refusing_partitions};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
+use crate::check::label::Label;
 use crate::check::problems::DiskDamage;
 use crate::check::urgency::Urgency;
 use crate::check::verdict::fails_next_startup;
@@ -83,7 +85,15 @@ impl Health {
             None if facts.startup_losses > 0 => (HealthCause::StartupLosses(facts.startup_losses), None, 0),
             None => (without_problems(facts), None, 0),
         };
-        let (label, urgency) = cause.verdict();
+        let writes = match Writes::of(facts) {
+            // The ISR does not show that a disk of this broker has just failed or filled.
+            Writes::Accepted { .. } if cause.is_local_danger() => Writes::Unknown,
+            writes => writes,
+        };
+        let (label, urgency) = match cause.verdict() {
+            (Label::Degraded, _) if writes.are_refused() => (Label::WritesFail, Urgency::Danger),
+            verdict => verdict,
+        };
         let unreachable = if let ClusterAnswer::Unreachable(why) = facts.cluster { Some(why.to_owned()) } else { None };
         Self {
             unreachable,
@@ -100,6 +110,7 @@ impl Health {
             label,
             urgency: if startup_losses > 0 { Urgency::Danger } else { urgency },
             cause,
+            writes,
             also,
             before_restart: lost_quorum(known)
                 .or_else(|| missed_peer(known).filter(|it| matches!(it, HealthCause::PeerFault { dir: None, .. }))),
@@ -286,12 +297,7 @@ fn stuck(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 
 /// Some partitions reject writes.
 fn unavailable(known: Known<'_>) -> Option<HealthCause> {
-    let sums = known.facts.answer()?.sums;
-    let effect = match (sums.without_leader, sums.under_min_isr) {
-        (0, 0) => return None,
-        (0, below) => PartitionState::BelowMinIsr(below),
-        (offline, _) => PartitionState::Leaderless(offline),
-    };
+    let effect = refusing_partitions(known.facts)?;
     peer_fault(known, effect).or(Some(HealthCause::Unavailable(effect)))
 }
 

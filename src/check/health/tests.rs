@@ -51,6 +51,36 @@ fn a_dead_peer_outranks_the_lag() {
 }
 
 #[test]
+fn refused_writes_have_their_own_label_and_the_released_name() {
+    let mut leaderless = ClusterHealth { dead_peer: Some(2), ..lagging() };
+    leaderless.sums.without_leader = 1;
+    let in_log = &[diagnosis(Diagnosis::WRITES_REFUSED, Harm::Outage)];
+    let without_answer = HealthFacts { diagnoses: in_log, ..HealthFacts::default() };
+    for facts in [answered(&leaderless), without_answer] {
+        let health = judge_process(&facts, None);
+        assert_eq!((health.label, health.writes.name()), (Label::WritesFail, "refused"));
+        assert_eq!(health.label.name(), "degraded");
+        let headline = crate::present::health::health_headline(&health);
+        assert_eq!(headline.split('.').next(), Some("DEGRADED: WRITES FAIL"));
+    }
+}
+
+#[test]
+fn writes_are_said_to_succeed_only_with_all_the_evidence() {
+    let mut known = lagging();
+    known.sums.partitions = 4;
+    let writes = |facts: HealthFacts<'_>| judge_process(&facts, None).writes.name();
+    assert_eq!(writes(answered(&known)), "accepted");
+    assert_eq!(writes(answered(&ClusterHealth { lacks_min_isr: true, ..known })), "unknown");
+    assert_eq!(writes(answered(&ClusterHealth { silent_peer: Some(2), ..known })), "unknown");
+    assert_eq!(writes(answered(&ClusterHealth { membership: Membership::Fenced, ..known })), "unknown");
+    assert_eq!(writes(HealthFacts { has_hidden_topics: true, ..answered(&known) }), "unknown");
+    let diagnoses = &[diagnosis(Diagnosis::QUORUM_LOST, Harm::Outage)];
+    assert_eq!(writes(HealthFacts { diagnoses, ..answered(&known) }), "unknown");
+    assert_eq!(writes(HealthFacts::default()), "unknown");
+}
+
+#[test]
 fn a_log_dir_that_only_the_broker_reports_as_offline_outranks_the_lag() {
     let offline = json!({"broker": 1, "dir": "/d2", "state": "offline", "replicas": 0, "moving_here": 0});
     let volumes: &[BrokerVolume] = &[serde_json::from_value(offline).unwrap()];

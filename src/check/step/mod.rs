@@ -20,6 +20,8 @@ pub(crate) struct NextStep {
     pub(crate) code: Option<String>,
     /// The options that name this broker in the commands that the step mentions.
     pub(crate) options: GlobalOptions,
+    /// Whether this host's node is a dedicated controller, which the step must not call a broker.
+    pub(crate) is_for_controller: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,7 +88,12 @@ pub(crate) enum StepKind {
 impl From<StepKind> for NextStep {
     fn from(kind: StepKind) -> Self {
         let stops = matches!(kind, StepKind::EndCrashLoop(_) | StepKind::StopNow { .. } | StepKind::RecoverOffline(_));
-        Self { kind, code: stops.then(|| "stop_broker".to_owned()), options: GlobalOptions::NONE }
+        Self {
+            kind,
+            code: stops.then(|| "stop_broker".to_owned()),
+            options: GlobalOptions::NONE,
+            is_for_controller: false,
+        }
     }
 }
 
@@ -94,7 +101,8 @@ impl NextStep {
     /// The code of the step that brings other nodes back first.
     pub(crate) const OTHER_REPLICAS: &str = "other_replicas";
 
-    pub(crate) const NOTHING: Self = Self { kind: StepKind::Nothing, code: None, options: GlobalOptions::NONE };
+    pub(crate) const NOTHING: Self =
+        Self { kind: StepKind::Nothing, code: None, options: GlobalOptions::NONE, is_for_controller: false };
 
     /// Returns the step that applies a plan for the files of this broker.
     pub(crate) fn plan(action: String, arguments: Vec<String>) -> Self {

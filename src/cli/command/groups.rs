@@ -54,7 +54,7 @@ pub(in crate::cli) struct GroupsArgs {
     /// Only this group; can be repeated
     #[arg(long, value_name = "GROUP")]
     pub(in crate::cli) group: Vec<String>,
-    /// Plan to move each commit that is beyond a cut back to that cut
+    /// Plan to move each truncated commit back to the truncation point
     #[arg(long)]
     pub(in crate::cli) reset: bool,
     /// Print JSON lines

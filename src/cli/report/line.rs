@@ -244,6 +244,9 @@ pub(crate) struct Advice {
     /// Whether the verdict is HEALTHY. `health` has one value for that and for UNKNOWN.
     #[serde(skip_serializing_if = "Option::is_none")]
     healthy: Option<bool>,
+    /// Whether producers can write. `health` has one value for DEGRADED and for WRITES FAIL.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    writes: Option<&'static str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     diagnoses: Vec<DiagnosisFields>,
     #[serde(flatten)]
@@ -264,6 +267,7 @@ impl Advice {
             last_stop: report.last_stop.clone().map(Box::new),
             health: report.health.as_ref().map(|it| it.label.name()),
             healthy: report.health.as_ref().map(|it| it.label == crate::check::label::Label::Healthy),
+            writes: report.health.as_ref().map(|it| it.writes.name()),
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             saved_scan: report.saved_scan.clone(),

@@ -18,7 +18,7 @@ use crate::present::text::{bytes, capitalized, plural, sentence};
 use crate::terms::Order;
 
 /// The lines of a review that a full page may leave out, unless they are about a loss of valid data.
-const SIDE_LINES: [&str; 5] = ["Leader cuts", "Retention", "Refetch", "Repairs", "Next startup"];
+const SIDE_LINES: [&str; 5] = ["Diverged", "Retention", "Refetch", "Repairs", "Next startup"];
 /// How many names are listed before the rest is counted.
 pub(in crate::cli) const MAX_NAMES: usize = 3;
 

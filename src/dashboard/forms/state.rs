@@ -10,6 +10,7 @@ use super::route::state::RouteView;
 use super::submission::Submission;
 use crate::check::step::NextStep;
 use crate::dashboard::action::Action;
+use crate::dashboard::panes::kafka_log::state::KafkaLogView;
 use crate::dashboard::panes::records::state::Viewer;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::login::BrokerLogin;
@@ -51,6 +52,8 @@ pub struct DialogsView {
     /// The form that led to the open plan, to which Esc returns.
     pub(crate) origin: Option<Overlay>,
     pub(crate) viewer: Option<Viewer>,
+    /// The page of Kafka's log, while it takes the place of the Log pane.
+    pub(crate) kafka_log: Option<KafkaLogView>,
     /// The id of the viewer's newest read.
     pub(crate) last_read: u64,
     /// Whether the mouse is left to the terminal.

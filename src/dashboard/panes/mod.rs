@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster_volumes;
 pub(crate) mod controller;
+pub(crate) mod kafka_log;
 pub(crate) mod log;
 pub(crate) mod mirror;
 pub(crate) mod overview;

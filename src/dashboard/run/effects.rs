@@ -10,6 +10,7 @@ use super::workers::cleanup::{Amount, offer};
 use super::workers::cluster::ClusterWatch;
 use super::workers::failover::make_checklist;
 use super::workers::inspect::{Opened, Purpose, with_current_time};
+use super::workers::kafka_log::KafkaLogWatch;
 use super::workers::live::{apply_change, list_in_force, plan_balance, plan_change, plan_failover};
 use super::workers::log_view;
 use super::workers::message::spawn_event;
@@ -123,11 +124,22 @@ impl Dashboard {
             AppEffect::Submit(submission) => self.submit(submission),
             AppEffect::CancelSubmission => self.cancel_submission(),
             AppEffect::Route(task) => self.run_route_task(task),
+            AppEffect::FollowKafkaLog(is_open) => {
+                self.kafka_log = is_open.then(|| KafkaLogWatch::start(&self.messages));
+                self.find_kafka_log();
+            }
             AppEffect::SaveScreen => self.save_screen(),
             AppEffect::Record { file, known } => self.record(file, known),
             AppEffect::DrainInput => self.flags.drain = true,
             AppEffect::Log { target, level, text } => log_view::log(target, level, &text),
             AppEffect::Quit => self.flags.quit = true,
+        }
+    }
+
+    /// Has the open page of Kafka's log look for the log of the broker as it was last inspected.
+    pub(super) fn find_kafka_log(&self) {
+        if let (Some(watch), Some(host)) = (&self.kafka_log, &self.host) {
+            watch.follow(host);
         }
     }
 

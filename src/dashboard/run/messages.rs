@@ -126,7 +126,10 @@ impl Dashboard {
         // The state of each log dir comes from these two, so the volumes are read again with the new ones.
         let has_changed =
             self.host.as_ref().is_some_and(|it| it.presence != host.presence || it.log_dirs != host.log_dirs);
-        self.host = Some(host);
+        let is_first = self.host.replace(host).is_none();
+        if is_first || has_changed {
+            self.find_kafka_log();
+        }
         if has_changed {
             self.update(AppEvent::HostChanged);
         }

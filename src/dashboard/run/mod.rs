@@ -7,6 +7,7 @@ mod diagnosis;
 mod effects;
 mod login;
 mod messages;
+mod opening;
 mod query;
 mod requests;
 mod route;
@@ -17,7 +18,6 @@ pub(crate) mod terminal;
 mod workers;
 
 use std::io;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -29,6 +29,8 @@ use tokio::time::{Instant, sleep_until};
 use self::changes::Changes;
 use self::check::AutoCheck;
 use self::messages::Inspections;
+pub(crate) use self::opening::Start;
+pub use self::opening::{Opening, Show};
 use self::sampling::Sampling;
 use self::signals::Signals;
 use self::terminal::Screen;
@@ -36,6 +38,7 @@ use self::workers::advice::Offered;
 use self::workers::boot::BootObserver;
 use self::workers::cluster::ClusterWatch;
 use self::workers::input::{Input, has_hung_up, spawn_input};
+use self::workers::kafka_log::KafkaLogWatch;
 use self::workers::message::Message;
 use self::workers::planning::Task;
 use self::workers::replay::{ReplayClock, spawn_replay};
@@ -45,7 +48,7 @@ use crate::dashboard::effect::Target;
 use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::panes::replicas;
-use crate::dashboard::screen::root::{Appearance, Root};
+use crate::dashboard::screen::root::Root;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::{Setup, State, Subject};
@@ -75,41 +78,6 @@ const FRAME: Duration = Duration::from_millis(100);
 /// The same for a remote terminal.
 const FRAME_REMOTE: Duration = Duration::from_millis(250);
 
-/// What the dashboard is opened with.
-#[derive(Debug)]
-pub struct Opening {
-    /// Settings and host.
-    pub context: Context,
-    /// The brokers that were found; several make a chooser.
-    pub candidates: Vec<Candidate>,
-    /// What else was found while looking for brokers, a sentence each.
-    pub notes: Vec<String>,
-    /// The theme and the character set.
-    pub look: Appearance,
-    /// Whether the terminal is remote, so that frames are sent less often.
-    pub remote: bool,
-    /// The host or the recording to show.
-    pub show: Show,
-}
-
-/// What the dashboard opens on.
-#[derive(Debug)]
-pub enum Show {
-    /// This host.
-    Host,
-    /// This host, with the mirror pane in front.
-    Mirror,
-    /// This host; what is seen goes to a new file too.
-    AndRecord(PathBuf),
-    /// A recording.
-    Recording {
-        /// The recording to replay.
-        recording: Recording,
-        /// How many times faster than it happened.
-        speed: u32,
-    },
-}
-
 /// Shows the dashboard until it is left; returns the id of a job that still runs.
 ///
 /// # Errors
@@ -117,17 +85,6 @@ pub enum Show {
 /// Returns an error if the terminal cannot be opened, read or written.
 pub fn run(opening: Opening) -> io::Result<Option<String>> {
     run_from(opening, Start::default())
-}
-
-/// What the dashboard shows first.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Start {
-    /// The pane in front, if not the usual one.
-    pub(crate) pane: Option<PaneId>,
-    /// One line that suggests what to try.
-    pub(crate) hint: Option<String>,
-    /// The line that replaces it once a job has ended.
-    pub(crate) hint_after_job: Option<String>,
 }
 
 /// Does the same as [`run`], beginning at `start`.
@@ -193,6 +150,8 @@ pub(super) struct Dashboard {
     pub(super) job: Option<WatchedJob>,
     /// Watches the broker's startup.
     boot: Option<BootObserver>,
+    /// Follows the server log while its page is open.
+    kafka_log: Option<KafkaLogWatch>,
     /// The recording that is made.
     pub(super) recorder: Option<Recorder>,
     /// The clock of the recording that is shown.
@@ -289,6 +248,7 @@ impl Dashboard {
             gate: None,
             job: None,
             boot: None,
+            kafka_log: None,
             recorder: None,
             replay,
             cluster: None,

@@ -9,6 +9,7 @@ use super::mentions::first_key;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::view::drawn::Target;
 use crate::dashboard::kit::view::{KeyHint, NEXT_STEP, Prose, Theme, clickable_keys, key_lines, with_keys};
+use crate::dashboard::panes::kafka_log::failure::has_logged_failure;
 use crate::dashboard::state::{State, Subject};
 use crate::dashboard::verdict::HostVerdict;
 use crate::present::facts::Presence;
@@ -83,6 +84,9 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
             },
         );
     }
+    if has_logged_failure(state) && state.view.kafka_log().is_none() {
+        optional.insert(0, KeyHint::new("8", "Kafka's error"));
+    }
     optional.retain(|hint| can_apply(state, hint.key));
     let advice = state.shown().logs.advice();
     if advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery) {
@@ -125,7 +129,7 @@ fn can_apply(state: &State, key: &str) -> bool {
         }
         "V" | "W" | "F" => is_host,
         "x" => is_live,
-        "/" => pane != PaneId::Log || state.view.dialogs.viewer.is_some(),
+        "/" => pane != PaneId::Log || state.view.dialogs.viewer.is_some() || state.view.kafka_log().is_some(),
         _ => true,
     }
 }

@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
-use ratatui::widgets::Widget as _;
+use ratatui::widgets::{Clear, Widget as _};
 
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::fill;
@@ -11,6 +11,7 @@ use crate::dashboard::kit::view::drawn::{Target, clickable};
 use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Theme, cells};
 use crate::dashboard::panes::controller::pane_title;
+use crate::dashboard::panes::kafka_log::state::{KAFKA_LOG_KEY, KAFKA_LOG_TITLE};
 use crate::dashboard::state::login::BrokerLogin;
 use crate::dashboard::state::{State, Subject};
 use crate::dashboard::verdict::host::broker_state;
@@ -91,28 +92,80 @@ fn mode(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
     parts
 }
 
+/// How much the tabs show of the panes that are not in front.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum TabStyle {
+    Spaced,
+    /// One space separates the tabs, and a title has only its first word.
+    Tight,
+    KeysOnly,
+}
+
+struct Tab {
+    key: char,
+    title: &'static str,
+    is_in_front: bool,
+    action: Action,
+}
+
+impl Tab {
+    fn line(&self, style: TabStyle, theme: &Theme) -> Line<'static> {
+        let (key, title) = (self.key, self.title);
+        let first_word = title.split(' ').next().unwrap_or(title);
+        if self.is_in_front {
+            let title = if style == TabStyle::Tight { first_word } else { title };
+            return Line::from(Span::styled(format!(" {key} {title} "), theme.tab));
+        }
+        let title = match style {
+            TabStyle::Spaced => format!("{title} "),
+            TabStyle::Tight => first_word.to_owned(),
+            TabStyle::KeysOnly => String::new(),
+        };
+        Line::from(vec![Span::styled(format!(" {key} "), theme.key), Span::styled(title, theme.text)])
+    }
+}
+
+fn tabs(state: &State) -> Vec<Tab> {
+    let shows_kafka_log = state.view.kafka_log().is_some();
+    let of_pane = |pane: PaneId| Tab {
+        key: pane.digit(),
+        title: pane_title(pane, state),
+        is_in_front: pane == state.view.pane && !shows_kafka_log,
+        action: Action::ShowPane(pane),
+    };
+    let kafka_log = state.has_kafka_log_tab().then_some(Tab {
+        key: KAFKA_LOG_KEY,
+        title: KAFKA_LOG_TITLE,
+        is_in_front: shows_kafka_log,
+        action: Action::Choose(KAFKA_LOG_KEY),
+    });
+    state.tabs().into_iter().map(of_pane).chain(kafka_log).collect()
+}
+
 /// Draws the tabs. A narrow screen names only the pane in front.
 pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let tabs = |names_all: bool| {
-        let tab = |pane: PaneId| {
-            let (digit, title) = (pane.digit(), pane_title(pane, state));
-            if pane == state.view.pane {
-                vec![Span::styled(format!(" {digit} {title} "), theme.tab)]
-            } else {
-                let title = if names_all { format!("{title} ") } else { String::new() };
-                let digit = Span::styled(format!(" {digit} "), theme.key);
-                vec![digit, Span::styled(title, theme.text)]
-            }
-        };
-        let panes = state.tabs().into_iter();
-        panes.map(|pane| (pane, Line::from(tab(pane)))).collect::<Vec<_>>()
+    let tabs = tabs(state);
+    let style_within = |width: u16| {
+        let fits = |style: &TabStyle| cells(tabs.iter().map(|tab| tab.line(*style, theme).width()).sum()) <= width;
+        [TabStyle::Spaced, TabStyle::Tight].into_iter().find(fits)
     };
-    let full_width: usize = tabs(true).iter().map(|(_, tab)| tab.width()).sum();
+    // The banner may have put its key at the end of this row. It stays there unless the titles need that space.
+    let blank = cells(area.positions().take_while(|at| buf.cell(*at).is_some_and(|cell| cell.symbol() == " ")).count());
+    let free = if blank < area.width { blank.saturating_sub(1) } else { blank };
+    let style = match (style_within(free), style_within(area.width)) {
+        (Some(style), _) => style,
+        (None, Some(style)) => {
+            Clear.render(area, buf);
+            style
+        }
+        (None, None) => TabStyle::KeysOnly,
+    };
     let mut x = area.x;
-    for (pane, tab) in tabs(cells(full_width) <= area.width) {
-        let place = Rect::new(x, area.y, cells(tab.width()), 1).intersection(area);
-        clickable(place, Target::Act(Action::ShowPane(pane)));
-        tab.render(place, buf);
+    for tab in tabs {
+        let line = tab.line(style, theme);
+        let place = Rect::new(x, area.y, cells(line.width()), 1).intersection(area);
+        clickable(place, Target::Act(tab.action));
+        line.render(place, buf);
         x = place.right();
     }
 }

@@ -7,6 +7,7 @@ use tui_input::InputRequest;
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
 use crate::dashboard::kit::FOLD_KEY;
+use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::verdict::details::VERDICT_KEY;
 use crate::present::deleted::SAVE_KEY;
 use crate::terms::broker_login::LOGIN_KEY;
@@ -98,13 +99,19 @@ pub(crate) static FORMS: [Binding; 9] = [
 ];
 
 /// More keys that mean the same on every pane. The length of [`GLOBAL`] is part of its public type.
-pub(crate) static ROW: [Binding; 6] = [
+pub(crate) static ROW: [Binding; 7] = [
     binding(&[Enter], "Enter → l", "Go one level down", act(Action::Enter)),
     binding(&[Char('d')], "d", "Show the details of the selected row", act(Action::Choose('d'))),
     binding(&[Char(VERDICT_KEY)], "D", "Show the whole verdict", act(Action::Choose(VERDICT_KEY))),
     binding(&[Char('V')], "V", "Show the records of the selected row", act(Action::Choose('V'))),
     binding(&[Char(LOGIN_KEY)], "L", "Connect as the broker does to its peers", act(Action::Choose(LOGIN_KEY))),
     binding(&[Char('M')], "M", "Turn the mouse off to select text, or on again", act(Action::Choose('M'))),
+    binding(
+        &[Char(KAFKA_LOG_KEY)],
+        "8",
+        "Kafka's own log, at the cause of a failure",
+        act(Action::Choose(KAFKA_LOG_KEY)),
+    ),
 ];
 
 /// Checks whether a pane's key repeats one that works everywhere. It keeps working, but only the common key is shown.

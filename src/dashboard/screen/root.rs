@@ -25,6 +25,7 @@ use crate::dashboard::kit::view::drawn::Drawn;
 use crate::dashboard::kit::view::{Prose, Theme, drawn, names};
 use crate::dashboard::panes::cluster_volumes::view::ClusterVolumesPane;
 use crate::dashboard::panes::controller::ControllerPage;
+use crate::dashboard::panes::kafka_log::view::KafkaLogPane;
 use crate::dashboard::panes::log::view::LogPane;
 use crate::dashboard::panes::mirror::view::MirrorPane;
 use crate::dashboard::panes::overview::view::OverviewPane;
@@ -71,6 +72,7 @@ pub struct Root {
     cluster_volumes: ClusterVolumesPane,
     replicas: ReplicasPane,
     log: LogPane,
+    kafka_log: KafkaLogPane,
     viewer: ViewerPane,
     pub(crate) drawn: RefCell<Drawn>,
 }
@@ -87,6 +89,7 @@ impl Root {
             cluster_volumes: ClusterVolumesPane::default(),
             replicas: ReplicasPane::default(),
             log: LogPane::new(look.log_times),
+            kafka_log: KafkaLogPane::default(),
             viewer: ViewerPane::default(),
             drawn: RefCell::default(),
             appearance: look,
@@ -140,8 +143,8 @@ impl Root {
         header::render_title(state, &theme, title, buf);
         verdict.render(text_area(verdict_area), buf);
 
-        header::render_tabs(state, &theme, tabs, buf);
         verdict.render_more(text_area(verdict_area.union(tabs)), buf);
+        header::render_tabs(state, &theme, tabs, buf);
         match ControllerPage::in_place_of(state.view.pane, state) {
             Some(mut controller) if state.view.dialogs.viewer.is_none() => controller.render(state, &theme, pane, buf),
             _ => self.pane_mut(state).render(state, &theme, pane, buf),
@@ -183,6 +186,7 @@ impl Root {
             PaneId::Volumes => &self.volumes,
             PaneId::Replicas => &self.replicas,
             PaneId::Mirror => &self.mirror,
+            PaneId::Log if state.view.kafka_log().is_some() => &self.kafka_log,
             PaneId::Log => &self.log,
         }
     }
@@ -197,6 +201,7 @@ impl Root {
             PaneId::Volumes => &mut self.volumes,
             PaneId::Replicas => &mut self.replicas,
             PaneId::Mirror => &mut self.mirror,
+            PaneId::Log if state.view.kafka_log().is_some() => &mut self.kafka_log,
             PaneId::Log => &mut self.log,
         }
     }

@@ -129,6 +129,11 @@ impl State {
         all.filter(|it| *it != PaneId::Mirror || has_mirror).collect()
     }
 
+    /// Checks whether Kafka's log has a tab. A recording has no such log.
+    pub(crate) fn has_kafka_log_tab(&self) -> bool {
+        self.world.logs.has_check() || self.view.kafka_log().is_some()
+    }
+
     /// Returns the partition that is open or under the cursor.
     pub fn selected_log(&self) -> Option<&LogRow> {
         let open = self.view.detail.as_ref().map(|detail| detail.log);

@@ -6,6 +6,7 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::state::DialogsView;
 use crate::dashboard::panes::cluster_volumes::state::ClusterVolumesView;
+use crate::dashboard::panes::kafka_log::state::KafkaLogView;
 use crate::dashboard::panes::mirror::state::MirrorView;
 use crate::dashboard::panes::overview::state::Focus;
 use crate::dashboard::panes::recovery::state::LogTable;
@@ -96,6 +97,11 @@ impl View {
     pub(crate) fn all_overlays(&self) -> impl Iterator<Item = &Overlay> {
         let covered = self.dialogs.viewer.iter().flat_map(|it| &it.covered);
         covered.chain(&self.overlays)
+    }
+
+    /// Returns the page of Kafka's log, if it is the pane in front.
+    pub(crate) fn kafka_log(&self) -> Option<&KafkaLogView> {
+        self.dialogs.kafka_log.as_ref().filter(|_| self.pane == PaneId::Log)
     }
 
     /// Shows a notice.

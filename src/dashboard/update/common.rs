@@ -75,6 +75,7 @@ pub(super) fn apply_filter(state: &mut State, filter: Filter) {
             view.mirror.filter = filter;
             view.mirror.touch();
         }
+        PaneId::Log if let Some(page) = &mut view.dialogs.kafka_log => page.set_filter(filter),
         _ => {
             view.table.filter = filter;
             view.table.touch();
@@ -88,6 +89,7 @@ pub(super) fn filter(state: &State) -> &Filter {
         PaneId::Segments => &state.view.segments.filter,
         PaneId::Volumes => &state.view.volumes.filter,
         PaneId::Mirror => &state.view.mirror.filter,
+        PaneId::Log if let Some(page) = state.view.kafka_log() => page.filter(),
         _ => &state.view.table.filter,
     }
 }

@@ -10,8 +10,9 @@ use crate::dashboard::forms::{
     command, free_space, menu, next_step, plan, retention, service, shell_commands, truncate,
 };
 use crate::dashboard::kit::cursor;
+use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
-use crate::dashboard::panes::{mirror, overview, records, recovery, replicas, segments, volumes};
+use crate::dashboard::panes::{kafka_log, mirror, overview, records, recovery, replicas, segments, volumes};
 use crate::dashboard::query::Question;
 use crate::dashboard::recording::known;
 use crate::dashboard::selection;
@@ -34,7 +35,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
             PaneId::Volumes => volumes::update::on_action(state, &action, effects),
             PaneId::Replicas => replicas::update::on_action(state, &action, effects),
             PaneId::Mirror => mirror::update::on_action(state, &action, effects),
-            PaneId::Log => false,
+            PaneId::Log => kafka_log::update::on_action(state, &action, effects),
         };
     if is_handled {
         return;
@@ -47,6 +48,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
             let dialog = details(state);
             state.view.overlays.push(dialog);
         }
+        Action::Choose(KAFKA_LOG_KEY) => kafka_log::update::open(state, effects),
         Action::Choose(SAVE_KEY) => tasks::save(state, Vec::new(), effects),
         Action::Choose(LOGIN_KEY) => effects.push(AppEffect::Ask(Question::UseBrokerLogin)),
         Action::Choose('M') => tasks::run(state, command::tasks::Task::Mouse, effects),
@@ -156,7 +158,7 @@ fn open_filter(state: &mut State, effects: &mut Effects) {
         show(state, state.view.focus.pane(), effects);
     }
     match state.view.pane {
-        PaneId::Log => {
+        PaneId::Log if state.view.kafka_log().is_none() => {
             let text = "The log has no text filter. Press v to choose the levels.";
             return state.view.tell(Level::Note, text, state.now);
         }

@@ -22,7 +22,7 @@ use crate::dashboard::event::AppEvent;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{free_space, plan, retention, route, service, undo};
 use crate::dashboard::panes::recovery::state::detail::BytesView;
-use crate::dashboard::panes::{mirror, records, recovery, replicas, segments, volumes};
+use crate::dashboard::panes::{kafka_log, mirror, records, recovery, replicas, segments, volumes};
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::Level;
@@ -40,6 +40,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         keys::dispatch(state, action, &mut effects);
     }
     records::update::after_event(state, &mut effects);
+    kafka_log::update::after_event(state, &mut effects);
     forms::after_event(state, &mut effects);
     let is_watching = watches_cluster(state);
     if is_watching != was_watching {
@@ -85,6 +86,7 @@ fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
         AppEvent::StoredReplicas(stored) => replicas::update::on_stored(state, stored),
         AppEvent::ControllerFound => state.world.logs.node_kind = NodeKind::Controller(None),
         AppEvent::ControllerSampled(sample) => state.world.logs.node_kind = NodeKind::Controller(Some(sample)),
+        AppEvent::KafkaLog(read) => kafka_log::update::on_read(state, read),
         AppEvent::Mirror(read) => mirror::update::on_read(state, read),
         AppEvent::Notice { level, text } => notify(state, effects, level, &text),
         AppEvent::RecheckDue => check::on_recheck_due(state),

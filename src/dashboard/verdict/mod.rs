@@ -15,7 +15,7 @@ pub(crate) mod wording;
 
 use std::mem::{Discriminant, discriminant};
 
-use crate::check::health::{HealthCause, PartitionState};
+use crate::check::health::{HealthCause, PartitionState, Writes};
 use crate::check::label::Label;
 use crate::check::verdict::{Assessment, StartCause};
 use crate::log::FindingCode;
@@ -43,6 +43,8 @@ pub(crate) struct HostVerdict {
     pub(crate) kind: Label,
     pub(crate) cause: Option<CauseKind>,
     pub(crate) urgency: Urgency,
+    /// Whether the partitions of a running broker take writes.
+    pub(crate) writes: Writes,
     /// Why, in full sentences.
     pub(crate) sentences: Vec<String>,
     /// The part of the reason that the header shows.
@@ -69,6 +71,7 @@ impl HostVerdict {
             kind: label,
             cause: None,
             urgency: label.urgency(),
+            writes: Writes::Unknown,
             brief: sentences.join(" "),
             sentences,
             has_more_problems: false,

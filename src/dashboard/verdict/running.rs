@@ -92,6 +92,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     let health = judge_process(&facts, world.logs.report().map(|it| it.problems.as_slice()));
     let mut verdict = HostVerdict::of_sentences(health.label, health_sentences(&health, &state.setup.zone));
     verdict.cause = Some(CauseKind::of_health(&health.cause));
+    verdict.writes = health.writes;
     if matches!(health.cause, HealthCause::EmergencySetting { .. }) && health.startup_losses == 0 {
         verdict.brief = statement(&health.cause, &state.setup.zone);
     }

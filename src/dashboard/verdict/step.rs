@@ -182,16 +182,17 @@ fn settle_setting(state: &State) -> Words {
 }
 
 pub(super) fn start_command(state: &State) -> String {
+    let node = state.shown().logs.node_kind.noun();
     if state.can_start_and_stop() {
-        return format!("press {START_KEY} to start the broker.");
+        return format!("press {START_KEY} to start the {node}.");
     }
     // The check knows whether the unit is held, and how to release it.
     if let Some(StepKind::Start(Some(command))) = state.shown().logs.advice().map(|it| &it.step.kind) {
-        return format!("start the broker: {command}");
+        return format!("start the {node}: {command}");
     }
     let broker = state.shown().broker.as_ref();
     match broker.and_then(|broker| broker.supervisor.as_ref()) {
-        Some(unit) => format!("start the broker: systemctl start {}", shell::quote(&unit.name)),
-        None => "start the broker.".to_owned(),
+        Some(unit) => format!("start the {node}: systemctl start {}", shell::quote(&unit.name)),
+        None => format!("start the {node}."),
     }
 }

@@ -16,7 +16,7 @@ use crate::plan::loss::{LossEntry, Unchecked};
 use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::pressure::{cause_text, filled_text};
-use crate::present::start_verdict::{start_statements, unread_transactions_statement};
+use crate::present::start_verdict::{named_cause, start_statements, unread_transactions_statement};
 use crate::present::text::{bytes, finding_sentence};
 use crate::terms::rights;
 
@@ -151,7 +151,9 @@ impl StartText {
         let has_loss = logs.start_loss().is_some_and(|it| {
             it.unchecked.contains(&Unchecked::LostWrites) || it.entries.iter().any(LossEntry::is_data_loss)
         });
-        let shown = match report.assessment.problem.as_ref().map(|it| (it.kind(), Impact::of(it))) {
+        let problem = report.assessment.problem.as_ref();
+        let shown = match problem.map(|it| (it.kind(), Impact::of(it))) {
+            Some((_, Impact::Fatal)) if problem.and_then(named_cause).is_some() => 1,
             Some((ProblemKind::Log, Impact::DataLoss)) => 1,
             Some((_, Impact::Fatal | Impact::DataLoss)) => 2,
             Some(_) => 2 + usize::from(has_loss),

@@ -5,7 +5,7 @@ use std::sync::{PoisonError, RwLock};
 
 use super::{SearchResult, only_candidate};
 use crate::context::{ErrorCode, OpError};
-use crate::host::ports::is_dedicated_controller;
+use crate::host::ports::{is_dedicated_controller, node_noun};
 use crate::host::{Candidate, Identity};
 use crate::terms::shell;
 
@@ -73,7 +73,7 @@ pub(super) fn choices(candidates: &[Candidate]) -> Vec<String> {
             (None, Some(path)) => format!("--config {}", shell::quote(path)),
             (None, None) => format!("--log-dirs {}", shell::quote(candidate.label())),
         };
-        let role = if is_dedicated_controller(&candidate.broker) { "controller" } else { "broker" };
+        let role = node_noun(&candidate.broker);
         let node = own.id.map(|id| format!("{role} {id}, ")).unwrap_or_default();
         let state = if candidate.was_used() { "" } else { ", new or not mounted" };
         lines.push(format!("{option}  ({node}{}; log dirs: {}{state})", candidate.found_by, candidate.log_dirs_text()));

@@ -142,7 +142,7 @@ fn with_line(line: Option<String>, exit: String) -> String {
     line.map(|line| format!("{line} ({exit})")).unwrap_or(exit)
 }
 
-fn is_error(line: &str) -> bool {
+pub(super) fn is_error(line: &str) -> bool {
     ["Error", "ERROR", "Exception", "Unrecognized", "insufficient memory"].iter().any(|it| line.contains(it))
 }
 

@@ -52,9 +52,41 @@ pub(super) struct Failure {
     pub(super) hangs: bool,
 }
 
+/// The lines that explain a fatal error.
+struct FatalLines<'a> {
+    /// The fatal line, or the error that it only repeats.
+    main: &'a BootProblem,
+    /// An error before it that may or may not have caused it.
+    earlier: Option<&'a BootProblem>,
+}
+
 impl Failure {
     /// Returns the first fatal error, with the error that explains it; `None` if no line is fatal.
     pub(super) fn fatal(&self, troubles: &[BootProblem]) -> Option<String> {
+        let FatalLines { main, earlier } = self.fatal_lines(troubles)?;
+        Some(match earlier {
+            Some(error) => format!("{}{EARLIER_ERROR}{}", describe(main), describe(error)),
+            None => describe(main),
+        })
+    }
+
+    /// Returns why the startup hangs; `None` if it does not.
+    pub(super) fn hang(&self, troubles: &[BootProblem]) -> Option<String> {
+        Some(format!("{HANGS}: {}", describe(self.hang_line(troubles)?)))
+    }
+
+    /// Returns the error after which a log breaks off at `last` without a fatal line.
+    pub(super) fn last_error(&self, troubles: &[BootProblem], last: LineTime) -> Option<String> {
+        Some(format!("{} (the log ends after this error)", describe(self.last_error_line(troubles, last)?)))
+    }
+
+    /// Returns the line that one of the three causes above begins with.
+    pub(super) fn main_line<'a>(&self, troubles: &'a [BootProblem], last: LineTime) -> Option<&'a BootProblem> {
+        let fatal = self.fatal_lines(troubles).map(|lines| lines.main);
+        fatal.or_else(|| self.hang_line(troubles)).or_else(|| self.last_error_line(troubles, last))
+    }
+
+    fn fatal_lines<'a>(&self, troubles: &'a [BootProblem]) -> Option<FatalLines<'a>> {
         let is_fatal = |trouble: &BootProblem| matches!(trouble.event, BootEvent::Fatal(_));
         let at = troubles.iter().position(is_fatal)?;
         let (before, fatal) = (troubles.get(..at)?, troubles.get(at)?);
@@ -66,30 +98,24 @@ impl Failure {
                 let mut dirs = text.split([' ', ',']).filter(|word| word.starts_with('/'));
                 dirs.any(|dir| message.contains(dir))
             };
-            return Some(errors(before).find(names_dir).map_or(text.clone(), describe));
+            return Some(FatalLines { main: errors(before).find(names_dir).unwrap_or(fatal), earlier: None });
         }
         let recent = before.get(self.survived..).unwrap_or_default();
-        let same = errors(recent).find(|error| has_same_exception(error, fatal));
-        let other = errors(recent).find(|error| fatal.time.0 - error.time.0 <= SURVIVED_MS);
-        Some(match (same, other) {
-            (Some(error), _) => describe(error),
-            (None, Some(error)) => format!("{text}{EARLIER_ERROR}{}", describe(error)),
-            (None, None) => text,
-        })
+        if let Some(same) = errors(recent).find(|error| has_same_exception(error, fatal)) {
+            return Some(FatalLines { main: same, earlier: None });
+        }
+        let earlier = errors(recent).find(|error| fatal.time.0 - error.time.0 <= SURVIVED_MS);
+        Some(FatalLines { main: fatal, earlier })
     }
 
-    /// Returns why the startup hangs; `None` if it does not.
-    pub(super) fn hang(&self, troubles: &[BootProblem]) -> Option<String> {
-        let fault = troubles.get(self.loading_fault.filter(|_| self.hangs)?)?;
-        Some(format!("{HANGS}: {}", describe(fault)))
+    fn hang_line<'a>(&self, troubles: &'a [BootProblem]) -> Option<&'a BootProblem> {
+        troubles.get(self.loading_fault.filter(|_| self.hangs)?)
     }
 
-    /// Returns the error after which a log breaks off at `last` without a fatal line.
-    pub(super) fn last_error(&self, troubles: &[BootProblem], last: LineTime) -> Option<String> {
+    fn last_error_line<'a>(&self, troubles: &'a [BootProblem], last: LineTime) -> Option<&'a BootProblem> {
         let recent = troubles.get(self.survived..)?;
         errors(recent).last().filter(|error| last.0 - error.time.0 <= SURVIVED_MS)?;
-        let first = describe(errors(recent).next()?);
-        Some(format!("{first} (the log ends after this error)"))
+        errors(recent).next()
     }
 }
 

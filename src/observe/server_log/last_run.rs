@@ -2,12 +2,13 @@
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::boot::{Boot, BootEnd, BootPhase, Boots};
 use super::cause_kind::CauseKind;
 use super::line::LineTime;
+use super::problem::BootProblem;
 use super::reader::LogReader;
 use super::rotated;
 use crate::observe::Attempt;
@@ -130,6 +131,11 @@ impl LastRun {
 pub(super) fn log_end(path: &Path, limit: u64) -> io::Result<(Vec<Vec<u8>>, Option<Timestamp>)> {
     let mut files = rotated::rotated_files(path);
     files.push(path.to_owned());
+    ends_of(&files, limit)
+}
+
+/// Works like [`log_end`] for `files`, of which the oldest is the first.
+pub(super) fn ends_of(files: &[PathBuf], limit: u64) -> io::Result<(Vec<Vec<u8>>, Option<Timestamp>)> {
     let (mut left, mut written_at, mut texts) = (limit, None, Vec::new());
     for file in files.iter().rev() {
         let (text, modified) = match end_of(file, left) {
@@ -149,9 +155,15 @@ pub(super) fn log_end(path: &Path, limit: u64) -> io::Result<(Vec<Vec<u8>>, Opti
 }
 
 pub(super) fn journal_end(unit: &str) -> Option<Vec<u8>> {
+    journal_lines(unit, &[])
+}
+
+/// Returns the last lines of `unit`. `options` are further arguments of `journalctl`.
+pub(super) fn journal_lines(unit: &str, options: &[&str]) -> Option<Vec<u8>> {
     let output = Command::new(protected_program("journalctl")?)
         .args(["--no-pager", "--quiet", "--all", "--output=short-iso"])
         .args([JOURNAL_LINES, &format!("--unit={unit}")])
+        .args(options)
         .stdin(Stdio::null())
         .stderr(Stdio::null())
         .output();
@@ -217,6 +229,21 @@ fn has_served_until_full(boots: &Boots) -> bool {
     let served = boots.all().iter().rev().filter(|boot| !is_unfinished(boot));
     let end = served.map(|boot| end_of_boot(boot, false).0).find(|end| !matches!(end, RunEnd::Signal(_)));
     matches!(end, Some(RunEnd::Error(cause)) if CauseKind::has_full_volume(&cause))
+}
+
+/// Returns the line with the error that has ended the last run. If that run is a startup without an error so far, this
+/// is the error of the run before it.
+pub(super) fn newest_failure(boots: &Boots) -> Option<&BootProblem> {
+    fn failure(boot: &Boot) -> Option<&BootProblem> {
+        let (end, _) = end_of_boot(boot, boot.ended_at().is_none());
+        if matches!(end, RunEnd::Error(_)) { boot.failure_line() } else { None }
+    }
+    let mut newest_first = boots.all().iter().rev();
+    let last = newest_first.next()?;
+    if failure(last).is_none() && is_unfinished(last) {
+        return failure(newest_first.next()?);
+    }
+    failure(last)
 }
 
 /// Returns how the process of `boot` ended, and the time if a line shows it.

@@ -46,6 +46,11 @@ impl Level {
         ("FATAL", Self::Fatal),
     ];
 
+    /// Returns the level as a log writes it.
+    pub(crate) fn name(self) -> &'static str {
+        Self::NAMES.iter().find(|(_, level)| *level == self).map_or("", |(name, _)| name)
+    }
+
     pub(super) fn parse(word: &str) -> Option<Self> {
         let found = Self::NAMES.iter().find(|(name, _)| *name == word);
         found.map(|(_, level)| *level)

@@ -8,10 +8,13 @@ mod cleaner;
 mod cluster_id;
 mod dir_failure;
 mod entities;
+pub(crate) mod entries;
 mod event;
 mod excerpt;
 mod failed_start;
 mod failure;
+#[cfg(feature = "tui")]
+pub(crate) mod follower;
 pub(super) mod journal;
 mod last_run;
 mod layout;

@@ -87,8 +87,21 @@ impl LogReader {
     }
 
     /// Consumes the next bytes and passes each event in them to the callback.
-    pub fn feed(&mut self, bytes: &[u8], mut emit: impl FnMut(TimedEvent)) {
-        self.splitter.feed(bytes, &mut |entry| self.events.entry(entry, &mut emit));
+    pub fn feed(&mut self, bytes: &[u8], emit: impl FnMut(TimedEvent)) {
+        self.feed_entries(bytes, |_| {}, emit);
+    }
+
+    /// Works like [`Self::feed`], and also passes each line to `see`.
+    pub(super) fn feed_entries(
+        &mut self,
+        bytes: &[u8],
+        mut see: impl FnMut(Entry<'_>),
+        mut emit: impl FnMut(TimedEvent),
+    ) {
+        self.splitter.feed(bytes, &mut |entry| {
+            see(entry);
+            self.events.entry(entry, &mut emit);
+        });
     }
 
     /// Ends the log. A last line without a newline is parsed too.

@@ -56,12 +56,8 @@ impl Tail {
     /// Clears `buffer` and reads the next chunk into it. It stays empty if there is no new data.
     pub fn read(&mut self, buffer: &mut Vec<u8>) -> io::Result<()> {
         buffer.clear();
-        let backlog = self.unread()?;
-        if backlog > MAX_BACKLOG {
-            tracing::debug!(target: "server_log", bytes = backlog - KEPT_BACKLOG, "Skipped a backlog in the server log.");
-            self.skipped += backlog - KEPT_BACKLOG;
-            self.position += backlog - KEPT_BACKLOG;
-            self.file.seek(SeekFrom::Start(self.position))?;
+        if self.unread()? > MAX_BACKLOG {
+            self.skip_to_last(KEPT_BACKLOG)?;
         }
         let mut bounded = (&mut self.file).take(CHUNK_BYTES as u64);
         let read = bounded.read_to_end(buffer)?;
@@ -70,6 +66,19 @@ impl Tail {
             self.reopen_if_rotated()?;
         }
         Ok(())
+    }
+
+    /// Skips all but the last `bytes` of the backlog, and returns whether it was longer.
+    pub(super) fn skip_to_last(&mut self, bytes: u64) -> io::Result<bool> {
+        let excess = self.unread()?.saturating_sub(bytes);
+        if excess == 0 {
+            return Ok(false);
+        }
+        tracing::debug!(target: "server_log", bytes = excess, "Skipped a backlog in the server log.");
+        self.skipped += excess;
+        self.position += excess;
+        self.file.seek(SeekFrom::Start(self.position))?;
+        Ok(true)
     }
 
     /// Returns the file's mtime in Unix ms.

@@ -33,7 +33,9 @@ use crate::ops::volumes::pressure::pressures;
 use crate::route::{self, Planned};
 
 use crate::check::report::{BrokerState, HostReport, Stage};
+use crate::check::step::NextStep;
 use crate::host::Host;
+use crate::host::ports::is_dedicated_controller;
 use crate::host::{HostAccess, Network};
 use crate::ops::OpError;
 use crate::ops::next_step::{Advisor, OutlineRequest, Proposal, Step, broker_of};
@@ -301,8 +303,10 @@ impl Checked {
         scan: Option<Arc<RecoveryPlan>>,
         observer: &mut dyn CheckObserver,
     ) -> Option<Proposal> {
+        let is_for_controller = is_dedicated_controller(&host.candidate.broker);
         if !observer.wants_step() {
             let step = route::without_plans(&self.report, &broker_of(host))?;
+            let step = NextStep { is_for_controller, ..step };
             return Some(step.with_options(repeated_options(host.context())).into());
         }
         let is_interactive = observer.is_interactive();
@@ -318,6 +322,7 @@ impl Checked {
         let stopped = (must_stop && request.is_some()).then(|| host.as_stopped());
         let mut advisor = Advisor::new(host.context(), stopped.as_ref().unwrap_or(host), scan, observer);
         let mut proposal = advisor.first_step(&self.report, request);
+        proposal.shown.is_for_controller = is_for_controller;
         self.repairs = advisor.repairs;
         if let Some(spared) = spared
             && !is_interactive

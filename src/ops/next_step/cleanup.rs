@@ -21,7 +21,7 @@ use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Also, Choices, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal};
 use crate::plan::preflight::{Problem, StartupFacts, missing_inodes};
 use crate::present::cleanup::compaction::{compacted_count_text, unselected_text};
-use crate::present::cleanup::lasting::lasts_text;
+use crate::present::cleanup::lasting::refill_remark;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
 use crate::present::text::{bytes, plural, with_period};
@@ -315,7 +315,7 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
             let is_shared = of.is_empty() && volumes.iter().any(|it| it.budget.ordinary.is_some());
             format!(
                 "by deleting the oldest records{}",
-                if is_shared { ", the same share of each large topic" } else { &of }
+                if is_shared { ", the same percentage of each large topic" } else { &of }
             )
         }
         0 if selections().any(|it| it.also().contains(&Also::Replicas)) => {
@@ -332,9 +332,7 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
     };
     // After a move, its destination may fill first. The next check judges both volumes.
     let first_full = volumes.iter().min_by_key(|it| it.budget.lasts(it.selection.gain).unwrap_or(u64::MAX));
-    let lasts = first_full.filter(|_| moves == 0).and_then(|it| lasts_text(&it.budget, it.selection.gain));
-    // A compaction takes time as well.
-    let subject = if plan.has_compaction() { "the space " } else { "" };
-    let lasts = lasts.map(|it| format!(" ({subject}{it})")).unwrap_or_default();
+    let lasts = first_full.filter(|_| moves == 0).and_then(|it| refill_remark(&it.budget, it.selection.gain));
+    let lasts = lasts.unwrap_or_default();
     format!("free {} {place} {how}{lasts}", bytes(PlanSummary::of(plan).freed_bytes))
 }

@@ -19,7 +19,7 @@ use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::{CleanerSettings, SizeLimits};
 use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PendingLimit, QuotaEnforcer, QuotaLimit};
-use crate::present::cleanup::lasting::lasts_text;
+use crate::present::cleanup::lasting::refill_remark;
 use crate::present::cleanup::{live, size};
 use crate::present::route::limits_title;
 use crate::present::text::bytes;
@@ -193,8 +193,7 @@ fn effect_text(remedy: &Remedy, list: &RemedyList) -> String {
         return String::new();
     }
     let files = if remedy.loses_records() { 0 } else { remedy.freed };
-    let lasts = lasts_text(&VolumeBudget::of(&list.pressure).without_files(files), remedy.freed - files);
-    lasts.map(|lasts| format!(" and {lasts}")).unwrap_or_default()
+    refill_remark(&VolumeBudget::of(&list.pressure).without_files(files), remedy.freed - files).unwrap_or_default()
 }
 
 async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {

@@ -380,12 +380,8 @@ pub(crate) fn consumer_commits(
         let known = commits.committed.entry(partition).or_default();
         known.extend(groups);
     }
-    let image = host.topics().image.as_ref();
-    let image = image.filter(|_| host.topics().damage.is_none());
     // Another broker can have newer commits than this host's replicas, or all of them.
-    let is_alone = image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == host.node_id()));
-    let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
-    if is_alone && (has_no_groups || commits.gaps().is_none()) {
+    if host.is_only_broker() && commits.gaps().is_none() {
         (commits, CommitSource::OnlyBroker)
     } else {
         (commits, CommitSource::Partial)

@@ -13,6 +13,7 @@ use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::last_run::{journal_of, last_logged_run, logged_dirs, modified_at, server_logs};
 use crate::host::launch::ContainerRun;
+use crate::host::ports::node_noun;
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::{log_name, refresh_output};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, LoggedLoss, RunEnd, is_about_failed_dir, paths_in};
@@ -30,6 +31,7 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
     if !may_have_log(host) || !host.presence.is_down() {
         return None;
     }
+    let node = node_noun(&host.candidate.broker);
     let mut logged_at = None;
     let mut container = host.launch.container_run();
     let mut stop = match last_run(host, container.as_ref()) {
@@ -45,10 +47,10 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
                 run.at = run.at.max(alive_at.unwrap_or(run.at));
             }
             let now = cause_now(&run, written_at, host, facts, problems);
-            LastStop::of(&run, log_name(Path::new(&source)), &now, &jiff::tz::TimeZone::system())
+            LastStop::of(node, &run, log_name(Path::new(&source)), &now, &jiff::tz::TimeZone::system())
         }
-        Ok(None) => LastStop::without_log(),
-        Err((file, error)) => LastStop::unreadable(file.display().to_string(), &error),
+        Ok(None) => LastStop::without_log(node),
+        Err((file, error)) => LastStop::unreadable(node, file.display().to_string(), &error),
     };
     if let Some(container) = &container {
         add_engine_cause(&mut stop, container, problems);
@@ -130,7 +132,7 @@ impl FailureWatch {
 }
 
 /// Returns the last run of this broker, and the name of the log that shows it.
-fn last_run(
+pub(super) fn last_run(
     host: &Host,
     container: Option<&ContainerRun>,
 ) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {

@@ -13,6 +13,8 @@ mod first_pass;
 pub(crate) mod follow;
 pub(crate) mod last_stop;
 pub(crate) mod lifecycle;
+#[cfg(feature = "tui")]
+pub(crate) mod log_place;
 pub(super) mod logs;
 pub(crate) mod probe;
 mod setup;

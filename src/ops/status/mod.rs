@@ -15,7 +15,7 @@ use crate::check::health::diagnosis::{Harm, is_replaced};
 use crate::check::report::HostReport;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
 use crate::host::broken_dir;
-use crate::host::ports::is_dedicated_controller;
+use crate::host::ports::{is_dedicated_controller, node_noun};
 use crate::host::{Host, Presence};
 use crate::log::Severity;
 use crate::observe::BootReport;
@@ -90,10 +90,13 @@ pub(crate) fn inspect(
     let (state, progress) = match (&checked.probe, host.presence.pid()) {
         (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_boot(report))),
         (_, Some(pid)) if report.diagnoses.iter().any(|it| it.code == FROZEN) => {
-            (format!("The {} is frozen (pid {pid}).", if is_controller { "controller" } else { "broker" }), None)
+            (format!("The {} is frozen (pid {pid}).", node_noun(&host.candidate.broker)), None)
         }
         (_, Some(pid)) if is_controller => (format!("The controller is running (pid {pid})."), None),
         _ if let Some(start) = report.pending_start() => (pending_text(start), None),
+        _ if is_controller && host.presence.is_down() && unreadable.is_empty() => {
+            ("The controller is stopped.".to_owned(), None)
+        }
         _ => (state_text(&host.presence.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
@@ -157,7 +160,9 @@ fn alarm(host: &Host, checked: &Checked) -> Option<String> {
     match (&host.presence, danger) {
         (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,
         (_, Some(danger)) => Some(format!("{danger}. Choose a repair with {}.", CommandLine::recover())),
-        (Presence::Down, None) => failure(&checked.by_rules, &checked.report.problems),
+        (Presence::Down, None) => {
+            failure(node_noun(&host.candidate.broker), &checked.by_rules, &checked.report.problems)
+        }
     }
 }
 

@@ -13,7 +13,8 @@ pub struct GroupCommits {
     pub committed: BTreeMap<TopicPartition, BTreeMap<String, Offset>>,
     /// Partitions of `__consumer_offsets` that were read.
     pub read: BTreeSet<i32>,
-    /// The partition count of `__consumer_offsets`, if the metadata has it.
+    /// The partition count of `__consumer_offsets`, if the metadata has it. It is 0 if the cluster is known not to
+    /// have that topic, so that no group has ever committed.
     pub partitions: Option<i32>,
     /// One message fragment for each reason why commits could not be read.
     pub unread: Vec<String>,
@@ -25,7 +26,7 @@ impl GroupCommits {
     /// Returns the groups whose committed offset is below `start`, or `None` if no partition of `__consumer_offsets`
     /// was read.
     pub fn below(&self, partition: &TopicPartition, start: Offset) -> Option<Vec<GroupBelow>> {
-        if self.read.is_empty() {
+        if self.read.is_empty() && !self.has_no_groups() {
             return None;
         }
         let known = self.committed.get(partition).into_iter().flatten();
@@ -41,6 +42,10 @@ impl GroupCommits {
         )
     }
 
+    fn has_no_groups(&self) -> bool {
+        self.partitions == Some(0) && self.read.is_empty()
+    }
+
     /// Returns the placeholder for a cleanup that deletes no segments and so needs no commits.
     pub fn skipped() -> Self {
         Self { is_unasked: true, ..Self::default() }
@@ -48,7 +53,7 @@ impl GroupCommits {
 
     /// Describes which groups' commits are unknown. Returns `None` if all are known or if the commits were skipped.
     pub fn gaps(&self) -> Option<String> {
-        if self.is_unasked {
+        if self.is_unasked || self.has_no_groups() {
             return None;
         }
         let missing: Vec<i32> =
@@ -121,6 +126,14 @@ mod tests {
         let other = here.below(&TopicPartition::new("other", 0), Offset(9));
         assert_eq!(other, Some(vec![]));
         assert_eq!(commits(&[], Some(1)).below(&orders, Offset(99)), None);
+    }
+
+    #[test]
+    fn a_cluster_without_groups_has_no_unknown_group() {
+        let none = GroupCommits { partitions: Some(0), ..GroupCommits::default() };
+        assert_eq!(none.gaps(), None);
+        assert_eq!(none.below(&TopicPartition::new("orders", 0), Offset(9)), Some(Vec::new()));
+        assert!(GroupCommits::default().gaps().is_some());
     }
 
     #[test]

@@ -126,9 +126,9 @@ fn partitions_of(entries: &[&LossEntry]) -> String {
 pub(crate) fn label(cause: Cause) -> &'static str {
     match cause {
         Cause::Plan => "Deletes",
-        Cause::StartupRecovery => "Kafka cuts",
+        Cause::StartupRecovery => "Kafka drops",
         Cause::AlreadyLost => "Lost before",
-        Cause::StartupTruncation => "Leader cuts",
+        Cause::StartupTruncation => "Diverged",
         Cause::OtherBrokers => "Replicas",
         Cause::StartupRetention => "Retention",
     }
@@ -284,7 +284,7 @@ pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
 
 fn unchecked_text(unchecked: Unchecked) -> String {
     let text = match unchecked {
-        Unchecked::Batches => "What startup cuts from partitions that were not read.",
+        Unchecked::Batches => "What startup truncates in partitions that were not read.",
         Unchecked::FlushedBatches => {
             &format!("Damage in the segments that startup skips. {} reads them.", CommandLine::verify())
         }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 /// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.
 /// The loss that a repair can still prevent comes first, and then the statements about the partition `first`.
 pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String> {
-    let statement = |cause, is_proved: bool, text: fn(String) -> String| {
+    let statement = |cause, is_proved: bool, text: fn(String, &[&LossEntry]) -> String| {
         let entries = account.of_cause(cause);
         let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
         let mut entries: Vec<_> = entries.collect();
@@ -20,16 +20,16 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
         let is_first =
             entries.iter().any(|it| it.state != RecordState::Expired && Some(it.partition.as_str()) == first);
         let is_avoidable = cause == Cause::StartupRecovery && !is_proved;
-        (!entries.is_empty()).then(|| ((!is_avoidable, !is_first), text(brief(&entries))))
+        (!entries.is_empty()).then(|| ((!is_avoidable, !is_first), text(brief(&entries), &entries)))
     };
     let statements = [
-        statement(Cause::StartupRecovery, false, |it| format!("Kafka would delete {it}")),
-        statement(Cause::AlreadyLost, false, |it| has_lost(&it)),
-        statement(Cause::StartupTruncation, false, |it| format!("Kafka will truncate {it} to follow the leader")),
-        statement(Cause::StartupRecovery, true, |it| format!("Kafka would delete and refetch {it}")),
-        statement(Cause::AlreadyLost, true, |it| format!("Kafka will fetch {it} from the leader")),
+        statement(Cause::StartupRecovery, false, |it, _| format!("Kafka would delete {it}")),
+        statement(Cause::AlreadyLost, false, |it, entries| has_lost(&it, entries)),
+        statement(Cause::StartupTruncation, false, |it, entries| follows_leader(&it, entries)),
+        statement(Cause::StartupRecovery, true, |it, _| format!("Kafka would delete and refetch {it}")),
+        statement(Cause::AlreadyLost, true, |it, _| format!("Kafka will fetch {it} from the leader")),
         may_hang(account).map(|text| ((true, true), text)),
-        statement(Cause::StartupRetention, false, |it| format!("retention will delete {it}")),
+        statement(Cause::StartupRetention, false, |it, _| format!("retention will delete {it}")),
     ];
     let mut statements: Vec<_> = statements.into_iter().flatten().collect();
     statements.order_by_key(|(is_later, _)| *is_later);
@@ -41,11 +41,20 @@ pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
     let lost = account.of_cause(Cause::AlreadyLost);
     let lost: Vec<_> = lost.filter(|it| it.other_copies != Copies::Proved).collect();
     let is_counted = |it: &&LossEntry| matches!(it.count, Count::Exact(1..) | Count::AtLeast(1..));
-    (lost.iter().any(is_counted)).then(|| has_lost(&brief(&lost)))
+    (lost.iter().any(is_counted)).then(|| has_lost(&brief(&lost), &lost))
 }
 
-fn has_lost(what: &str) -> String {
-    format!("this broker has lost {what}")
+fn has_lost(what: &str, entries: &[&LossEntry]) -> String {
+    let accepted = if entries.iter().all(|entry| entry.accepted) { ", and that loss was accepted" } else { "" };
+    format!("this broker has lost {what}{accepted}")
+}
+
+/// Describes a truncation to the leader. One that stays above the high watermark is routine, and allows the start.
+fn follows_leader(what: &str, entries: &[&LossEntry]) -> String {
+    if entries.iter().all(|entry| entry.other_copies == Copies::Unknown) {
+        return format!("as usual after a leader change, Kafka will drop what was not fully replicated: {what}");
+    }
+    format!("Kafka will truncate {what} to follow the leader")
 }
 
 /// Says what the start of a broker loses if it becomes leader although another replica is better.
@@ -74,7 +83,7 @@ fn brief(entries: &[&LossEntry]) -> String {
     match total {
         _ if all(RecordState::Expired) => {
             let size = text::bytes(entries.iter().map(|it| it.bytes).sum());
-            format!("{size} of {partitions}")
+            format!("{size} of expired records from {partitions}")
         }
         Count::Unknown if all(RecordState::Incomplete) => {
             format!("the incomplete last batch of {partitions}")
@@ -87,6 +96,19 @@ fn brief(entries: &[&LossEntry]) -> String {
 mod tests {
     use super::*;
     use crate::terms::Offset;
+
+    #[test]
+    fn only_a_truncation_above_the_high_watermark_is_called_usual() {
+        let text = |other_copies| {
+            let range = (Some(Offset(0)), Some(Offset(37)));
+            let entry = LossEntry::new("t-0", range, Cause::StartupTruncation, RecordState::Valid);
+            let mut account = LossAccount::default();
+            account.merge([LossEntry { other_copies, count: Count::Exact(37), ..entry }]);
+            outlook(&account, None).concat()
+        };
+        assert!(text(Copies::Unknown).starts_with("as usual after a leader change"));
+        assert_eq!(text(Copies::None), "Kafka will truncate 37 records of t-0 to follow the leader");
+    }
 
     #[test]
     fn a_loss_that_can_be_prevented_comes_before_one_that_kafka_refetches() {

@@ -15,7 +15,7 @@ const MAX_SECONDS: u64 = 86_400;
 const MAX_TOPICS: usize = 3;
 
 /// Returns how long the volume lasts once it has gained `freed` bytes: `lasts about 40 min`.
-pub(crate) fn lasts_text(budget: &VolumeBudget, freed: u64) -> Option<String> {
+fn lasts_text(budget: &VolumeBudget, freed: u64) -> Option<String> {
     Some(match budget.lasts(freed)? {
         0..60 => "lasts less than a minute".to_owned(),
         MAX_SECONDS.. => "lasts more than a day".to_owned(),
@@ -23,7 +23,16 @@ pub(crate) fn lasts_text(budget: &VolumeBudget, freed: u64) -> Option<String> {
     })
 }
 
-/// Returns the same as a sentence, with the rate.
+/// Returns the remark after a step that frees `freed` bytes: ` (full again in about 40 min)`.
+pub(crate) fn refill_remark(budget: &VolumeBudget, freed: u64) -> Option<String> {
+    Some(match budget.lasts(freed)? {
+        0..60 => " (full again within a minute)".to_owned(),
+        MAX_SECONDS.. => " (enough for more than a day)".to_owned(),
+        seconds => format!(" (full again in about {})", rough_duration(seconds)),
+    })
+}
+
+/// Says how long the volume lasts once it has gained `freed` bytes, and at which rate.
 pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String> {
     let (rate, lasts) = (bytes(budget.bytes_per_second), lasts_text(budget, freed)?);
     let topic = budget.growing_topic().map(|it| format!(", and topic {it} grew most"));
@@ -58,7 +67,7 @@ pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Opt
         Some(format!("{} of {topic} (now {})", duration(after), duration(before.max(after))))
     });
     let more = newest.len().checked_sub(MAX_TOPICS).filter(|it| *it > 0);
-    let more = more.map(|it| format!("the same share of {}", plural(it as u64, "more topic", "more topics")));
+    let more = more.map(|it| format!("the same percentage of {}", plural(it as u64, "more topic", "more topics")));
     let (list, size) = (kept.chain(more).collect::<Vec<_>>().join(", "), growth.fit.as_ref().map(needed_size_text));
     (!newest.is_empty()).then(|| format!("This keeps {list}. {}", size.unwrap_or_default()).trim_end().to_owned())
 }

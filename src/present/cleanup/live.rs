@@ -55,7 +55,7 @@ fn fit_text(fit: &Fit) -> String {
     };
     let others = match fit.shortened().skip(1).count() as u64 {
         0 => String::new(),
-        count => format!(", and the same share of {}", plural(count, "more topic", "more topics")),
+        count => format!(", and shorten {} by the same percentage", plural(count, "more topic", "more topics")),
     };
     let segments = fit.segment_bytes.map(|it| format!(", in segments of {}", text::bytes(it))).unwrap_or_default();
     format!("keep {} of {} instead of {}{others}{segments}", kept(seconds), topic.name, kept_before(topic))

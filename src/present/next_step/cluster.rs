@@ -100,7 +100,7 @@ pub(super) fn text(step: &ClusterStep, options: &GlobalOptions) -> String {
         ClusterStep::SaveTransaction { partition, advice } => format!("A transaction hangs in {partition}. {advice}"),
         ClusterStep::ResetGroups { busy, reset } => {
             let first = members_text(&busy.iter().map(String::as_str).collect());
-            let first = first.unwrap_or_else(|| "Some groups have committed beyond a cut.".to_owned());
+            let first = first.unwrap_or_else(|| "Some groups have committed an offset that was truncated.".to_owned());
             format!("{first} Plan the reset: {reset}")
         }
         ClusterStep::ResetGroupsLater(reset) => {

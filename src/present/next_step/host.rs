@@ -6,7 +6,7 @@ use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::{sentence, with_period};
 use crate::terms::{CommandLine, GlobalOptions, shell};
 
-pub(super) fn text(step: &HostStep, options: &GlobalOptions) -> String {
+pub(super) fn text(step: &HostStep, options: &GlobalOptions, node: &str) -> String {
     let preflight = CommandLine::preflight().with(options);
     match step {
         HostStep::FixProblem(problem) => fix_text(problem),
@@ -23,7 +23,7 @@ pub(super) fn text(step: &HostStep, options: &GlobalOptions) -> String {
         HostStep::CureThenStart { failure, start } => remedy_then_start(failure, start.as_deref()),
         HostStep::CureThenCheck(failure) => format!("{} Then check the batches: {preflight}", failure.finding.next),
         HostStep::FindRepair => format!("Find the repair that loses the least: {preflight}"),
-        HostStep::CheckBatches => format!("Check the batches before you start the broker: {preflight}"),
+        HostStep::CheckBatches => format!("Check the batches before you start the {node}: {preflight}"),
         HostStep::VerifyTransactionIndexes(command) => {
             format!("Find all missing transaction indexes, and have them rebuilt: {command}")
         }

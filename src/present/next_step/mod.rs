@@ -26,17 +26,18 @@ impl NextStep {
     /// Returns the step in full sentences.
     pub(crate) fn text(&self) -> Option<String> {
         let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(&self.options));
+        let node = if self.is_for_controller { "controller" } else { "broker" };
         Some(match &self.kind {
             // The list of problems or of unfinished work has the step.
             StepKind::Nothing | StepKind::Healthy { .. } | StepKind::SettleSetting | StepKind::SeeDamage => {
                 return None;
             }
             StepKind::Plan { action, .. } => sentence(action),
-            StepKind::Host(step) => host::text(step, &self.options),
+            StepKind::Host(step) => host::text(step, &self.options, node),
             StepKind::Space(step) => space::text(step, &self.options),
             StepKind::Cluster(step) => cluster::text(step, &self.options),
-            StepKind::Start(None) => "Start the broker.".to_owned(),
-            StepKind::Start(Some(command)) => format!("Start the broker: {command}"),
+            StepKind::Start(None) => format!("Start the {node}."),
+            StepKind::Start(Some(command)) => format!("Start the {node}: {command}"),
             StepKind::Attend(task) => capitalized(&startup_task(*task)),
             StepKind::SeeReplicas(task) => capitalized(&replica_task(task)),
             StepKind::EndCrashLoop(command) => {
@@ -111,4 +112,15 @@ pub(crate) fn faster_recovery(saved: u64, bytes_per_second: Option<u64>) -> Stri
         _ => format!("Kafka from reading {}", bytes(saved)),
     };
     format!("recover the broker, which saves {saving}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dedicated_controller_is_not_called_a_broker() {
+        let step = NextStep { is_for_controller: true, ..StepKind::Start(None).into() };
+        assert_eq!(step.text().as_deref(), Some("Start the controller."));
+    }
 }

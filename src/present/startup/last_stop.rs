@@ -37,10 +37,10 @@ pub(crate) enum CauseNow {
 }
 
 impl LastStop {
-    /// Describes `run`, which was read from `source`.
-    pub(crate) fn of(run: &LastRun, source: String, now: &CauseNow, zone: &TimeZone) -> Self {
+    /// Describes `run`, which was read from `source`. `node` is what its node is called.
+    pub(crate) fn of(node: &str, run: &LastRun, source: String, now: &CauseNow, zone: &TimeZone) -> Self {
         let at = date_time(run.at, zone);
-        let (outcome, event) = event(run, &at);
+        let (outcome, event) = event(node, run, &at);
         let (whole, short) = match &run.end {
             RunEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_of(cause))),
             RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => (event.clone(), event),
@@ -88,13 +88,13 @@ impl LastStop {
     }
 
     /// Describes a broker whose server log was not found.
-    pub(crate) fn without_log() -> Self {
+    pub(crate) fn without_log(node: &str) -> Self {
         Self {
             at: None,
             outcome: "unknown",
             source: None,
             text: format!(
-                "Why the broker stopped is unknown, because krescue found no server log. To explain one, run: {}",
+                "Why the {node} stopped is unknown, because krescue found no server log. To explain one, run: {}",
                 CommandLine::watch().log(Placeholder::File)
             ),
             next: None,
@@ -109,15 +109,15 @@ impl LastStop {
     }
 
     /// Describes a broker whose server log `source` cannot be read. The last startup may have failed.
-    pub(crate) fn unreadable(source: String, error: &std::io::Error) -> Self {
-        let text = format!("Why the broker stopped is unknown, because krescue cannot read {source}: {error}.");
+    pub(crate) fn unreadable(node: &str, source: String, error: &std::io::Error) -> Self {
+        let text = format!("Why the {node} stopped is unknown, because krescue cannot read {source}: {error}.");
         let next = rights::access_advice();
         Self {
             source: Some(source),
             problem: Some(Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, &text).next(next)),
             next: Some(next.to_owned()),
             text,
-            ..Self::without_log()
+            ..Self::without_log(node)
         }
     }
 
@@ -141,19 +141,19 @@ impl LastStop {
 }
 
 /// Returns the JSON value and the description of how `run` ended.
-fn event(run: &LastRun, at: &str) -> (&'static str, String) {
+fn event(node: &str, run: &LastRun, at: &str) -> (&'static str, String) {
     match (&run.end, run.failed_startups > 0) {
         (RunEnd::Error(_), true) => ("startup_failed", format!("the last startup failed at {at}")),
-        (RunEnd::Error(_), false) => ("crashed", format!("the broker exited with an error at {at}")),
+        (RunEnd::Error(_), false) => ("crashed", format!("the {node} exited with an error at {at}")),
         (RunEnd::Signal(signal), true) => ("startup_stopped", format!("{signal} ended the last startup at {at}")),
-        (RunEnd::Signal(signal), false) => ("stopped", format!("{signal} stopped the broker at {at}")),
-        (RunEnd::Clean, _) => ("stopped", format!("the broker shut down cleanly at {at}")),
+        (RunEnd::Signal(signal), false) => ("stopped", format!("{signal} stopped the {node} at {at}")),
+        (RunEnd::Clean, _) => ("stopped", format!("the {node} shut down cleanly at {at}")),
         (RunEnd::Silent, true) => (
             "startup_killed",
             format!("the last startup ended without a message at {at} or later, as if it was killed"),
         ),
         (RunEnd::Silent, false) => {
-            ("killed", format!("the broker ended without a message at {at} or later, as if it was killed"))
+            ("killed", format!("the {node} ended without a message at {at} or later, as if it was killed"))
         }
     }
 }

@@ -152,7 +152,7 @@ pub(crate) fn headline(hosts: &[Host]) -> String {
     let unwell = hosts.iter().filter(|host| host.is_unwell()).count() as u64;
     match hosts.iter().filter(|host| host.needs_attention()).count() as u64 {
         0 if unwell > 0 => format!("{} of {all} did not report a healthy broker.", count(unwell)),
-        0 => format!("{all} reported no local problems (batches were not read)."),
+        0 => format!("{all} reported no local problems. The records were not checked for damage."),
         some => format!("{} of {all} reported problems.", count(some)),
     }
 }

@@ -71,8 +71,8 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
 }
 
 /// Describes the first problem of the preflight rules that loses data or prevents startup, or else the first fatal problem
-/// among `others`.
-pub(crate) fn failure(by_rules: &[Problem], others: &[Problem]) -> Option<String> {
+/// among `others`. `node` is what the stopped node is called.
+pub(crate) fn failure(node: &str, by_rules: &[Problem], others: &[Problem]) -> Option<String> {
     let serious = by_rules.iter().find(|it| it.finding.severity >= Severity::Loss);
     let fatal = || others.iter().find(|it| it.finding.severity == Severity::Fatal);
     let problem = serious.or_else(fatal)?;
@@ -81,5 +81,5 @@ pub(crate) fn failure(by_rules: &[Problem], others: &[Problem]) -> Option<String
         _ if problem.finding.survives_startup() => "some of its records are damaged",
         _ => "Kafka would lose data",
     };
-    Some(format!("The broker is stopped, and {outcome}. {}", with_period(&problem_text(problem))))
+    Some(format!("The {node} is stopped, and {outcome}. {}", with_period(&problem_text(problem))))
 }

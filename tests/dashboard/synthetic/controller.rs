@@ -62,4 +62,6 @@ fn a_stopped_controller_has_the_recovery_pane() {
     session.event(AppEvent::Opened(Box::new(broker())));
     let screen = session.screen(120, 32);
     assert!(screen.contains("2 Recovery") && screen.contains("3 Metadata") && !screen.contains("Quorum"), "{screen}");
+    session.type_keys("2b");
+    session.assert_readable("Controller 3, stopped");
 }

@@ -231,12 +231,22 @@ fn the_overview_names_the_fastest_topic_the_next_deletion_and_the_cost_of_a_cras
     let mut host = Broker::busy();
     for (width, height) in SIZES {
         let screen = host.session.screen(width, height);
-        assert!(line_with(&screen, " Writes ").contains("624 KiB/s"), "{screen}");
+        assert!(line_with(&screen, " Writes ").contains("624 KiB/s, all partitions accept writes"), "{screen}");
         assert!(line_with(&screen, "*.orders.fulfilment.enriched.v2 ").contains("512 KiB/s"), "{screen}");
         assert!(screen.contains("peak 1.04 MiB/s"), "{screen}");
         assert!(screen.contains("Next to expire: 1.00 GiB of *.web.clickstream.raw.v2-0, in 5 h."), "{screen}");
         assert!(line_with(&screen, "│ *.web.clickstream.raw.v2-0 ").contains(" 900 MiB"), "{screen}");
     }
+}
+
+#[test]
+fn the_overview_says_that_writes_succeed_only_while_the_cluster_shows_it() {
+    let mut host = Broker::busy();
+    let title = |host: &mut Broker| line_with(&host.session.screen(80, 24), "┌ Writes ");
+    host.answer(|row| row.min_isr = Some(2));
+    assert!(title(&mut host).contains("624 KiB/s, some writes are refused"));
+    host.answer(|row| row.min_isr = None);
+    assert!(title(&mut host).ends_with(" 624 KiB/s ┐"));
 }
 
 #[test]

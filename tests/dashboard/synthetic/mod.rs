@@ -8,6 +8,7 @@ pub(super) mod facts;
 mod fixtures;
 mod flow;
 mod forms;
+mod kafka_log;
 mod keys;
 mod life_size;
 mod live;

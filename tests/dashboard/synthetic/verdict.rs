@@ -78,7 +78,12 @@ pub(super) fn running() -> Session {
 
 /// Reports two partitions with replicas on brokers 1 to 3. This host has broker 3.
 fn sample(session: &mut Session, alive: &[i32], isr: &[i32]) {
+    sample_with_min_isr(session, alive, isr, Some(1));
+}
+
+fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_isr: Option<i32>) {
     let mut sample = ClusterSample::new(NOW);
+    sample.configs.min_isr.extend(min_isr.map(|least| ("orders".to_owned(), least)));
     for number in 0..2 {
         let partition = PartitionMetadata {
             leader: Some(1),
@@ -389,13 +394,35 @@ fn a_lagging_replica_here_is_catching_up_and_a_dead_peer_is_degraded() {
     sample(&mut session, &[1, 2, 3], &[1, 2]);
     assert!(verdict(&session).starts_with("CATCHING UP: 2 replicas here"));
     sample(&mut session, &[1, 3], &[1, 3]);
-    assert_eq!(verdict(&session), "DEGRADED: Broker 2 is down. 2 partitions are under-replicated.");
+    assert_eq!(
+        verdict(&session),
+        "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Writes still succeed."
+    );
+}
+
+#[test]
+fn the_banner_tells_refused_writes_from_a_missing_replica() {
+    for (min_isr, label, writes) in [
+        (Some(2), "DEGRADED", "Writes still succeed."),
+        (Some(3), "WRITES FAIL", "so writes with acks=all fail."),
+        (None, "DEGRADED", "It is unknown whether writes succeed."),
+    ] {
+        let mut session = running();
+        sample_with_min_isr(&mut session, &[1, 3], &[1, 3], min_isr);
+        assert_label(&session, label);
+        let header = session.screen(80, 24).lines().skip(1).take(2).map(str::trim).collect::<Vec<_>>().join(" ");
+        assert!(header.contains("Broker 2 is down.") && header.contains(writes), "{header}");
+    }
 }
 
 #[test]
 fn the_worst_problem_comes_first_and_a_second_one_is_mentioned() {
     for (full_in, start, second) in [
-        (3 * 3600, "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Also: ", "will be full in 3 h"),
+        (
+            3 * 3600,
+            "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Writes still succeed. Also: ",
+            "will be full in 3 h",
+        ),
         (600, "DISK FILLING: ", "Also: Broker 2 is down."),
     ] {
         let mut session = running();

@@ -204,7 +204,7 @@ fn a_flood_loses_only_its_own_records_and_its_producers_are_stopped_before_the_s
     let broker = flooded();
     let verdict = broker.verdict();
     assert!(broker.step(&verdict).unwrap().contains("--from-topic plain"), "{verdict}");
-    assert!(verdict["next_text"].as_str().unwrap().contains("lasts"));
+    assert!(verdict["next_text"].as_str().unwrap().contains("(full again "));
     let words = super::broker::next_command(&verdict).unwrap();
     let misspelled: Vec<_> = words.iter().map(|it| it.replace("plain", "plian")).collect();
     broker.run_exactly(&misspelled, "").exits(2);

@@ -8,6 +8,7 @@ mod default_demo;
 mod demos;
 mod front_ends;
 mod hang_up;
+mod kafka_log;
 mod leaders;
 mod live_panes;
 mod long_results;

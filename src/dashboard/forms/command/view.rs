@@ -8,6 +8,7 @@ use super::state::CommandLine;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::view::drawn::Target;
 use crate::dashboard::kit::view::{Anchor, CANCEL, Dialog, KeyHint, Theme, input_spans, row_mark};
+use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_TITLE;
 use crate::dashboard::state::State;
 
 const NAME_WIDTH: usize = 16;
@@ -42,7 +43,8 @@ pub(crate) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
 
 pub(crate) fn filter(input: &Input, state: &State, theme: &Theme) -> Dialog {
     let view = &state.view;
-    let mut dialog = Dialog::new(format!("Filter {}", view.pane.title()), 0);
+    let title = if view.kafka_log().is_some() { KAFKA_LOG_TITLE } else { view.pane.title() };
+    let mut dialog = Dialog::new(format!("Filter {title}"), 0);
     dialog.anchor = Anchor::Bottom;
     dialog.badge = Some(Span::raw("Regular expression, ! inverts"));
     let slash = Span::styled("/", theme.key);
@@ -52,6 +54,7 @@ pub(crate) fn filter(input: &Input, state: &State, theme: &Theme) -> Dialog {
         PaneId::Volumes => &view.volumes.filter,
         PaneId::Replicas => &view.replicas.filter,
         PaneId::Mirror => &view.mirror.filter,
+        PaneId::Log if let Some(page) = view.kafka_log() => page.filter(),
         PaneId::Overview | PaneId::Recovery | PaneId::Log => &view.table.filter,
     };
     if let Some(error) = filter.error() {

@@ -6,6 +6,7 @@ use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::{retention, truncate};
 use crate::dashboard::kit::{Field, cursor};
+use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::query::Question;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
@@ -118,6 +119,10 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
         }
         Action::SortBeside(_) | Action::TurnOrder => {
             viewer.message = Some("Records are always in the order of their offsets.".to_owned());
+        }
+        Action::Choose(KAFKA_LOG_KEY) => {
+            close(state, effects);
+            return false;
         }
         Action::Nothing
         | Action::Choose(_)

@@ -10,6 +10,7 @@ pub(crate) mod failover;
 pub(crate) mod host_watch;
 pub(crate) mod input;
 pub(crate) mod inspect;
+pub(crate) mod kafka_log;
 pub(crate) mod live;
 pub(crate) mod log_view;
 pub(crate) mod message;

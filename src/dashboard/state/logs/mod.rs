@@ -10,14 +10,14 @@ mod results;
 pub(crate) mod row;
 pub(crate) mod status;
 mod topics;
-pub(crate) mod writes;
+pub(crate) mod write_rates;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use self::row::{Choice, DirRow, LogId, LogRow, Place};
-use self::writes::Writes;
+use self::write_rates::WriteRates;
 use super::advice::Advice;
 use super::lifecycle::Lifecycle;
 use super::plan_request::PlanRequest;
@@ -57,7 +57,7 @@ pub struct Logs {
     pub(crate) rates: Rates,
     /// The source of all sizes while the broker is running.
     pub(crate) sample: Option<HostSample>,
-    writes: Writes,
+    writes: WriteRates,
     pub(crate) node_kind: NodeKind,
 }
 
@@ -162,7 +162,7 @@ impl Logs {
     }
 
     /// Returns the write rates, if the broker is running and they have been measured.
-    pub(crate) fn writes(&self) -> Option<&Writes> {
+    pub(crate) fn writes(&self) -> Option<&WriteRates> {
         (self.sample.is_some() && self.writes.is_measured()).then_some(&self.writes)
     }
 

@@ -4,6 +4,7 @@ use super::{Boot, BootEnd, BootPhase};
 use crate::observe::server_log::event::BootEvent;
 use crate::observe::server_log::failure::add_exception;
 use crate::observe::server_log::line::LineTime;
+use crate::observe::server_log::problem::BootProblem;
 
 impl Boot {
     /// Returns why the startup hangs; `None` if the log shows no hang.
@@ -15,6 +16,11 @@ impl Boot {
     /// Returns the first fatal error, including one after the broker had started.
     pub(crate) fn fatal_error(&self) -> Option<String> {
         self.failure.fatal(&self.troubles)
+    }
+
+    /// Returns the line that the cause of a failure begins with.
+    pub(in crate::observe::server_log) fn failure_line(&self) -> Option<&BootProblem> {
+        self.failure.main_line(&self.troubles, self.last?)
     }
 
     /// Returns how the startup ended, given that its process is gone.

@@ -35,6 +35,8 @@ impl Statement {
         let banner = regex("  D More( problems)?").replace(banner, "");
         let (verdict, step) = banner.split_once("Next:").unwrap_or((&banner, ""));
         let (label, reason) = verdict.trim_start().split_once("  ").unwrap_or_default();
+        // The commands print this verdict as `DEGRADED: WRITES FAIL`.
+        let label = if label == "WRITES FAIL" { "DEGRADED" } else { label };
         let table = panes.split_once("IN SYNC").unwrap_or_default().1;
         let row = regex(r"^[ ›]+(\d)(?: this)? +([a-z][a-z ]*?) +(\d+)/(\d+) ");
         let brokers = table.split(['│', '┃']).filter_map(|it| row.captures(it)).map(|it| BrokerRow {

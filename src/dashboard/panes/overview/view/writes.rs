@@ -1,7 +1,7 @@
 //! What the running broker is writing now: a graph of the host, and the fastest topics.
 //!
 //! ```text
-//! ┌ Writes ────────────────────────────────────────── 1.42 MiB/s ┐
+//! ┌ Writes ───────────── 1.42 MiB/s, all partitions accept writes ┐
 //! │ ▃▄▅▆▇█▇▆▅▄▃▃▄▅▆▇█▇▆▅▄▃▃▄▅▆▇█▇▆▅▄  last 2 min, peak 2.10 MiB/s │
 //! │ clicks  ▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅   512 KiB/s │
 //! │ orders  ▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅                         208 KiB/s │
@@ -12,12 +12,14 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Span;
 use ratatui::widgets::{Sparkline, Widget as _};
 
+use crate::check::health::Writes;
 use crate::dashboard::kit::is_internal;
 use crate::dashboard::kit::view::canvas::{put, put_right};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, Row, Rows, Theme, cells, size_bar};
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::writes::Writes;
+use crate::dashboard::state::logs::write_rates::WriteRates;
+use crate::dashboard::verdict::HostVerdict;
 use crate::present::text;
 
 /// From this width on, the topics stand beside the graph.
@@ -32,7 +34,14 @@ pub(super) struct WritesSummary;
 
 impl Summary for WritesSummary {
     fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>> {
-        Some(Span::styled(text::rate(state.shown().logs.writes()?.total()), theme.title))
+        let rate = text::rate(state.shown().logs.writes()?.total());
+        Some(match HostVerdict::of(state).writes {
+            Writes::Accepted { .. } => Span::styled(format!("{rate}, all partitions accept writes"), theme.good),
+            Writes::Refused(_) | Writes::RefusedInLog => {
+                Span::styled(format!("{rate}, some writes are refused"), theme.danger)
+            }
+            Writes::Unknown => Span::styled(rate, theme.text),
+        })
     }
 
     /// The height depends on the topics that exist, because those that are being written come and go.
@@ -69,7 +78,7 @@ impl Summary for WritesSummary {
 }
 
 /// The caption is below the graph, or beside a graph of one line.
-fn render_graph(writes: &Writes, theme: &Theme, area: Rect, buf: &mut Buffer) {
+fn render_graph(writes: &WriteRates, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let plot = if area.height > 1 {
         Rect { height: area.height - 1, ..area }
     } else {
@@ -93,7 +102,7 @@ fn render_graph(writes: &Writes, theme: &Theme, area: Rect, buf: &mut Buffer) {
     put_right(buf, area, (0, area.height.saturating_sub(1)), &caption, theme.text);
 }
 
-fn render_topics(writes: &Writes, theme: &Theme, area: Rect, buf: &mut Buffer) {
+fn render_topics(writes: &WriteRates, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let topics = writes.topics();
     let title = |title| if area.height > 3 { title } else { "" };
     let columns = [Column::name(title("FASTEST TOPICS")), Column::flexible("", 4, u16::MAX), Column::number("")];

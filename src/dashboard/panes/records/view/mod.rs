@@ -111,17 +111,10 @@ impl Pane for ViewerPane {
         let page = scroll.map_or(self.table.page(), |_| self.record.height);
         let tables = [&KEYS[..], &keymap::SORT, &keymap::MOVES];
         let action = tables.iter().find_map(|it| keymap::find(it, key, page))?;
-        // Only the pane knows how many lines a record has, so it stops the scrolling at the end.
-        let Some(scroll) = scroll else {
-            return Some(action);
-        };
-        let line = match action {
-            Action::MoveBy(step) => scroll.min(self.record.end).saturating_add_signed(step),
-            Action::First => 0,
-            Action::Last => usize::MAX,
-            action => return Some(action),
-        };
-        Some(Action::MoveBy(line.min(self.record.end).cast_signed() - scroll.cast_signed()))
+        Some(match scroll {
+            Some(scroll) => self.record.limit(action, scroll),
+            None => action,
+        })
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {

@@ -3,6 +3,7 @@
 use super::{Note, age, current_startup, elapsed, severity_urgency};
 use crate::check::crash_loop::while_down;
 use crate::check::label::Label;
+use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::panes::recovery::state::Page;
 use crate::dashboard::state::State;
 use crate::dashboard::state::boot::Boot;
@@ -42,7 +43,7 @@ pub(crate) fn startup_alerts(state: &State) -> Vec<Note> {
         match &boot.report.end {
             None => notes.extend(risks(state, boot)),
             Some(BootEnd::Up) => {}
-            Some(end) => notes.extend(failure(end, status::ended_by(end, boot.report.kernel_kill.as_ref()))),
+            Some(end) => notes.extend(failure(state, end, status::ended_by(end, boot.report.kernel_kill.as_ref()))),
         }
         notes.extend(events(boot));
     }
@@ -50,16 +51,19 @@ pub(crate) fn startup_alerts(state: &State) -> Vec<Note> {
         let looping = while_down(history).map(|it| Note::new("Startups", sentence(&it)));
         notes.extend(looping.map(|it| it.with(Urgency::Danger)));
         if let Some(last) = history.failed.last().filter(|_| watched.is_none_or(Boot::is_up)) {
-            notes.extend(failure(&last.end, status::ended(&last.end)));
+            notes.extend(failure(state, &last.end, status::ended(&last.end)));
         }
         notes.extend(kill_risk_notes(history));
     }
     notes
 }
 
-fn failure(end: &BootEnd, description: impl AsRef<str>) -> Vec<Note> {
+fn failure(state: &State, end: &BootEnd, description: impl AsRef<str>) -> Vec<Note> {
     let mut notes = vec![Note::new("Failed", sentence(description.as_ref())).with(Urgency::Danger)];
     if let BootEnd::Died { cause } = end {
+        if state.has_kafka_log_tab() {
+            notes.push(Note::new("Log", format!("Press {KAFKA_LOG_KEY} to see this error in Kafka's log.")));
+        }
         notes.extend(remedy::remedy(cause).map(|it| Note::new("Fix", sentence(it))));
     }
     notes
@@ -196,7 +200,7 @@ pub(crate) fn facts(state: &State) -> Vec<Note> {
         notes.extend(startup_facts(state, boot));
     }
     notes.extend(job_facts(world, state.now));
-    notes.extend(identity(broker));
+    notes.extend(identity(broker, world.logs.node_kind.is_controller()));
     let is_running = matches!(broker.presence, Presence::Running { .. });
     for dir in &world.logs.dirs {
         let stop = match dir.stop {
@@ -261,7 +265,7 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<Note> {
     notes
 }
 
-fn identity(broker: &BrokerFacts) -> Vec<Note> {
+fn identity(broker: &BrokerFacts, is_controller: bool) -> Vec<Note> {
     let unknown = || "unknown".to_owned();
     let node = broker.node_id.map_or_else(unknown, |id| id.to_string());
     let process = match &broker.presence {
@@ -275,7 +279,11 @@ fn identity(broker: &BrokerFacts) -> Vec<Note> {
         .as_ref()
         .map_or_else(|| "None. The log dirs come from --log-dirs.".to_owned(), |path| path.display().to_string());
     let mut notes = vec![
-        Note::new("Broker", format!("{node}, {process}")),
+        if is_controller {
+            Note::new("Node", format!("Controller {node}, {process}"))
+        } else {
+            Note::new("Broker", format!("{node}, {process}"))
+        },
         Note::new("Cluster", broker.cluster_id.clone().unwrap_or_else(unknown)),
         Note::new("Kafka", format!("{} ({})", broker.version, broker.version_source)),
         Note::new("Config", config),

@@ -120,6 +120,17 @@ impl Viewport {
         Self { height, end }
     }
 
+    /// Turns a move from line `scroll` into one that stops at both ends. Only the pane knows how many lines there are.
+    pub(crate) fn limit(self, action: Action, scroll: usize) -> Action {
+        let line = match action {
+            Action::MoveBy(step) => scroll.min(self.end).saturating_add_signed(step),
+            Action::First => 0,
+            Action::Last => usize::MAX,
+            action => return action,
+        };
+        Action::MoveBy(line.min(self.end).cast_signed() - scroll.cast_signed())
+    }
+
     /// Names `keys` on the border of the frame at `area` if the text continues. A click there presses `down`.
     pub(crate) fn render_hint(self, (keys, down): (&str, KeyCode), theme: &Theme, area: Rect, buf: &mut Buffer) {
         if self.end > 0 {

@@ -234,7 +234,13 @@ impl<'a> Sample<'a> {
             return Tone::Danger.note("No controller answers, so the ISR is old.");
         }
         if !self.is_current() && !self.is_followed() {
-            let text = format!("{} of {} were under-replicated.", count(under), count(sums.partitions));
+            let text = match (under, sums.partitions) {
+                (_, 0) => "The last answer listed no partitions.".to_owned(),
+                (0, _) => "No partition was under-replicated.".to_owned(),
+                (_, all) => {
+                    format!("{} of {} under-replicated.", count(under), plural(all, "partition was", "partitions were"))
+                }
+            };
             return Tone::Plain.note(text);
         }
         let hidden = hidden_text(&self.state.shown().cluster.hidden);

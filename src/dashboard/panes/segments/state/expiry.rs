@@ -1,7 +1,7 @@
 //! Finds the segment that retention deletes next.
 
 use super::facts::Judged;
-use crate::dashboard::state::logs::writes::Writes;
+use crate::dashboard::state::logs::write_rates::WriteRates;
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionVerdict};
 
 /// The oldest segment of a partition, which has not expired yet.
@@ -24,7 +24,7 @@ pub(crate) enum ExpiryCause {
 }
 
 /// Returns the segment that expires first.
-pub(crate) fn next<'a>(host: &'a HostRetention, judged: &Judged, writes: Option<&Writes>) -> Option<Expiry<'a>> {
+pub(crate) fn next<'a>(host: &'a HostRetention, judged: &Judged, writes: Option<&WriteRates>) -> Option<Expiry<'a>> {
     let rate = |log: &RetainedLog| writes.map_or(0, |it| it.of_partition(&log.facts.topic_partition));
     let logs = host.logs.iter().zip(&judged.logs);
     logs.filter_map(|(log, judged)| of_oldest(host, log, judged, rate(log))).min_by_key(|it| it.seconds)

@@ -26,7 +26,7 @@ use crate::dashboard::panes::segments::state::map::SegmentMap;
 use crate::dashboard::panes::segments::state::outlook::Outlook;
 use crate::dashboard::panes::segments::text::torn_bytes;
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::writes::Writes;
+use crate::dashboard::state::logs::write_rates::WriteRates;
 use crate::plan::retention::RetainedLog;
 use crate::present::retention::fate::{Fate, Tally};
 use crate::present::text;
@@ -48,7 +48,7 @@ pub(super) struct HostMap<'a> {
     rows: &'a [HostRow],
     lists_topics: bool,
     /// The write rates, if they have a column.
-    writes: Option<&'a Writes>,
+    writes: Option<&'a WriteRates>,
 }
 
 impl<'a> HostMap<'a> {

@@ -31,7 +31,7 @@ struct Appends {
 
 /// The rates are in bytes per second. They count what leaders and followers append, and no deletion.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(crate) struct Writes {
+pub(crate) struct WriteRates {
     /// The appends within the window by log dir, oldest first.
     recent: BTreeMap<PathBuf, VecDeque<Appends>>,
     /// The periods of all log dirs that the graph covers.
@@ -49,7 +49,7 @@ pub(crate) struct WriteGraph {
     pub(crate) rates: Vec<Option<u64>>,
 }
 
-impl Writes {
+impl WriteRates {
     /// Takes a new sample. Without one before it, the broker has just started or the dashboard has just opened.
     pub(crate) fn record(&mut self, before: Option<&HostSample>, sample: &HostSample) {
         let Some(before) = before else {

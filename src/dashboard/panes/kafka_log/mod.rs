@@ -1,0 +1,7 @@
+//! Kafka's own log. [`PaneId`](crate::dashboard::action::PaneId) cannot grow, so this page takes the place of the Log pane.
+
+pub(crate) mod failure;
+pub(crate) mod state;
+pub(crate) mod update;
+#[cfg(feature = "tui")]
+pub(crate) mod view;

@@ -1,0 +1,103 @@
+//! The keys and events of Kafka's log.
+
+use super::state::{KAFKA_LOG_KEY, KafkaLogView, LogRead};
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::kit::Filter;
+use crate::dashboard::state::State;
+use crate::dashboard::verdict::host::is_before_serving;
+
+/// The key that switches between the warnings and errors, and all lines.
+pub(crate) const SCOPE_KEY: char = 'v';
+
+/// Opens the page. If it is open, this returns to the cause of a failure.
+pub(crate) fn open(state: &mut State, effects: &mut Effects) {
+    if state.view.kafka_log().is_some() {
+        return open_cause(state);
+    }
+    let mut page = KafkaLogView::new(state.view.pane);
+    if !state.world.logs.has_check() {
+        page.set_read(Err("A recording does not hold Kafka's log.".to_owned()));
+    } else if state.world.choices.is_empty() && state.world.broker.is_none() {
+        page.set_read(Err("This host has no Kafka broker, so there is no server log.".to_owned()));
+    } else {
+        effects.push(AppEffect::FollowKafkaLog(true));
+    }
+    state.view.pane = PaneId::Log;
+    state.view.dialogs.kafka_log = Some(page);
+}
+
+fn close(state: &mut State, effects: &mut Effects) {
+    if state.view.dialogs.kafka_log.take().is_some() {
+        effects.push(AppEffect::FollowKafkaLog(false));
+    }
+}
+
+/// The error of an earlier run says nothing about a broker that serves.
+fn open_cause(state: &mut State) {
+    let is_serving = !is_before_serving(state) && state.world.logs.crash_loop().is_none();
+    if !is_serving && let Some(page) = &mut state.view.dialogs.kafka_log {
+        page.open_cause();
+    }
+}
+
+pub(crate) fn on_read(state: &mut State, read: LogRead) {
+    let Some(page) = &mut state.view.dialogs.kafka_log else {
+        return;
+    };
+    let is_first = page.log().is_none();
+    if state.frozen.is_some() && !is_first {
+        page.held_read = Some(read);
+        return;
+    }
+    page.set_read(read);
+    if is_first {
+        open_cause(state);
+    }
+}
+
+/// Closes the page once another pane is in front, and shows what was read while the screen was frozen.
+pub(crate) fn after_event(state: &mut State, effects: &mut Effects) {
+    if state.view.pane != PaneId::Log {
+        close(state, effects);
+    }
+    if state.frozen.is_none()
+        && let Some(page) = &mut state.view.dialogs.kafka_log
+        && let Some(read) = page.held_read.take()
+    {
+        page.set_read(read);
+    }
+}
+
+/// Handles an action in the Log pane or in this page. Returns `false` to leave it to the shared keys.
+pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
+    let Some(page) = &mut state.view.dialogs.kafka_log else {
+        // This page's tab follows that of the Log pane.
+        let is_next_tab = *action == Action::BesidePane(1) && state.has_kafka_log_tab();
+        if is_next_tab {
+            state.follow_with(Action::Choose(KAFKA_LOG_KEY));
+        }
+        return is_next_tab;
+    };
+    match (action, &mut page.unfolded) {
+        (Action::MoveBy(lines), Some(scroll)) => *scroll = scroll.saturating_add_signed(*lines),
+        (Action::MoveBy(rows), None) => page.move_by(*rows),
+        (Action::First, None) => page.move_by(isize::MIN),
+        (Action::Last, None) => page.move_by(isize::MAX),
+        (Action::Enter | Action::Choose('d'), _) | (Action::Back, Some(_)) => page.toggle_fold(),
+        (Action::Choose(SCOPE_KEY), _) => page.toggle_scope(),
+        (Action::Back, None) => {
+            if page.filter().is_active() {
+                page.set_filter(Filter::default());
+            } else {
+                state.view.pane = page.origin;
+                close(state, effects);
+            }
+        }
+        (Action::ShowPane(PaneId::Log) | Action::BesidePane(-1), _) => close(state, effects),
+        // The entries are always in the order of the log.
+        (Action::SortBeside(_) | Action::SortBy { .. } | Action::TurnOrder | Action::ToggleMark, _) => {}
+        _ => return false,
+    }
+    true
+}

@@ -1,0 +1,254 @@
+//! Draws Kafka's log: the list of entries, and the selected one below it.
+//!
+//! ```text
+//! ┌ 8 Kafka log › warnings and errors ───────────────────────── following ┐
+//! │   TIME      LEVEL  COUNT     MESSAGE                                  │
+//! │   07:50:02  WARN     214     Connection to node 2 could not be estab… │
+//! │ › 07:51:11  ERROR         ▸  Error while loading logs in /data1: jav… │
+//! ├ 2026-11-30 07:51:11,146 ──────────────────────── kafka.log.LogManager ┤
+//! │ Error while loading logs in /data1                                    │
+//! │ java.io.IOException: No space left on device                          │
+//! └ /var/log/kafka/server.log ──────────────────── Enter Unfold 23 lines ─┘
+//! ```
+
+use crossterm::event::KeyCode::{Char, End, Enter, PageDown};
+use crossterm::event::KeyEvent;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+use super::state::{EntryRow, KAFKA_LOG_KEY, KAFKA_LOG_TITLE, KafkaLogView, Scope, ShownLog};
+use super::update::SCOPE_KEY;
+use crate::dashboard::action::Action;
+use crate::dashboard::kit::view::canvas::put;
+use crate::dashboard::kit::view::names::cut_middle;
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Row, Rows, Theme, cells, with_keys,
+};
+use crate::dashboard::panes::recovery::view::notes::Viewport;
+use crate::dashboard::panes::replicas::view::notes::split_frames;
+use crate::dashboard::screen::keymap::{self, Binding, act, binding};
+use crate::dashboard::screen::pane::Pane;
+use crate::dashboard::state::State;
+use crate::observe::server_log::entries::{LogEntry, stack_frame};
+use crate::observe::server_log::{Level, LineTime};
+use crate::present::text::{count, plural};
+use crate::terms::rights;
+
+/// The lines about a folded entry, on a low and on a high screen.
+const DETAIL_LINES: [u16; 2] = [4, 7];
+/// The lines of the list above an unfolded entry, on a low and on a high screen.
+const CONTEXT_LINES: [u16; 2] = [4, 9];
+const TALL: u16 = 32;
+const DAY_MS: i64 = 86_400_000;
+
+static KEYS: [Binding; 3] = [
+    binding(&[Enter], "Enter", "Unfold the entry and its stack trace, or fold it", act(Action::Enter)),
+    binding(&[Char(SCOPE_KEY)], "v", "Show all lines, or only warnings and errors", act(Action::Choose(SCOPE_KEY))),
+    binding(&[Char('G'), End], "G End", "Follow the end of the log", act(Action::Last)),
+];
+
+#[derive(Debug, Default)]
+pub(crate) struct KafkaLogPane {
+    table: DataTable,
+    unfolded: Viewport,
+}
+
+impl Pane for KafkaLogPane {
+    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let Some(page) = state.view.kafka_log() else {
+            return;
+        };
+        let frame = PaneFrame::titled(format!("{KAFKA_LOG_KEY} {KAFKA_LOG_TITLE}")).border(theme.key);
+        let Some(log) = page.log() else {
+            let mut text = Prose::default();
+            match &page.read {
+                Some(Err(why)) => text.text(why.trim_end(), theme.warn),
+                _ => text.text("Reading the end of the server log…", theme.busy),
+            };
+            text.render(frame.render(theme, area, buf), buf);
+            return;
+        };
+        let frame = frame.inside(scope_text(page.scope())).headline(headline(page, theme));
+        if let Some(entry) = page.current_entry() {
+            let [low, high] = if page.unfolded.is_some() { CONTEXT_LINES } else { DETAIL_LINES };
+            let lines = if area.height < TALL { low } else { high };
+            let needed = cells(page.rows().len()).saturating_add(1);
+            let list_lines = if page.unfolded.is_some() { lines } else { area.height.saturating_sub(lines + 3) };
+            let [upper, lower] = split_frames(area, list_lines.min(needed) + 2);
+            self.render_rows(page, log, theme, frame.render(theme, upper, buf), buf);
+            self.render_entry(page, entry, theme, lower, buf);
+        } else {
+            empty_text(page, log, theme).render(frame.render(theme, area, buf), buf);
+        }
+        let source = format!(" {} ", cut_middle(&log.source, area.width.saturating_sub(20)));
+        put(buf, area, (1, area.height.saturating_sub(1)), &source, theme.text);
+    }
+
+    fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
+        let scroll = state.view.kafka_log()?.unfolded;
+        let page = scroll.map_or(self.table.page(), |_| self.unfolded.height);
+        let action = [&KEYS[..], &keymap::MOVES].iter().find_map(|keys| keymap::find(keys, key, page))?;
+        Some(match scroll {
+            Some(scroll) => self.unfolded.limit(action, scroll),
+            None => action,
+        })
+    }
+
+    fn bindings(&self, _: &State) -> Vec<&'static Binding> {
+        KEYS.iter().collect()
+    }
+
+    fn key_hints(&self, state: &State) -> Vec<KeyHint> {
+        let Some(page) = state.view.kafka_log().filter(|page| page.log().is_some()) else {
+            return vec![KeyHint::new("Esc", "Back")];
+        };
+        let scope = KeyHint::new("v", if page.scope() == Scope::All { "Warnings" } else { "All lines" });
+        if page.unfolded.is_some() {
+            return vec![KeyHint::new("Esc", "Fold"), KeyHint::new("↑↓", "Scroll"), scope];
+        }
+        let unfold = page.current_entry().map(|_| KeyHint::new("Enter", "Unfold"));
+        let follow = (!page.is_following()).then(|| KeyHint::new("G", "Follow"));
+        let hints = [unfold, Some(scope), Some(KeyHint::new("/", "Filter")), follow, Some(KeyHint::new("Esc", "Back"))];
+        hints.into_iter().flatten().collect()
+    }
+}
+
+impl KafkaLogPane {
+    fn render_rows(&mut self, page: &KafkaLogView, log: &ShownLog, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let rows = page.rows();
+        let newest_day = log.entries.all.iter().rev().find_map(|entry| entry.time).map(day);
+        let has_dates = rows.iter().find_map(|row| row.entry.time).map(day) != newest_day;
+        let has_counts = page.scope() == Scope::Problems;
+        let mut columns = vec![Column::text("TIME").sorted(None), Column::text("LEVEL")];
+        columns.extend(has_counts.then(|| Column::number("COUNT")));
+        columns.push(Column::flexible("  MESSAGE", 12, u16::MAX));
+        let row = |index: usize| {
+            let Some(EntryRow { entry, count: repeats, .. }) = rows.get(index) else {
+                return Row::new(Vec::new());
+            };
+            let time = entry.time.map(|time| time.to_string()).unwrap_or_default();
+            let time = time.get(if has_dates { 5..19 } else { 11..19 }).unwrap_or_default();
+            let level = entry.level.map(Level::name).unwrap_or_default();
+            let mut cells = vec![Cell::text(time, theme.text), Cell::text(level, level_style(entry, theme))];
+            cells.extend(has_counts.then(|| Cell::text(count(*repeats), theme.text)));
+            cells.push(Cell::text(row_text(entry), theme.text));
+            Row::new(cells).marked(Some(entry.id) == log.entries.cause)
+        };
+        let content = Rows { columns: &columns, len: rows.len(), cursor: Some(page.cursor()), row };
+        self.table.render(&content, theme, area, buf);
+    }
+
+    fn render_entry(&mut self, page: &KafkaLogView, entry: &LogEntry, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let time = entry.time.map_or_else(|| "Output without a time".to_owned(), |time| time.to_string());
+        let is_cause = page.log().is_some_and(|log| log.entries.cause == Some(entry.id));
+        let headline = if is_cause {
+            Span::styled("the cause of the last failure", theme.danger)
+        } else {
+            Span::raw(entry.logger.rsplit('.').next().unwrap_or_default().to_owned())
+        };
+        let inner = PaneFrame::titled(time).headline(headline).border(theme.key).render(theme, area, buf);
+        let mut text = Prose::default();
+        text.text(&entry.message, theme.title);
+        let Some(scroll) = page.unfolded else {
+            if let Some(exception) = &entry.exception {
+                text.text(exception, level_style(entry, theme));
+            }
+            return render_folded(&text, page.rows().get(page.cursor()), theme, inner, buf);
+        };
+        // The innermost exception is at the end of a long stack trace.
+        if let Some(exception) = entry.exception.as_ref().filter(|it| entry.folded.first() != Some(*it)) {
+            text.text(format!("Root cause: {exception}"), level_style(entry, theme)).blank();
+        }
+        for line in &entry.folded {
+            if let Some(frame) = stack_frame(line) {
+                text.hanging(vec![Span::styled("  at ", theme.text)], vec![Span::styled(frame.to_owned(), theme.text)]);
+            } else {
+                text.text(line, if line.starts_with(' ') { theme.text } else { level_style(entry, theme) });
+            }
+        }
+        if entry.omitted > 0 {
+            text.text(format!("{} not shown.", plural(entry.omitted, "more line is", "more lines are")), theme.warn);
+        }
+        self.unfolded = Viewport::render(text.lines(inner.width), scroll, inner, buf);
+        self.unfolded.render_hint(("↑↓", PageDown), theme, area, buf);
+    }
+}
+
+/// Draws the beginning of an entry, and then what is folded.
+fn render_folded(text: &Prose, row: Option<&EntryRow>, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let mut notes = Vec::new();
+    if let Some(row) = row.filter(|row| row.count > 1) {
+        let since = row.since.map(|time| time.to_string());
+        let since = since.and_then(|time| Some(format!(" since {}", time.get(5..19)?))).unwrap_or_default();
+        notes.push(format!("{} similar entries{since}.", count(row.count)));
+    }
+    match row.map_or(0, |row| row.entry.folded.len() as u64 + row.entry.omitted) {
+        0 if text.height(area.width) < area.height => {}
+        0 => notes.push("Press Enter to read all of it.".to_owned()),
+        lines => notes.push(format!("Press Enter to unfold {}.", plural(lines, "line", "lines"))),
+    }
+    let shown = text.height(area.width).min(area.height.saturating_sub(1));
+    text.render(Rect { height: shown, ..area }, buf);
+    let below = Rect { y: area.y + shown, height: area.height - shown, ..area };
+    Prose::default().line(with_keys(&notes.join(" "), theme)).render(below, buf);
+}
+
+fn row_text(entry: &LogEntry) -> String {
+    let mark = if entry.folded.is_empty() { ' ' } else { '▸' };
+    match &entry.exception {
+        Some(exception) => format!("{mark} {}: {exception}", entry.message.trim_end_matches(['.', ':'])),
+        None => format!("{mark} {}", entry.message),
+    }
+}
+
+fn level_style(entry: &LogEntry, theme: &Theme) -> Style {
+    match entry.level {
+        Some(Level::Error | Level::Fatal) => theme.danger,
+        Some(Level::Warn) => theme.warn,
+        Some(Level::Trace | Level::Debug | Level::Info) | None => theme.text,
+    }
+}
+
+fn day(time: LineTime) -> i64 {
+    time.0.div_euclid(DAY_MS)
+}
+
+fn scope_text(scope: Scope) -> &'static str {
+    match scope {
+        Scope::Problems => "warnings and errors",
+        Scope::All => "all lines",
+    }
+}
+
+fn headline(page: &KafkaLogView, theme: &Theme) -> Option<Span<'static>> {
+    if page.filter().is_active() {
+        return Some(Span::styled(format!("/{}", page.filter().text()), theme.warn));
+    }
+    page.is_following().then(|| Span::styled("following", theme.text))
+}
+
+/// Says why no entry is listed, and which key lists more.
+fn empty_text(page: &KafkaLogView, log: &ShownLog, theme: &Theme) -> Prose {
+    let all = &log.entries.all;
+    let show_all = format!("Press {SCOPE_KEY} to show all lines.");
+    let message = if all.is_empty() && log.is_journal {
+        format!("The journal has no lines of this unit that this user may read. {}", rights::access_advice())
+    } else if all.is_empty() {
+        "The log is empty.".to_owned()
+    } else if page.filter().is_active() && page.scope() == Scope::All {
+        "No line matches the filter. Press Esc to clear it.".to_owned()
+    } else if page.filter().is_active() {
+        format!("No warning or error matches the filter. {show_all}")
+    } else if all.iter().all(|entry| entry.level.is_none()) {
+        format!("krescue finds no log levels in this log. {show_all}")
+    } else {
+        let since = all.iter().find_map(|entry| entry.time).map(|time| time.to_string());
+        let since = since.and_then(|time| Some(format!(" since {}", time.get(..19)?))).unwrap_or_default();
+        format!("Kafka has logged no warning or error{since}. {show_all}")
+    };
+    let mut text = Prose::default();
+    text.line(with_keys(&message, theme));
+    text
+}

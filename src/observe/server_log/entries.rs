@@ -1,0 +1,348 @@
+//! Keeps the newest entries of a server log for display, each with its stack trace.
+
+use std::collections::VecDeque;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::boot::Boots;
+use super::cause::{cause, java_line, jvm_failure, nested_cause};
+use super::event::BootEvent;
+use super::failed_start::is_error;
+use super::last_run::newest_failure;
+use super::layout::{Entry, pattern};
+use super::line::{Level, LineTime, LogLine};
+use super::reader::LogReader;
+use crate::terms::limits;
+
+/// The characters of a line that are kept.
+const MAX_LINE_CHARS: usize = 4000;
+/// The lines after its message that an entry keeps. Kafka's dump of its configuration has about 400.
+const MAX_FOLDED_LINES: usize = 1000;
+/// The bytes that an entry or a line takes besides its text.
+const OVERHEAD_BYTES: usize = 32;
+
+static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+
+/// A message of the log, with the lines that belong to it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LogEntry {
+    /// A later entry has a greater id, also if the log was opened again.
+    pub(crate) id: u64,
+    /// The JVM and the start scripts print lines without a time.
+    pub(crate) time: Option<LineTime>,
+    pub(crate) level: Option<Level>,
+    pub(crate) message: String,
+    pub(crate) logger: String,
+    /// The lines after the message. They are usually a stack trace.
+    pub(crate) folded: Vec<String>,
+    /// The number of further lines that were not kept.
+    pub(crate) omitted: u64,
+    /// The innermost exception of the stack trace.
+    pub(crate) exception: Option<String>,
+    /// Entries that differ only in their numbers, ids and partitions have the same pattern.
+    pub(crate) pattern: u64,
+}
+
+impl LogEntry {
+    /// Checks whether the entry is a warning or an error.
+    pub(crate) fn is_problem(&self) -> bool {
+        self.level >= Some(Level::Warn)
+    }
+
+    fn fold(&mut self, line: &str) {
+        let first_exception = || cause(line).filter(|_| self.exception.is_none());
+        if let Some(exception) = nested_cause(line).or_else(first_exception) {
+            self.exception = Some(printable(exception));
+            self.update_pattern();
+        }
+        if self.folded.len() < MAX_FOLDED_LINES {
+            self.folded.push(trace_line(line));
+        } else {
+            self.omitted += 1;
+        }
+    }
+
+    fn update_pattern(&mut self) {
+        let mut hasher = DefaultHasher::new();
+        (self.level, &self.logger).hash(&mut hasher);
+        let texts = std::iter::once(&self.message).chain(&self.exception);
+        for word in texts.flat_map(|text| text.split(' ')) {
+            if !word.contains(|c: char| c.is_ascii_digit()) {
+                word.hash(&mut hasher);
+            }
+        }
+        self.pattern = hasher.finish();
+    }
+}
+
+/// The entries at the end of a log, oldest first.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct LogEntries {
+    pub(crate) all: VecDeque<Arc<LogEntry>>,
+    /// The id of the entry that explains why the broker's last run has failed.
+    pub(crate) cause: Option<u64>,
+}
+
+/// Turns the bytes of a log into entries. It forgets the oldest ones, so its memory is bounded.
+#[derive(Debug, Default)]
+pub(crate) struct EntryReader {
+    reader: LogReader,
+    boots: Boots,
+    window: Window,
+    /// Whether the bytes up to the next line end are the rest of a line that was skipped.
+    is_inside_line: bool,
+}
+
+#[derive(Debug, Default)]
+struct Window {
+    entries: VecDeque<Arc<LogEntry>>,
+    bytes: usize,
+    has_dated_line: bool,
+    /// The first error that the JVM or a script has printed since Kafka's last line.
+    outside_error: Option<u64>,
+}
+
+impl EntryReader {
+    /// Returns a reader for a log that was last written at `written_ms`, which dates a layout without dates.
+    pub(super) fn written_around(written_ms: i64) -> Self {
+        let mut reader = Self::default();
+        reader.reader.written_around(written_ms);
+        reader
+    }
+
+    /// Notes that bytes were skipped before the next ones.
+    pub(super) fn skip_to_next_line(&mut self) {
+        self.is_inside_line = true;
+    }
+
+    pub(crate) fn feed(&mut self, mut bytes: &[u8]) {
+        if self.is_inside_line {
+            let Some(end) = memchr::memchr(b'\n', bytes) else {
+                return;
+            };
+            self.is_inside_line = false;
+            bytes = bytes.get(end + 1..).unwrap_or_default();
+        }
+        self.reader.feed_entries(bytes, |entry| self.window.take(entry), |event| self.boots.take(event));
+    }
+
+    /// Ends a file. The next bytes begin a new line.
+    pub(super) fn end_file(&mut self) {
+        self.feed(b"\n");
+    }
+
+    pub(crate) fn entries(&self) -> LogEntries {
+        LogEntries {
+            all: self.window.entries.clone(),
+            cause: self.window.outside_error.or_else(|| self.logged_cause()),
+        }
+    }
+
+    fn logged_cause(&self) -> Option<u64> {
+        let problem = newest_failure(&self.boots)?;
+        let (BootEvent::Error(text) | BootEvent::Fatal(text) | BootEvent::MetadataNotApplied { what: text }) =
+            &problem.event
+        else {
+            return None;
+        };
+        let text = printable(text);
+        let is_at_that_time = |entry: &&Arc<LogEntry>| entry.time.is_none_or(|time| time == problem.time);
+        let mut candidates = self.window.entries.iter().rev().filter(is_at_that_time);
+        let same_text = candidates.clone().find(|entry| entry.message.contains(&text));
+        // The event of a failed registration has a text of its own.
+        let entry = same_text.or_else(|| candidates.find(|entry| entry.time.is_some() && entry.is_problem()))?;
+        Some(entry.id)
+    }
+}
+
+impl Window {
+    fn take(&mut self, entry: Entry<'_>) {
+        match entry {
+            Entry::Line(time, line) => {
+                self.has_dated_line = true;
+                self.add_line(Some(time), line);
+            }
+            Entry::Text(text) if text.trim().is_empty() => {}
+            Entry::Text(text) => self.add_text(text),
+        }
+        while self.bytes > limits::LAST_RUN.len()
+            && let Some(oldest) = self.entries.pop_front()
+        {
+            let lines = std::iter::once(&oldest.message).chain(&oldest.folded);
+            self.bytes -= lines.map(|line| size_of_line(line)).sum::<usize>();
+        }
+    }
+
+    fn add_line(&mut self, time: Option<LineTime>, line: LogLine<'_>) {
+        self.outside_error = None;
+        self.push(time, Some(line.level), line.message, line.logger);
+    }
+
+    fn add_text(&mut self, text: &str) {
+        if !self.has_dated_line
+            && let Some(line) = pattern::without_time(text)
+        {
+            return self.add_line(None, line);
+        }
+        let last_level = self.entries.back().and_then(|last| last.level);
+        if let Some(error) = outside_error(text, last_level) {
+            let id = self.push(None, Some(Level::Error), error, "");
+            self.outside_error.get_or_insert(id);
+            return;
+        }
+        match self.entries.back_mut() {
+            Some(last) if last_level.is_some() => {
+                let last = Arc::make_mut(last);
+                let before = last.folded.len();
+                last.fold(text);
+                self.bytes += last.folded.get(before).map_or(0, |line| size_of_line(line));
+            }
+            _ => {
+                self.push(None, None, text, "");
+            }
+        }
+    }
+
+    fn push(&mut self, time: Option<LineTime>, level: Option<Level>, message: &str, logger: &str) -> u64 {
+        let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
+        let mut entry = LogEntry {
+            id,
+            time,
+            level,
+            message: printable(message),
+            logger: printable(logger),
+            folded: Vec::new(),
+            omitted: 0,
+            exception: None,
+            pattern: 0,
+        };
+        entry.update_pattern();
+        self.bytes += size_of_line(&entry.message);
+        self.entries.push_back(Arc::new(entry));
+        id
+    }
+}
+
+/// Returns the error that the JVM or a script has printed outside Kafka's logging. It would be hidden if it were folded
+/// into the entry before it, which has `last_level`.
+fn outside_error(text: &str, last_level: Option<Level>) -> Option<&str> {
+    if let Some(failure) = jvm_failure(text) {
+        return Some(failure);
+    }
+    let is_in_trace = last_level.is_some() && java_line(text).is_some();
+    let is_indented = text.starts_with(char::is_whitespace);
+    if last_level >= Some(Level::Warn) || is_in_trace || is_indented {
+        return None;
+    }
+    is_error(text).then_some(text)
+}
+
+/// Returns a line after a message, without the prefix that the journal or a collector gives a stack trace.
+fn trace_line(line: &str) -> String {
+    match java_line(line) {
+        Some(frame) if frame.starts_with("at ") => format!("  {}", printable(frame)),
+        Some(text) => printable(text),
+        None => printable(line),
+    }
+}
+
+/// Returns the method and the file in a folded line, if that is a frame of a stack trace.
+pub(crate) fn stack_frame(line: &str) -> Option<&str> {
+    line.strip_prefix("  at ")
+}
+
+/// Shortens a line, and replaces the characters that a terminal would act on.
+fn printable(text: &str) -> String {
+    let mut chars = text.trim_end().chars().map(|c| if c.is_control() { ' ' } else { c });
+    let mut kept: String = chars.by_ref().take(MAX_LINE_CHARS).collect();
+    if chars.next().is_some() {
+        kept.push('…');
+    }
+    kept
+}
+
+fn size_of_line(line: &str) -> usize {
+    line.len() + OVERHEAD_BYTES
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: &str = "[2026-11-30 07:51:10,000] INFO Registered `kafka:type=kafka.Log4jController` MBean (k.L)\n";
+    const STARTED: &str = "[2026-11-30 07:51:25,000] INFO [KafkaRaftServer nodeId=1] Kafka Server started (k.K)\n";
+
+    fn read(text: &str) -> LogEntries {
+        let mut reader = EntryReader::default();
+        // A read can end anywhere in a line.
+        text.as_bytes().chunks(7).for_each(|piece| reader.feed(piece));
+        reader.entries()
+    }
+
+    fn cause_of(log: &LogEntries) -> Option<&LogEntry> {
+        log.all.iter().map(|entry| &**entry).find(|entry| Some(entry.id) == log.cause)
+    }
+
+    #[test]
+    fn a_stack_trace_in_the_journal_is_folded_without_its_prefix() {
+        let lines = [
+            "[2026-11-30 07:51:11,146] ERROR Error while loading (kafka.log.LogManager)",
+            "java.lang.RuntimeException: outer",
+            "        at kafka.log.LogManager.loadLogs(LogManager.scala:300)",
+            "Caused by: java.io.IOException: Map failed",
+        ];
+        let log = read(&lines.map(|line| format!("2026-11-30T07:51:11+0000 host kafka[811]: {line}\n")).concat());
+        assert_eq!(log.all.len(), 1);
+        let frame = "  at kafka.log.LogManager.loadLogs(LogManager.scala:300)";
+        assert_eq!(log.all[0].folded, [lines[1], frame, lines[3]]);
+        assert_eq!(log.all[0].exception.as_deref(), Some("java.io.IOException: Map failed"));
+    }
+
+    #[test]
+    fn only_numbers_and_partitions_may_differ_within_a_pattern() {
+        let line = |text: &str| format!("[2026-11-30 07:51:11,146] WARN {text} (k.L)\n");
+        let texts = ["Fetch of orders-1 took 17 ms", "Fetch of clicks-12 took 3 ms", "Fetch of orders-1 failed"];
+        let log = read(&texts.map(line).concat());
+        assert_eq!(log.all[0].pattern, log.all[1].pattern);
+        assert_ne!(log.all[0].pattern, log.all[2].pattern);
+    }
+
+    #[test]
+    fn an_error_of_the_jvm_is_not_hidden_in_the_line_before_it() {
+        for error in ["Terminating due to java.lang.OutOfMemoryError: Java heap space", "Unrecognized VM option 'X'"] {
+            let log = read(&format!("{START}{error}\nError: A fatal exception has occurred.\n"));
+            let cause = cause_of(&log).unwrap();
+            assert_eq!((cause.message.as_str(), cause.is_problem()), (error, true));
+            assert_eq!(read(&format!("{START}{error}\n{START}{STARTED}")).cause, None, "Kafka has started since");
+        }
+    }
+
+    #[test]
+    fn the_cause_outlasts_the_next_attempt_but_not_a_successful_startup() {
+        let failed = format!("{START}[2026-11-30 07:51:11,146] ERROR Exiting Kafka due to fatal exception (k.K)\n");
+        let again = format!("{failed}{}", START.replace(":10,", ":20,"));
+        assert_eq!(cause_of(&read(&again)).unwrap().message, "Exiting Kafka due to fatal exception");
+        assert_eq!(read(&format!("{again}{STARTED}")).cause, None);
+    }
+
+    #[test]
+    fn no_control_character_is_kept() {
+        let log = read("[2026-11-30 07:51:11,146] WARN a\x1b]0;title\x07b\u{9b}2J (k.L)\n\tx\x08\x1b[2J\n");
+        let texts = log.all[0].folded.iter().chain([&log.all[0].message]);
+        assert_eq!(texts.filter(|text| !text.contains(char::is_control)).count(), 2);
+    }
+
+    #[test]
+    fn a_growing_log_does_not_grow_the_reader() {
+        let line = format!("[2026-11-30 07:51:11,146] INFO {} (k.L)\n", "x".repeat(2048));
+        let mut reader = EntryReader::default();
+        for _ in 0..5000 {
+            reader.feed(line.as_bytes());
+        }
+        reader.feed("\tat a.B.c(B.java:1)\n".repeat(1200).as_bytes());
+        let log = reader.entries();
+        assert!((3900..=4096).contains(&log.all.len()), "8 MiB hold 4,096 such lines, not {}", log.all.len());
+        assert_eq!(log.all.back().map(|last| (last.folded.len(), last.omitted)), Some((1000, 200)));
+    }
+}
