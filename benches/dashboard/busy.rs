@@ -85,11 +85,12 @@ pub(crate) fn run(folder: &Path) {
 fn time_until_shown(terminal: &mut Terminal, probe: &Path) -> Option<Duration> {
     let size = bytes(fs::read_dir(probe).unwrap().map(|it| it.unwrap().metadata().unwrap().len()).sum());
     let begin = Instant::now();
-    // Segments lists the topic.
-    let row = regex::Regex::new(&format!("(?m)^│ probe +{size}")).unwrap();
+    // Recovery lists the partition, with a warning about its indexes, and Segments lists its topic.
+    let rows = ["probe-0( +data1 +Warning)?", "probe"]
+        .map(|it| regex::Regex::new(&format!("(?m)^│[ ·✓]+{it} +{size}")).unwrap());
     while begin.elapsed() < CHANGE_TIMEOUT {
         read_for(terminal, Duration::from_millis(50));
-        if row.is_match(&terminal.text()) {
+        if rows.iter().all(|it| it.is_match(&terminal.text())) {
             return Some(begin.elapsed());
         }
     }

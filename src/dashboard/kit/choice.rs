@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{cursor, is_internal, natural};
+use super::cursor;
+use super::fold::is_internal;
+use super::sort::natural;
 use crate::terms::Order;
 
 /// Returns the names that contain `typed`, in any case. The exact name comes first, then those that start with it.

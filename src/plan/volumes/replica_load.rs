@@ -206,6 +206,7 @@ impl VolumeLoad {
 
 /// The size and the history of one partition dir.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ReplicaLoad {
     pub(crate) path: PathBuf,
     pub(crate) cause: Cause,

@@ -161,7 +161,7 @@ impl Broker {
         cluster.node_id = Some(1);
         cluster.brokers.truncate(1);
         cluster.quorum = None;
-        cluster.forecasts = Default::default();
+        cluster.forecasts.clear();
         self.session.event(AppEvent::Cluster(Box::new(cluster)));
     }
 

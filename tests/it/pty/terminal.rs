@@ -9,11 +9,11 @@ fn the_manual_shows_the_demo_as_it_is() {
     let (_, block) = manual.split_once("```text\n").unwrap();
     let (block, _) = block.split_once("\n```\n").unwrap();
     let expected: Vec<&str> = block.lines().skip(1).collect();
-    assert_eq!(expected.len(), 3);
+    assert_eq!(expected.len(), 4);
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.wait_for(block, |screen| {
-        let lines = screen.lines().skip(1).take(3).map(str::trim_end);
+        let lines = screen.lines().skip(1).take(4).map(str::trim_end);
         lines.eq(expected.iter().copied())
     });
     terminal.type_keys("q");

@@ -16,7 +16,6 @@ use crate::dashboard::panes::replicas::state::column::ReplicaColumn;
 use crate::dashboard::panes::volumes::state::sort::VolumeColumn;
 use crate::dashboard::selection::find_log;
 use crate::dashboard::state::State;
-use crate::format::file_name::METADATA_TOPIC;
 use crate::plan::OnLoss;
 use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{CleanupAsk, Copies};
@@ -127,7 +126,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
 }
 
 fn topics(state: &State) -> impl Iterator<Item = &str> {
-    state.world.logs.topics().iter().map(String::as_str).filter(|topic| *topic != METADATA_TOPIC)
+    state.world.logs.topics().iter().map(String::as_str)
 }
 
 fn is_topic(name: &str, state: &State) -> bool {
@@ -189,13 +188,11 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
                 with(&command, &mut TRUNCATION_TARGETS.into_iter(), to)
             }
         },
-        "cleanup" if let Some(topic) = part.strip_prefix("past-retention ") => {
-            with_names("cleanup past-retention", &mut topics(state), topic)
-        }
-        "cleanup" => {
-            let asks = ["stale-files", "strays", "past-retention"];
-            with(command, &mut asks.into_iter(), part)
-        }
+        "cleanup" => match part.split_once(' ') {
+            None => with(command, &mut ["stale-files", "strays", "past-retention"].into_iter(), part),
+            Some((ask @ "past-retention", topic)) => with_names(&format!("{command} {ask}"), &mut topics(state), topic),
+            Some(_) => Vec::new(),
+        },
         "free" => match part.split_once(' ') {
             None => Vec::new(),
             Some((size, dir)) => with(&format!("{command} {size}"), &mut dirs, dir),

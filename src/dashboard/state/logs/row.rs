@@ -40,7 +40,7 @@ impl BootRow {
 }
 
 /// The partition dir of the KRaft metadata log.
-const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
+pub(super) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
 
 /// Identifies a partition dir for the whole session, wherever its row moves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

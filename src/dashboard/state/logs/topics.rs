@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::Logs;
+use super::row::METADATA_LOG_DIR;
 use crate::mirror::InternalTopic;
 use crate::plan::parse_partition;
 
@@ -18,7 +19,8 @@ impl Logs {
     }
 
     pub(super) fn add_topic(&mut self, dir_name: &str) {
-        if let Ok(partition) = parse_partition(dir_name)
+        if dir_name != METADATA_LOG_DIR
+            && let Ok(partition) = parse_partition(dir_name)
             && let Err(at) = self.topics.binary_search(&partition.topic)
         {
             // Kafka Connect has the other internal topics without any mirror.

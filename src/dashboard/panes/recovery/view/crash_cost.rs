@@ -72,18 +72,20 @@ pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &m
     let (logs, ids) = (&state.shown().logs, &state.view.table.digest().costliest);
     let partition = |index: usize| logs.row(*ids.get(index)?);
     let most = partition(0).and_then(|row| row.boot_reads).unwrap_or(0);
-    let title = |title| if area.height > 2 || area.height > 1 && ids.len() == 1 { title } else { "" };
-    let columns = [Column::name(title("PARTITION")), Column::flexible("", 4, u16::MAX), Column::number(title(COLUMN))];
+    let has_titles = area.height > 2 || area.height > 1 && ids.len() == 1;
+    let title = |title| if has_titles { title } else { "" };
+    let mut columns = vec![Column::name(title("PARTITION"))];
+    // Two numbers without their titles would be a riddle.
+    columns.extend(has_titles.then(|| Column::number("SIZE")));
+    columns.extend([Column::flexible("", 4, u16::MAX), Column::number(title(COLUMN))]);
     let row = |index: usize| {
-        let cells = partition(index).map(|row| {
-            let bytes = row.boot_reads.unwrap_or(0);
-            vec![
-                Cell::text(&row.dir_name, theme.text),
-                Cell::drawn(move |width| size_bar(bytes, most, width, theme.bar, theme)),
-                Cell::text(text::bytes(bytes), theme.text),
-            ]
-        });
-        Row::new(cells.unwrap_or_default())
+        let Some(row) = partition(index) else { return Row::new(Vec::new()) };
+        let bytes = row.boot_reads.unwrap_or(0);
+        let mut cells = vec![Cell::text(&row.dir_name, theme.text)];
+        cells.extend(has_titles.then(|| Cell::text(row.bytes.map(text::bytes).unwrap_or_default(), theme.text)));
+        cells.push(Cell::drawn(move |width| size_bar(bytes, most, width, theme.bar, theme)));
+        cells.push(Cell::text(text::bytes(bytes), theme.text));
+        Row::new(cells)
     };
     if !ids.is_empty() {
         DataTable::default().render(&Rows { columns: &columns, len: ids.len(), cursor: None, row }, theme, area, buf);
