@@ -55,13 +55,13 @@ fn writes_text(health: &Health) -> Option<String> {
         (_, Writes::RefusedInLog) if is_diagnosed => None,
         (_, Writes::Refused(state)) => Some(state_text(state)),
         (_, Writes::RefusedInLog) => Some("Kafka's log shows that it refuses writes.".to_owned()),
-        (HealthCause::PeerFault { effect, .. }, Writes::Accepted { .. }) => {
-            Some(format!("{} {WRITES_SUCCEED}", state_text(*effect)))
+        (HealthCause::PeerFault { effect, .. }, Writes::Accepted { is_local, .. }) => {
+            Some(format!("{} {}", state_text(*effect), writes_succeed(is_local)))
         }
         (HealthCause::PeerFault { effect, .. }, Writes::Unknown) => {
             Some(format!("{} It is unknown whether writes succeed.", state_text(*effect)))
         }
-        (_, Writes::Accepted { under_replicated: 1.. }) => Some(WRITES_SUCCEED.to_owned()),
+        (_, Writes::Accepted { under_replicated: 1.., is_local }) => Some(writes_succeed(is_local).to_owned()),
         (_, Writes::Accepted { .. } | Writes::Unknown) => None,
     }
 }
@@ -204,7 +204,11 @@ fn state_text(state: PartitionState) -> String {
     }
 }
 
-const WRITES_SUCCEED: &str = "Writes still succeed.";
+/// Partitions without a replica on this broker may refuse writes, so the sentence names its scope.
+fn writes_succeed(is_local: bool) -> &'static str {
+    if is_local { "Writes still succeed on this broker." } else { "Writes still succeed." }
+}
+
 const NOT_LOADING: &str = "Kafka has not begun to load its partitions.";
 
 fn startup_text(startup: StartupProgress) -> String {

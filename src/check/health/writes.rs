@@ -14,6 +14,8 @@ pub(crate) enum Writes {
     /// Every partition has a leader and enough in-sync replicas, although `under_replicated` ones lack a replica.
     Accepted {
         under_replicated: u64,
+        /// Whether only the partitions of this host's broker were judged.
+        is_local: bool,
     },
     Unknown,
 }
@@ -36,7 +38,7 @@ impl Writes {
         let knows_partitions = answer.sums.partitions > 0 && !facts.has_hidden_topics && !answer.lacks_min_isr;
         let has_outage = facts.diagnoses.iter().any(|found| found.harm == Harm::Outage);
         if is_isr_current && knows_partitions && !has_outage {
-            return Self::Accepted { under_replicated: answer.under_replicated };
+            return Self::Accepted { under_replicated: answer.under_replicated, is_local: answer.node_id.is_some() };
         }
         Self::Unknown
     }

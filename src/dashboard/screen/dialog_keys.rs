@@ -52,8 +52,9 @@ fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
         in_value(field) || letter == 'k' && field.is_typed() && lacks_unit
     };
     let in_name = |field: &Field| {
-        let mut topics = state.world.logs.topics().iter();
-        field.is_typed() || topics.any(|it| it.starts_with(letter))
+        // Any word of a name finds it.
+        let mut words = state.world.logs.topics().iter().flat_map(|topic| topic.split(['.', '-', '_']));
+        field.is_typed() || words.any(|word| word.starts_with(letter))
     };
     match overlay {
         _ if let Some(prompt) = overlay.prompt() => is_answer(prompt, state, letter),

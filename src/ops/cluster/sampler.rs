@@ -18,7 +18,7 @@ use crate::terms::TopicPartition;
 
 /// The interval at which configs are requested again.
 const CONFIGS_INTERVAL: Duration = Duration::from_mins(1);
-/// The interval while replicas are out of sync, because a throttle may be the cause.
+/// The interval while replicas are out of sync, because a throttle may be the cause, and after a topic was created.
 const CONFIGS_INTERVAL_LAGGING: Duration = Duration::from_secs(12);
 /// A monitor repeats the truncation forecast at this interval, because it reads the end of every log on this host.
 const FORECAST_INTERVAL: Duration = Duration::from_mins(1);
@@ -62,6 +62,8 @@ pub(crate) struct ClusterSampler {
     meter: ReplicaMeter,
     configs: Configs,
     configs_read: Option<Instant>,
+    /// The number of partitions when the configs were read.
+    partitions_with_configs: usize,
     forecasts: Forecasts,
     leader_checks: LeaderChecks,
     /// The rest of the cluster must not use up the checks that the verdict needs.
@@ -80,6 +82,7 @@ impl ClusterSampler {
             meter: ReplicaMeter::new(),
             configs: Configs::default(),
             configs_read: None,
+            partitions_with_configs: 0,
             forecasts: Forecasts::default(),
             leader_checks: LeaderChecks::default(),
             checks_elsewhere: LeaderChecks::default(),
@@ -175,7 +178,8 @@ impl ClusterSampler {
 
     async fn refresh_configs(&mut self, client: &Arc<Client>, sample: &mut ClusterSample) -> Result<(), ClientError> {
         let mut partitions = sample.metadata.partitions.values();
-        let interval = if partitions.all(|it| it.isr.len() >= it.replicas.len()) {
+        let has_new_partitions = partitions.len() > self.partitions_with_configs;
+        let interval = if !has_new_partitions && partitions.all(|it| it.isr.len() >= it.replicas.len()) {
             CONFIGS_INTERVAL
         } else {
             CONFIGS_INTERVAL_LAGGING
@@ -194,6 +198,7 @@ impl ClusterSampler {
             Err(_) => {}
         }
         self.configs_read = Some(Instant::now());
+        self.partitions_with_configs = sample.metadata.partitions.len();
         Ok(())
     }
 }

@@ -52,6 +52,13 @@ fn record_times(dir: &Path, base_offset: i64) -> Option<RecordTimes> {
     Some(RecordTimes { oldest: time(0)?, newest: time(count.checked_sub(1)?) })
 }
 
+/// Searches a preallocated time index for its last entry.
+fn newest_time(replica: &ReplicaLoad, base_offset: i64) -> Option<Timestamp> {
+    let (count, read) = open::<{ time_index::ENTRY_LEN }>(&replica.path, base_offset, FileKind::TimeIndex)?;
+    let last = read(last_where(count, |number| read(number).is_some())?)?;
+    time_index::decode(&last).next().map(|entry| entry.timestamp).filter(|at| at.0 > 0)
+}
+
 /// Dates the busiest replicas.
 pub(super) fn date_by_records(load: &mut VolumeLoad) {
     let replicas: Vec<_> = load.datable().map(ends_of).collect();
@@ -84,18 +91,20 @@ fn with_read_ahead(replicas: &[Ends], date: impl FnOnce(&dyn Fn(&ReplicaLoad, i6
             || map_while_waiting(group, |(dir, ends)| ends.map(|end| end.map(|base| (base, record_times(dir, base)))));
         times.get_or_init(read).get(at % MAX_WAITING)?.iter().flatten().find(|it| it.0 == base_offset).map(|it| it.1)
     };
-    date(&|replica, base| read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base)));
+    date(&|replica, base| {
+        let mut times = read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base))?;
+        if times.newest.is_none() && replica.begins_with_old_records(times.oldest) {
+            times.newest = newest_time(replica, base);
+        }
+        Some(times)
+    });
 }
 
 /// Dates the active segments that the broker has fetched since it `started`.
 pub(super) fn date_fetched_ends(load: &mut VolumeLoad, started: Timestamp) {
     let now = load.now;
     for replica in load.datable().take(MAX_REPLICAS) {
-        replica.date_fetched_end(started, now, |replica, base_offset| {
-            let (count, read) = open::<{ time_index::ENTRY_LEN }>(&replica.path, base_offset, FileKind::TimeIndex)?;
-            let last = read(last_where(count, |number| read(number).is_some())?)?;
-            time_index::decode(&last).next().map(|entry| entry.timestamp).filter(|at| at.0 > 0)
-        });
+        replica.date_fetched_end(started, now, newest_time);
     }
 }
 

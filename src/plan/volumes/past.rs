@@ -128,7 +128,7 @@ impl DayChange {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::volumes::{Cause, RecordTimes, SegmentTimes, SizeLimits, SpaceFacts};
+    use crate::plan::volumes::{Cause, RecordTimes, Replication, SegmentTimes, SizeLimits, SpaceFacts};
 
     const HOUR: i64 = 3_600_000;
     const NOW: Timestamp = Timestamp(10_000 * HOUR);
@@ -210,6 +210,20 @@ mod tests {
         let mut load = volume(vec![ReplicaLoad { segments, begun: Some(hours_ago(2)), ..hourly(168, 500) }]);
         load.date_the_rest(|_, _| Some(RecordTimes { oldest: hours_ago(169), newest: Some(hours_ago(1)) }));
         assert_eq!(Past::of(&load).written[Path::new("/d/a-0")].day, 24 * MIB);
+    }
+
+    #[test]
+    fn old_records_on_a_full_volume_are_a_flood_only_until_current_ones_follow() {
+        let written = |newest: Timestamp| {
+            let segments = vec![SegmentTimes { base_offset: 0, bytes: 168 * MIB, written_at: NOW }];
+            let replica =
+                ReplicaLoad { segments, begun: Some(hours_ago(1)), replication: Replication::InSync, ..hourly(168, 0) };
+            let mut load = VolumeLoad { is_served: false, ..volume(vec![ReplicaLoad { bytes: 168 * MIB, ..replica }]) };
+            (load.space.free, load.space.free_root) = (MIB, MIB);
+            load.date_by_records(|_, _| Some(RecordTimes { oldest: hours_ago(168), newest: Some(newest) }));
+            Past::of(&load).written[Path::new("/d/a-0")].day
+        };
+        assert_eq!([written(hours_ago(100)), written(NOW)], [168 * MIB, 24 * MIB]);
     }
 
     #[test]

@@ -72,7 +72,7 @@ pub(crate) enum Replication {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RecordTimes {
     pub(crate) oldest: Timestamp,
-    /// The index of an active segment is preallocated, so its end is unknown.
+    /// The index of an active segment is preallocated, so its end is unknown unless it was searched.
     pub(crate) newest: Option<Timestamp>,
 }
 
@@ -355,6 +355,11 @@ impl ReplicaLoad {
         }
     }
 
+    /// Checks whether it has one segment, whose `oldest` record is much older than its file.
+    pub(crate) fn begins_with_old_records(&self, oldest: Timestamp) -> bool {
+        self.segments.len() == 1 && self.begun.is_some_and(|begun| age(oldest, begun) > MAX_LAG)
+    }
+
     /// Checks whether it was seen to grow about as fast as the times of its files say.
     fn keeps_its_rate(&self) -> bool {
         let (Some(first), Some(last)) = (self.samples.first(), self.samples.last()) else {
@@ -401,7 +406,9 @@ impl ReplicaLoad {
             self.date_catch_up(read);
             return Some(false);
         }
-        if is_produced && (is_late || closed == 0) {
+        // Old records that current ones have followed are no longer arriving, whoever wrote them.
+        let has_caught_up = head.newest.is_some_and(|newest| age(newest, first.written_at) <= MAX_LAG);
+        if is_produced && (is_late || closed == 0 && !has_caught_up) {
             return Some(false);
         }
         let earlier = (0..closed.saturating_sub(1)).step_by(closed.div_ceil(PROBES).max(1));

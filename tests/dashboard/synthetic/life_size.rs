@@ -34,7 +34,7 @@ const MIB: u64 = 1 << 20;
 const SIZES: [(u16, u16); 2] = [(80, 24), (160, 45)];
 const TEAMS: [&str; 5] =
     ["web.clickstream", "payments.authorization", "orders.fulfilment", "inventory.warehouse", "platform.logging"];
-const EVENTS: [&str; 3] = ["raw", "enriched", "state-changed"];
+const EVENTS: [&str; 3] = ["raw", "enriched", "dead-letter"];
 const PARTITIONS: u64 = 8;
 const FASTEST: &str = "prod.eu-west-1.orders.fulfilment.enriched.v2";
 
@@ -231,9 +231,9 @@ fn the_overview_names_the_fastest_topic_the_next_deletion_and_the_cost_of_a_cras
     let mut host = Broker::busy();
     for (width, height) in SIZES {
         let screen = host.session.screen(width, height);
-        assert!(line_with(&screen, " Writes ").contains("624 KiB/s, all partitions accept writes"), "{screen}");
+        assert!(line_with(&screen, " Writes ").contains("624 KiB/s, this broker accepts writes"), "{screen}");
         assert!(line_with(&screen, "*.orders.fulfilment.enriched.v2 ").contains("512 KiB/s"), "{screen}");
-        assert!(screen.contains("peak 1.04 MiB/s"), "{screen}");
+        assert!(screen.contains("0 to 1.04 MiB/s"), "{screen}");
         assert!(screen.contains("Next to expire: 1.00 GiB of *.web.clickstream.raw.v2-0, in 5 h."), "{screen}");
         assert!(line_with(&screen, "│ *.web.clickstream.raw.v2-0 ").contains(" 900 MiB"), "{screen}");
     }
@@ -260,7 +260,27 @@ fn a_size_limit_expires_a_segment_at_the_measured_rate() {
     host.open();
     host.write(1024);
     let screen = host.session.screen(160, 45);
-    assert!(line_with(&screen, "Next to expire").contains("enriched.v2-3, in about 1 min."), "{screen}");
+    assert!(line_with(&screen, "Next to expire").contains("enriched.v2-3, in 1 min at this rate."), "{screen}");
+}
+
+#[test]
+fn the_next_deletion_is_still_named_once_it_is_due() {
+    let mut host = Broker::new();
+    let partition = host.partition(&format!("{FASTEST}-3"));
+    partition.facts.segments[0].largest_timestamp.0 -= 24 * 3_600_000;
+    host.open();
+    for (width, height) in SIZES {
+        let screen = host.session.screen(width, height);
+        assert!(screen.contains("Next check deletes 1.00 GiB of *.orders.fulfilment.enriched.v2-3."), "{screen}");
+    }
+}
+
+#[test]
+fn a_name_can_begin_with_a_letter_that_is_also_a_key() {
+    let mut host = Broker::new();
+    host.session.event(AppEvent::Opened(Box::new(broker())));
+    host.session.type_keys("Tdead");
+    assert!(line_with(&host.session.screen(80, 24), "› Partition").contains(" dead▏"));
 }
 
 #[test]
@@ -357,7 +377,7 @@ fn both_forms_list_the_names_that_contain_the_typed_text_and_tab_takes_the_chose
     let mut host = Broker::new();
     host.session.event(AppEvent::Opened(Box::new(broker())));
     let cases =
-        [("W", "fulfilment", "orders.fulfilment.raw.v2 "), ("T", "fulfilment.raw", "orders.fulfilment.raw.v2-1 ")];
+        [("W", "fulfilment", "orders.fulfilment.enriched.v2 "), ("T", "fulfilment.raw", "orders.fulfilment.raw.v2-1 ")];
     for (key, typed, second) in cases {
         host.session.type_keys(key);
         if key == "W" {

@@ -396,14 +396,14 @@ fn a_lagging_replica_here_is_catching_up_and_a_dead_peer_is_degraded() {
     sample(&mut session, &[1, 3], &[1, 3]);
     assert_eq!(
         verdict(&session),
-        "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Writes still succeed."
+        "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Writes still succeed on this broker."
     );
 }
 
 #[test]
 fn the_banner_tells_refused_writes_from_a_missing_replica() {
     for (min_isr, label, writes) in [
-        (Some(2), "DEGRADED", "Writes still succeed."),
+        (Some(2), "DEGRADED", "Writes still succeed on this broker."),
         (Some(3), "WRITES FAIL", "so writes with acks=all fail."),
         (None, "DEGRADED", "It is unknown whether writes succeed."),
     ] {
@@ -420,7 +420,7 @@ fn the_worst_problem_comes_first_and_a_second_one_is_mentioned() {
     for (full_in, start, second) in [
         (
             3 * 3600,
-            "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Writes still succeed. Also: ",
+            "DEGRADED: Broker 2 is down. 2 partitions are under-replicated. Writes still succeed on this broker. Also: ",
             "will be full in 3 h",
         ),
         (600, "DISK FILLING: ", "Also: Broker 2 is down."),

@@ -188,7 +188,7 @@ fn a_segment_counts_as_new_only_by_the_age_of_its_records() {
     std::fs::create_dir(tree.path("d1/audit-0")).unwrap();
     let created = tree.path("d1/audit-0/partition.metadata");
     std::fs::copy(tree.path("d1/t-0/partition.metadata"), &created).unwrap();
-    set_modified(&created, SystemTime::now() - Duration::from_secs(60));
+    set_modified(&created, SystemTime::UNIX_EPOCH + Duration::from_millis((now - 60_000).unsigned_abs()));
     tree.write("d1/audit-0/00000000000000000000.log", vec![1; 30 * 864_000]);
     let first_entry = [&(now - 30 * DAY_MS).to_be_bytes()[..], &1_u32.to_be_bytes()].concat();
     tree.write("d1/audit-0/00000000000000000000.timeindex", [first_entry, vec![0; 1_200]].concat());

@@ -1,8 +1,8 @@
 //! What the running broker is writing now: a graph of the host, and the fastest topics.
 //!
 //! ```text
-//! ┌ Writes ───────────── 1.42 MiB/s, all partitions accept writes ┐
-//! │ ▃▄▅▆▇█▇▆▅▄▃▃▄▅▆▇█▇▆▅▄▃▃▄▅▆▇█▇▆▅▄  last 2 min, peak 2.10 MiB/s │
+//! ┌ Writes ──────────────── 1.42 MiB/s, this broker accepts writes ┐
+//! │ ▃▄▅▆▇█▇▆▅▄▃▃▄▅▆▇█▇▆▅▄▃▃▄▅▆▇█▇▆▅▄  last 2 min, 0 to 2.10 MiB/s │
 //! │ clicks  ▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅   512 KiB/s │
 //! │ orders  ▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅▅                         208 KiB/s │
 //! ```
@@ -36,7 +36,7 @@ impl Summary for WritesSummary {
     fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>> {
         let rate = text::rate(state.shown().logs.writes()?.total());
         Some(match HostVerdict::of(state).writes {
-            Writes::Accepted { .. } => Span::styled(format!("{rate}, all partitions accept writes"), theme.good),
+            Writes::Accepted { .. } => Span::styled(format!("{rate}, this broker accepts writes"), theme.good),
             Writes::Refused(_) | Writes::RefusedInLog => {
                 Span::styled(format!("{rate}, some writes are refused"), theme.danger)
             }
@@ -98,7 +98,7 @@ fn render_graph(writes: &WriteRates, theme: &Theme, area: Rect, buf: &mut Buffer
         };
         put(buf, plot, (x, plot.height.saturating_sub(1)), mark, theme.bar_rest);
     }
-    let caption = format!("last {} min, peak {}", graph.minutes, text::rate(peak));
+    let caption = format!("last {} min, 0 to {}", graph.minutes, text::rate(peak));
     put_right(buf, area, (0, area.height.saturating_sub(1)), &caption, theme.text);
 }
 

@@ -358,7 +358,7 @@ fn expired_cell(tally: &Tally, has_title: bool, theme: &Theme) -> Cell<'static> 
         () if tally.unknown_partitions > 0 => ("unknown".to_owned(), Fate::Unknown),
         () if has(Fate::Blocked) => ("blocked".to_owned(), Fate::Blocked),
         () if has_title => return Cell::text("-", theme.dim),
-        () if has(Fate::Soon) => (format!("{} in 24 h", size(Fate::Soon)), Fate::Soon),
+        () if has(Fate::Soon) => (format!("{} expiring", size(Fate::Soon)), Fate::Soon),
         () => return Cell::text("", theme.text),
     };
     Cell::text(text, map::style(fate, theme))

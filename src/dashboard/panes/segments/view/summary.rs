@@ -1,5 +1,7 @@
 //! The Segments pane as the overview shows it: the top of the host map and its legend.
 
+use std::cmp::Reverse;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -12,10 +14,12 @@ use crate::dashboard::kit::minor_label;
 use crate::dashboard::kit::view::canvas::{put, width, wrap};
 use crate::dashboard::kit::view::{DataTable, Theme, cells, names};
 use crate::dashboard::panes::segments;
-use crate::dashboard::panes::segments::state::expiry::{self, Expiry, ExpiryCause};
+use crate::dashboard::panes::segments::state::expiry::{self, ExpiryCause};
+use crate::dashboard::panes::segments::state::facts::HostRow;
 use crate::dashboard::panes::segments::state::outlook::Outlook;
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
+use crate::plan::retention::{HostRetention, RetainedLog};
 use crate::present::pressure::rough_duration;
 use crate::present::text;
 
@@ -56,9 +60,9 @@ impl Summary for SegmentsSummary {
         };
         let outlook = state.view.segments.actual();
         if area.height > 1
-            && let Some(next) = next_expiry(state)
+            && let Some(next) = NextDeletion::of(state)
         {
-            render_expiry(&next, theme, take_top(&mut area, 1), buf);
+            next.render(theme, take_top(&mut area, 1), buf);
         }
         let legend = legend::compact(&outlook.total_drawn, area.width, theme);
         let legend_height = cells(legend.len());
@@ -78,25 +82,48 @@ impl Summary for SegmentsSummary {
     }
 }
 
-/// Returns the segment that a running broker deletes next, unless the headline names expired ones.
-fn next_expiry(state: &State) -> Option<Expiry<'_>> {
-    let (world, outlook) = (state.shown(), state.view.segments.actual());
-    if !world.is_live() || outlook.total.expired() > 0 {
-        return None;
-    }
-    expiry::next(&world.retention.as_ref()?.host, &outlook.judged, world.logs.writes())
+/// The sentence about what a running broker deletes next. It has a partition's name between its two parts.
+struct NextDeletion<'a> {
+    start: String,
+    log: &'a RetainedLog,
+    end: String,
 }
 
-fn render_expiry(next: &Expiry<'_>, theme: &Theme, line: Rect, buf: &mut Buffer) {
-    let time = rough_duration(next.seconds);
-    let start = format!("Next to expire: {} of ", text::bytes(next.bytes));
-    let end = match next.cause {
-        ExpiryCause::Time => format!(", in {time}."),
-        ExpiryCause::TimeUnlessWritten => format!(", in {time} or later."),
-        ExpiryCause::Size => format!(", in about {time}."),
-    };
-    let name = names::listed(&next.log.facts.dir_name, line.width.saturating_sub(width(&start) + width(&end)), line);
-    put(buf, line, (0, 0), &[start, name, end].concat(), theme.text);
+impl<'a> NextDeletion<'a> {
+    fn of(state: &'a State) -> Option<Self> {
+        let (world, outlook) = (state.shown(), state.view.segments.actual());
+        let host = &world.retention.as_ref().filter(|_| world.is_live())?.host;
+        if outlook.total.expired() > 0 {
+            return Self::due(host, outlook);
+        }
+        let next = expiry::next(host, &outlook.judged, world.logs.writes())?;
+        let time = rough_duration(next.seconds);
+        let end = match next.cause {
+            ExpiryCause::Time => format!(", in {time}."),
+            ExpiryCause::TimeUnlessWritten => format!(", in {time} or later."),
+            ExpiryCause::Size => format!(", in {time} at this rate."),
+        };
+        Some(Self { start: format!("Next to expire: {} of ", text::bytes(next.bytes)), log: next.log, end })
+    }
+
+    /// Names the partition with the most expired bytes, and counts the others.
+    fn due(host: &'a HostRetention, outlook: &Outlook) -> Option<Self> {
+        let expired =
+            host.logs.iter().enumerate().map(|(number, log)| (log, outlook.tally(&HostRow::Log(number)).expired()));
+        let expired: Vec<_> = expired.filter(|(_, bytes)| *bytes > 0).collect();
+        let (log, _) = *expired.iter().min_by_key(|(_, bytes)| Reverse(*bytes))?;
+        let end = match expired.len() - 1 {
+            0 => ".".to_owned(),
+            others => format!(" and {} more.", text::count(others as u64)),
+        };
+        Some(Self { start: format!("Next check deletes {} of ", text::bytes(outlook.total.expired())), log, end })
+    }
+
+    fn render(self, theme: &Theme, line: Rect, buf: &mut Buffer) {
+        let room = line.width.saturating_sub(width(&self.start) + width(&self.end));
+        let name = names::listed(&self.log.facts.dir_name, room, line);
+        put(buf, line, (0, 0), &[self.start, name, self.end].concat(), theme.text);
+    }
 }
 
 /// Counts what follows the first `shown` rows.

@@ -16,6 +16,7 @@ use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::model::Volume;
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
+use crate::plan::volumes::Outlook;
 use crate::present::pressure::outlook_text;
 use crate::present::text;
 use crate::present::urgency::Urgency;
@@ -182,7 +183,10 @@ impl Content<'_> {
                 line.push_span(Span::styled(format!("  {word}"), theme.urgency(urgency)));
             } else if let Some(forecast) = parts::projection(self.state, self.facts, volume) {
                 let style = theme.urgency(volumes::text::outlook_urgency(forecast));
-                line.push_span(Span::styled(format!("  {}", outlook_text(forecast)), style));
+                // The usage is on the same line.
+                let is_steady = matches!(forecast.outlook, Outlook::Steady { .. });
+                let outlook = if is_steady { "steady".to_owned() } else { outlook_text(forecast) };
+                line.push_span(Span::styled(format!("  {outlook}"), style));
             }
             line
         };
