@@ -86,7 +86,9 @@ fn first_clause(sentence: &str) -> String {
     for word in sentence.split(' ') {
         let bare = word.trim_end_matches([',', ':', ';', '.']);
         if clause.chars().count() + bare.chars().count() > MAX_CHARS {
-            clause.extend(bare.chars().take(MAX_CHARS.saturating_sub(clause.chars().count())));
+            if clause.is_empty() {
+                clause.extend(bare.chars().take(MAX_CHARS));
+            }
             return format!("{}…", clause.trim_end());
         }
         clause.push_str(bare);
@@ -252,7 +254,7 @@ mod tests {
         );
         assert_eq!(
             finding_label(&finding("A former log dir held 12 partitions in sync.")),
-            "A former log dir held 12 partiti…"
+            "A former log dir held 12…"
         );
         assert_eq!(finding_label(&finding("It is harmless.").file(LOCK)), "Unused .lock file");
     }

@@ -184,6 +184,7 @@ fn keep(name: &str, places: &BTreeSet<usize>, room: u16) -> String {
     let letters: Vec<_> = name.char_indices().map(|(at, it)| at..at + it.len_utf8()).collect();
     // The last word is the number of a partition, or the state of its dir. The latest difference is that from the most similar name.
     let mut wanted = Vec::from_iter(words.last().filter(|it| it.len() <= "delete".len()).cloned());
+    wanted.extend(name.starts_with(PREFIX_MARK).then_some(0..2));
     for units in [&letters, &words, &dotted] {
         let holder = |at: &usize| units.iter().find(|it| it.end > *at).cloned();
         wanted.extend(places.iter().rev().filter_map(holder));

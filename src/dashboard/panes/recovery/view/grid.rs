@@ -13,6 +13,7 @@ use crate::dashboard::state::logs::status::Status;
 use crate::dashboard::state::world::World;
 use crate::present::text;
 
+const USUAL_NAME: u16 = 24;
 const MAX_NAME: u16 = 44;
 /// The columns of a cell for its mark and gaps, and for its size.
 const GAPS: u16 = 5;
@@ -33,8 +34,12 @@ impl<'a> Grid<'a> {
     pub(super) fn new(world: &'a World, ids: &[LogId]) -> Self {
         let all = ids.iter().filter_map(|&id| world.logs.row(id));
         let (minor, rows): (Vec<_>, Vec<_>) = all.partition(|row| row.is_minor());
-        let widths = rows.iter().take(MEASURED).map(|row| names::listed_width(&row.dir_name));
-        Self { name_width: widths.max().unwrap_or(0).min(MAX_NAME), rows, minor: minor.len() }
+        let mut widths: Vec<u16> = rows.iter().take(MEASURED).map(|row| names::listed_width(&row.dir_name)).collect();
+        widths.sort_unstable();
+        // A few long names, such as those of stale dirs, must not cost a column.
+        let usual = widths.get(widths.len() * 2 / 3).copied().unwrap_or(0).max(USUAL_NAME);
+        let name_width = widths.last().copied().unwrap_or(0).min(usual).min(MAX_NAME);
+        Self { rows, minor: minor.len(), name_width }
     }
 
     fn cell_width(&self, width: u16) -> u16 {

@@ -191,6 +191,7 @@ impl<'a> Listing<'a> {
                 None => row.segments.map(text::count),
             }),
             Field::Size => plain(row.bytes.map(text::bytes)),
+            Field::CrashCost if row.is_metadata_log() => plain(None),
             Field::CrashCost => plain(row.boot_reads.map(text::bytes)),
             Field::Rate => plain(meter().and_then(|it| it.rate).map(text::rate)),
             Field::TimeLeft => plain(meter().and_then(|it: Meter| it.seconds_left).map(text::duration)),

@@ -8,7 +8,7 @@ use super::history::History;
 use super::stored::StoredReplicas;
 use super::summary::{BrokerSummary, ClusterSummary};
 use super::{ClusterView, ReplicaKey};
-use crate::dashboard::kit::{Direction, Filter, Fold, MIN_FOLDED, cursor, is_minor, natural, sort_beside};
+use crate::dashboard::kit::{Direction, Filter, Fold, MIN_FOLDED, cursor, is_internal, is_minor, natural, sort_beside};
 use crate::observe::cluster::{BacklogMeter, ReplicaRow};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Order;
@@ -398,15 +398,17 @@ impl ReplicaTable {
     }
 }
 
-/// Returns for each row the place of its topic in natural order, so that sorting compares no strings.
+/// Returns for each row the place of its topic in natural order, so that sorting compares no strings. Kafka's own topics
+/// come last.
 fn topic_ranks(rows: &[ReplicaRow]) -> Vec<usize> {
     let topics = rows.chunk_by(|a, b| a.partition.topic == b.partition.topic);
     let name = |rows: &'_ [ReplicaRow]| rows.first().map(|row| row.partition.topic.clone());
     let mut names: Vec<String> = topics.clone().filter_map(name).collect();
-    names.order_by(|a, b| natural(a, b));
+    let order = |a: &str, b: &str| is_internal(a).cmp(&is_internal(b)).then_with(|| natural(a, b));
+    names.order_by(|a, b| order(a, b));
     let ranks = topics.flat_map(|rows| {
         let topic = rows.first().map_or("", |row| &row.partition.topic);
-        let rank = names.partition_point(|other| natural(other, topic).is_lt());
+        let rank = names.partition_point(|other| order(other, topic).is_lt());
         std::iter::repeat_n(rank, rows.len())
     });
     ranks.collect()

@@ -26,7 +26,7 @@ use crate::plan::cleanup::BackupPlace;
 use crate::plan::retention::compacted_size::CompactedSize;
 use crate::plan::retention::{LogRetention, RetainedLog, WhatIf, WhatIfScope};
 use crate::present::retention::fate::Fate;
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// Records the last read of the facts, which decides when the next one is due.
 #[derive(Debug, Clone, Default)]
@@ -253,7 +253,11 @@ impl SegmentsView {
         } else if topic.is_some() {
             logs_where(&is_of_topic)
         } else {
-            outlook.by_topic.clone()
+            let mut rows = outlook.by_topic.clone();
+            if self.form.is_none() {
+                rows.order_by_cached_key(|row| outlook.drawn(row).get(Fate::Damaged).segments == 0);
+            }
+            rows
         }
     }
 

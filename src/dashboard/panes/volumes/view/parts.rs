@@ -184,9 +184,9 @@ pub(super) fn largest(volume: &Volume, theme: &Theme, area: Rect, buf: &mut Buff
     let columns = [
         Column::name("LARGEST"),
         Column::number("ON DISK"),
-        Column::flexible("SHARE", 6, 40),
-        Column::number("").optional(2),
-        Column::number("LAST 24 H").optional(1),
+        Column::flexible("SHARE", 6, 40).optional(1),
+        Column::number("").optional(3),
+        Column::number("LAST 24 H").optional(2),
     ];
     let total = volume.topics;
     let top = volume.largest.first().map_or(0, |topic| topic.allocated);
