@@ -94,7 +94,7 @@ fn with_read_ahead(replicas: &[Ends], date: impl FnOnce(&dyn Fn(&ReplicaLoad, i6
     date(&|replica, base| {
         let mut times = read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base))?;
         if times.newest.is_none() && replica.begins_with_old_records(times.oldest) {
-            times.newest = newest_time(replica, base);
+            times.newest = newest_time(replica, base).filter(|newest| *newest > times.oldest);
         }
         Some(times)
     });
