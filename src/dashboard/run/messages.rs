@@ -169,6 +169,7 @@ impl Dashboard {
         let verdict = self.state.world.logs.report().map(|it| it.assessment.verdict);
         let is_forbidden = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
         let interval = if is_forbidden { GUARD_INTERVAL } else { PRESENCE_INTERVAL };
+        // Without the margin, a tick that comes slightly early would delay the poll until the next one.
         if self.polled_at.elapsed() + TICK / 2 >= interval
             && !self.is_job_running()
             && self.changes.modified.is_some()

@@ -369,7 +369,7 @@ impl Dashboard {
         Ok(())
     }
 
-    /// Checks whether the broker just runs, and no worker's result is awaited.
+    /// Checks whether the dashboard only watches a running broker, and awaits no worker's result.
     fn has_nothing_to_poll(&self) -> bool {
         let is_watching =
             self.state.world.is_live() && self.state.view.overlays.is_empty() && self.state.route_run().is_none();
@@ -445,8 +445,8 @@ impl Dashboard {
         let same_second = time.0 / 1000 == self.state.now.0 / 1000;
         self.update(AppEvent::Tick(time));
         let asks = self.state.view.top().is_some_and(Overlay::has_prompt);
-        // A sample that is under way causes a frame in a moment, which then shows the new second too.
         self.is_clock_due |= !same_second;
+        // A sample that is under way causes a frame in a moment, which then shows the new second too.
         let waits_for_sample = !same_second && self.is_sampling();
         self.flags.draw = was_dirty || asks || self.is_clock_due && !waits_for_sample;
     }

@@ -96,7 +96,9 @@ impl Sampling {
         let partitions: usize = self.dirs.iter().flat_map(|it| &it.newest).map(|it| it.files.partitions.len()).sum();
         let interval = MIN_INTERVAL.max(INTERVAL_PER_PARTITION * partitions.try_into().unwrap_or(u32::MAX));
         let lacks_detail = detail != SampleDetail::Nothing && detail != self.detail;
-        if self.is_waiting() || !lacks_detail && self.started_at.is_some_and(|at| at.elapsed() + TICK / 2 < interval) {
+        // Without the margin, a tick that comes slightly early would delay the sample until the next one.
+        let is_recent = self.started_at.is_some_and(|at| at.elapsed() + TICK / 2 < interval);
+        if self.is_waiting() || (is_recent && !lacks_detail) {
             return;
         }
         for dir in self.dirs.iter_mut().filter(|it| it.thread.is_none()) {

@@ -271,7 +271,7 @@ fn the_next_deletion_is_still_named_once_it_is_due() {
     host.open();
     for (width, height) in SIZES {
         let screen = host.session.screen(width, height);
-        assert!(screen.contains("Next check deletes 1.00 GiB of *.orders.fulfilment.enriched.v2-3."), "{screen}");
+        assert!(screen.contains("Due for deletion: 1.00 GiB of *.orders.fulfilment.enriched.v2-3."), "{screen}");
     }
 }
 

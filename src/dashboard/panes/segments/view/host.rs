@@ -197,7 +197,7 @@ impl<'a> HostMap<'a> {
             Prose::default().line(with_keys(text, self.theme)).render(area, buf);
             return;
         }
-        let has_titles = area.height > 3 || usize::from(area.height) > self.rows.len();
+        let has_titles = has_titles(area.height, self.rows.len());
         let rows = Rows {
             columns: &self.columns(has_titles, area.width),
             len: self.rows.len(),
@@ -362,4 +362,9 @@ fn expired_cell(tally: &Tally, has_title: bool, theme: &Theme) -> Cell<'static> 
         () => return Cell::text("", theme.text),
     };
     Cell::text(text, map::style(fate, theme))
+}
+
+/// Checks whether the table has a line of titles. A low table shows another row in its place.
+pub(super) fn has_titles(height: u16, rows: usize) -> bool {
+    height > 3 || usize::from(height) > rows
 }

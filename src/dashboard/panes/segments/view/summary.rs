@@ -7,7 +7,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::host::HostMap;
+use super::host::{HostMap, has_titles};
 use super::legend;
 use super::parts::{headline, no_facts, take_bottom, take_top};
 use crate::dashboard::kit::minor_label;
@@ -25,6 +25,8 @@ use crate::present::text;
 
 /// The summary asks for no more rows than this.
 const MAX_ROWS: u16 = 20;
+/// From this height on, the table gives up a line to count the rows that do not fit.
+const MIN_HEIGHT_FOR_COUNT: u16 = 6;
 
 #[derive(Debug, Default)]
 pub(crate) struct SegmentsSummary {
@@ -73,9 +75,11 @@ impl Summary for SegmentsSummary {
         if area.height >= legend_height + 2 {
             Paragraph::new(legend).render(take_bottom(&mut area, legend_height), buf);
         }
-        if has_fold && area.height > rows || area.height > 5 && area.height <= rows {
+        let has_line_for_fold = has_fold && area.height > rows;
+        let counts_hidden_rows = area.height <= rows && area.height >= MIN_HEIGHT_FOR_COUNT;
+        if has_line_for_fold || counts_hidden_rows {
             let line = take_bottom(&mut area, 1);
-            let shown = if area.height == rows && rows <= 3 { rows } else { area.height - 1 };
+            let shown = area.height - u16::from(has_titles(area.height, rows.into()));
             put(buf, line, (0, 0), &rest_text(outlook, shown.into()), theme.dim);
         }
         HostMap::of_overview(state, facts, theme).render_table(&mut self.table, None, area, buf);
@@ -116,7 +120,7 @@ impl<'a> NextDeletion<'a> {
             0 => ".".to_owned(),
             others => format!(" and {} more.", text::count(others as u64)),
         };
-        Some(Self { start: format!("Next check deletes {} of ", text::bytes(outlook.total.expired())), log, end })
+        Some(Self { start: format!("Due for deletion: {} of ", text::bytes(outlook.total.expired())), log, end })
     }
 
     fn render(self, theme: &Theme, line: Rect, buf: &mut Buffer) {
