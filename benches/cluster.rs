@@ -9,25 +9,12 @@
     reason = "a bench prints, and fails by panicking"
 )]
 
-#[expect(dead_code, reason = "shared with the tests")]
-#[path = "../tests/it/growth/clusters.rs"]
-mod clusters;
-#[expect(dead_code, reason = "shared with the tests")]
-#[path = "../tests/it/support/lock.rs"]
-mod lock;
-#[path = "../tests/it/support/screen_text.rs"]
-mod screen_text;
-#[expect(dead_code, reason = "shared with the tests")]
-#[path = "../tests/it/support/terminal.rs"]
-mod terminal;
-#[path = "../tests/it/growth/wide_cluster.rs"]
-mod wide_cluster;
-
 use std::time::{Duration, Instant};
 
 use portable_pty::CommandBuilder;
-use terminal::Terminal;
-use wide_cluster::{Layout, METADATA, WideCluster};
+use test_support::growth::wide_cluster::{Layout, METADATA, WideCluster};
+use test_support::lock;
+use test_support::terminal::Terminal;
 
 /// Long enough to include the requests that the dashboard repeats once a minute, twice.
 const IDLE: Duration = Duration::from_secs(130);

@@ -4,29 +4,23 @@
 //! need, and 4 GiB below the target folder.
 #![expect(
     clippy::unwrap_used,
-    clippy::panic,
     clippy::print_stdout,
     clippy::indexing_slicing,
     clippy::cast_precision_loss,
     reason = "a bench prints shares in percent, and fails by panicking"
 )]
 
-#[expect(dead_code, unused_imports, reason = "the broker tests use the rest")]
-#[path = "../tests/broker/support/mod.rs"]
-mod support;
-
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-
-use support::broker::{Broker, STARTUP_TIMEOUT};
-use support::kafka::{Kafka, target};
-use support::krescue::watch_command;
-use support::process::Process;
-use support::startup_load::{Shape, sample, write_logs};
-use support::trio::{RunOutput, Trio, end_of_files};
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, target};
+use test_support::real_kafka::krescue::watch_command;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::startup_load::{Shape, sample, write_logs};
+use test_support::real_kafka::trio::{RunOutput, Trio, end_of_files};
 
 const FEW_LARGE: Shape = Shape { bytes: 320 << 20, ..Shape::USUAL };
 const MANY_SMALL: Shape = Shape { logs: 1600, every: 1, bytes: 2 << 20 };

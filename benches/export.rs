@@ -4,15 +4,10 @@
 //! `KRESCUE` names another binary to measure. The page cache is warm, and the output goes to `/dev/null`.
 #![expect(
     clippy::unwrap_used,
-    clippy::panic,
     clippy::print_stdout,
     clippy::indexing_slicing,
     reason = "a bench prints, and fails by panicking"
 )]
-
-#[expect(dead_code, unused_imports, reason = "the broker tests use the rest")]
-#[path = "../tests/broker/support/mod.rs"]
-mod support;
 
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
@@ -23,8 +18,7 @@ use std::time::Instant;
 use krescue::format::record::NewRecord;
 use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
-
-use support::kafka::{JvmExtras, Kafka, run, target};
+use test_support::real_kafka::kafka::{JvmExtras, Kafka, run, target};
 
 const GOAL_MB_PER_S: u32 = 200;
 const ROUNDS: usize = 3;

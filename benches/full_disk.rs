@@ -3,18 +3,7 @@
 //! `cargo bench --bench full_disk [-- status|busy|cleanup...]`. `KRESCUE` names another binary, and `KRESCUE_BENCH_DIR`
 //! the folder, else the system's temporary one. It must be on a real disk. `status` needs a running broker of production
 //! size, whose `server.properties` is `KRESCUE_BENCH_CONFIG`. Nothing is asserted, because a shared machine may be busy.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::print_stdout,
-    reason = "a bench prints, and fails by panicking"
-)]
-#![expect(dead_code, reason = "the tests use the rest of these modules")]
-
-#[path = "../tests/it/growth/cases.rs"]
-mod cases;
-#[path = "../tests/it/growth/clusters.rs"]
-mod clusters;
+#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
 
 use std::env;
 use std::fs::{self, File};
@@ -23,8 +12,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use clusters::Shape;
 use tempfile::TempDir;
+use test_support::growth::cases;
+use test_support::growth::clusters::Shape;
 
 const ROUNDS: usize = 5;
 /// The MiB that another program has written, and that the kernel has yet to put on the disk.

@@ -8,25 +8,19 @@
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,
-    clippy::indexing_slicing,
     clippy::cast_precision_loss,
     reason = "a bench prints, and fails by panicking"
 )]
-
-#[path = "../tests/it/growth/cases.rs"]
-mod cases;
-#[path = "../tests/it/growth/clusters.rs"]
-mod clusters;
 
 use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use cases::{CHANGES, DAMAGE, INSPECTIONS, MIRROR, PLANS};
-use clusters::Shape;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike as _;
 use tempfile::TempDir;
+use test_support::growth::cases::{self, CHANGES, DAMAGE, INSPECTIONS, MIRROR, PLANS};
+use test_support::growth::clusters::Shape;
 
 const SHAPES: [&str; 4] = ["segments", "partitions", "topics", "groups"];
 /// The goal for ten times the input.

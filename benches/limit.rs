@@ -16,19 +16,6 @@
     reason = "a bench prints, and fails by panicking"
 )]
 
-#[expect(dead_code, reason = "shared with the growth tests")]
-#[path = "../tests/it/growth/cases.rs"]
-mod cases;
-#[path = "../tests/it/growth/clusters.rs"]
-mod clusters;
-#[path = "recover/logs.rs"]
-mod logs;
-#[path = "../tests/it/support/screen_text.rs"]
-mod screen_text;
-#[expect(dead_code, reason = "shared with the dashboard's tests")]
-#[path = "../tests/it/support/terminal.rs"]
-mod terminal;
-
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -39,9 +26,10 @@ use std::{env, thread};
 
 use portable_pty::CommandBuilder;
 use tempfile::TempDir;
-
-use clusters::Shape;
-use terminal::Terminal;
+use test_support::bench::logs;
+use test_support::growth::cases;
+use test_support::growth::clusters::Shape;
+use test_support::terminal::Terminal;
 
 const TURNS: usize = 5;
 const PARTITIONS: i32 = 10_000;

@@ -4,27 +4,7 @@
 //! `KRESCUE_BENCH_DIR` the folder, else the system's temporary one. Each partition has 30 segments. One has 16.5 GiB,
 //! one 59 MiB, and the commits 256 MiB. The others hold one record in each segment, so that the node fits in 2 GiB.
 //! Each command runs once for its time, and once more under `strace` for its counts. Nothing is asserted.
-#![expect(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    clippy::indexing_slicing,
-    reason = "a bench prints, and fails by panicking"
-)]
-
-#[expect(dead_code, reason = "shared with the growth tests")]
-#[path = "../tests/it/growth/cases.rs"]
-mod cases;
-#[path = "../tests/it/growth/clusters.rs"]
-mod clusters;
-#[path = "../tests/it/growth/node.rs"]
-mod node;
-#[path = "../tests/it/growth/reads.rs"]
-mod reads;
-#[path = "../tests/it/support/screen_text.rs"]
-mod screen_text;
-#[expect(dead_code, reason = "shared with the dashboard's tests")]
-#[path = "../tests/it/support/terminal.rs"]
-mod terminal;
+#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -32,11 +12,11 @@ use std::time::Instant;
 use std::{env, fs};
 
 use portable_pty::CommandBuilder;
-
-use clusters::Shape;
-use node::Node;
-use reads::{Reads, shows_verdict, sum};
-use terminal::Terminal;
+use test_support::growth::cases;
+use test_support::growth::clusters::Shape;
+use test_support::growth::node::Node;
+use test_support::growth::reads::{Reads, shows_verdict, sum};
+use test_support::terminal::Terminal;
 
 const MIB: u64 = 1 << 20;
 

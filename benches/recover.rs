@@ -9,32 +9,16 @@
 //!
 //! A cgroup throttles a loop device, whose counters give the bytes read. For a cold cache, the files' contents are
 //! evicted before each step.
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::print_stdout,
-    clippy::indexing_slicing,
-    reason = "a bench prints, and fails by panicking"
-)]
-
-#[path = "recover/logs.rs"]
-mod logs;
-#[path = "recover/node.rs"]
-mod node;
-#[path = "recover/slow_disk.rs"]
-mod slow_disk;
-#[expect(dead_code, unused_imports, reason = "the broker tests use the rest")]
-#[path = "../tests/broker/support/mod.rs"]
-mod support;
+#![expect(clippy::unwrap_used, clippy::panic, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
 
 use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
-use logs::{RECOVER, fill, forget, median};
-use node::{Node, in_folder, krescue, partition_dirs};
-use slow_disk::SlowDisk;
-use support::kafka::run;
+use test_support::bench::logs::{RECOVER, fill, forget, median};
+use test_support::bench::node::{Node, in_folder, krescue, partition_dirs};
+use test_support::bench::slow_disk::SlowDisk;
+use test_support::real_kafka::kafka::run;
 
 /// The default number of runs of each program.
 const ROUNDS: usize = 3;

@@ -5,7 +5,8 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::terminal::{TIMEOUT, Terminal};
+use test_support::terminal::{TIMEOUT, Terminal};
+
 use crate::{against, frame_times, percentile};
 
 const LAUNCHES: usize = 7;

@@ -18,11 +18,11 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use krescue::present::text::bytes;
+use test_support::fixture::{BatchSpec, file_name};
+use test_support::terminal::Terminal;
 
 use crate::binary::{open, peak_memory_mib, print_idle_load, quit, read_for};
-use crate::fixture::{BatchSpec, file_name};
 use crate::host::{self, RECORDS, SEGMENTS};
-use crate::terminal::Terminal;
 use crate::{against, percentile};
 
 /// This variable makes the program the broker of the folder that it names.
@@ -108,7 +108,7 @@ fn append(dir: &Path, segment: i64, batch: BatchSpec) -> u64 {
 /// Writes to every partition, until stdin is closed.
 pub(crate) fn be_broker(folder: &Path) {
     let dirs = ["data1", "data2"].map(|it| folder.join(it));
-    let _locks = dirs.each_ref().map(|it| crate::lock::hold_lock(it));
+    let _locks = dirs.each_ref().map(|it| test_support::lock::hold_lock(it));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let (address, [first, second]) = (listener.local_addr().unwrap(), dirs.each_ref().map(|it| it.display()));
     let config =

@@ -5,8 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use krescue::terms::TopicPartition;
-
-use crate::fixture::{BatchSpec, TOPIC_ID, file_name};
+use test_support::fixture::{BatchSpec, TOPIC_ID, file_name};
 
 pub(crate) const PARTITIONS: i32 = 10_000;
 pub(crate) const SEGMENTS: i32 = 10;

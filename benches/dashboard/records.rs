@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use krescue::present::text;
 use rustix::fs::{Advice, fadvise};
+use test_support::fixture::{BATCH, BatchSpec, TOPIC_ID, file_name};
+use test_support::terminal::Terminal;
 
-use crate::fixture::{BATCH, BatchSpec, TOPIC_ID, file_name};
-use crate::terminal::Terminal;
 use crate::{against, percentile};
 
 const BATCHES: usize = (1 << 30) / BATCH;

@@ -12,15 +12,15 @@ use std::process::Command;
 use krescue::format::record::NewRecord;
 use krescue::format::record_batch::{Attributes, BatchHeader, HEADER_LEN, MAGIC, encode_batch};
 use krescue::terms::Timestamp;
+use test_support::bench::logs::{RECOVER, fill, forget, log_dir};
+use test_support::bench::node::{Node, krescue, partition_dirs};
+use test_support::bench::slow_disk::SlowDisk;
+use test_support::real_kafka::checkpoint;
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::source::now_ms;
 
-use crate::logs::{RECOVER, fill, forget, log_dir};
-use crate::node::{Node, krescue, partition_dirs};
 use crate::processes::Service;
-use crate::slow_disk::SlowDisk;
-use crate::support::checkpoint;
-use crate::support::kafka::run;
-use crate::support::random::Random;
-use crate::support::source::now_ms;
 use crate::{MB, RECOVERY_THREADS, log_bytes, percent, total};
 
 const PARTITIONS: usize = 2;

@@ -7,12 +7,13 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::process::Command;
 
-use crate::logs::median;
-use crate::node::Node;
+use test_support::bench::logs::median;
+use test_support::bench::node::Node;
+use test_support::bench::slow_disk::SlowDisk;
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::process::Process;
+
 use crate::processes::{Producer, Service};
-use crate::slow_disk::SlowDisk;
-use crate::support::kafka::run;
-use crate::support::process::Process;
 use crate::{MB, RECOVERY_THREADS};
 
 const PRODUCER_RATE: u64 = 20 * MB;

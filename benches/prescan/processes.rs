@@ -5,11 +5,10 @@ use std::io::{BufRead as _, BufReader, Lines};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use serde_json::Value;
-
-use crate::node::{Node, krescue};
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::JvmExtras;
+use test_support::bench::node::{Node, krescue};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::JvmExtras;
 
 /// Kafka's Java producer, which writes to each partition in turn.
 pub(crate) struct Producer(Admin);

@@ -9,15 +9,15 @@ use std::sync::Arc;
 
 use krescue::engine::PlanStore;
 use krescue::plan::StepAction;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::source::SETTINGS;
 
 use crate::full_disk::fill;
 use crate::reference_loader::work_folder;
 use crate::relocating::{done, krescue};
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::source::SETTINGS;
 
 /// The last step writes the leader epochs.
 const STEPS: usize = 7;

@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::krescue::{Answer, Target};
+use test_support::real_kafka::source::Source;
+
 use crate::hand_over::{partition_dirs, served_to};
 use crate::reference_loader::work_folder;
-use crate::support::batches::batches;
-use crate::support::krescue::{Answer, Target};
-use crate::support::source::Source;
 
 /// The partition that loses its only segment.
 const RESTORED: &str = "one-segment-0";

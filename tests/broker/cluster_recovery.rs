@@ -9,15 +9,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::now_ms;
+use test_support::real_kafka::tree;
 
 use crate::hand_over::{cut_tails, nothing_recovered};
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Target;
-use crate::support::process::Process;
-use crate::support::source::now_ms;
-use crate::support::tree;
 
 #[test]
 fn clean_recovery_of_three_brokers_loses_no_acknowledged_record_3_9_1() {

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::checkpoint::RECOVERY_POINT;
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree;
+
 use crate::hand_over::{Record, nothing_recovered, partition_dirs, served_to};
 use crate::reference_loader::work_folder;
-use crate::support::batches::batches;
-use crate::support::checkpoint::RECOVERY_POINT;
-use crate::support::krescue::Target;
-use crate::support::source::Source;
-use crate::support::tree;
 
 /// A batch with a wrong checksum in the middle of a log.
 struct Bad {

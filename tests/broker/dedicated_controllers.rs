@@ -7,14 +7,13 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, ClusterMember};
-use crate::support::isolation;
-use crate::support::kafka::Kafka;
-use crate::support::krescue::{Answer, binary};
-use crate::support::terminal::{Terminal, confirm};
-use crate::support::trio::end_of_files;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, ClusterMember};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::{Answer, binary};
+use test_support::real_kafka::trio::end_of_files;
+use test_support::terminal::{Terminal, confirm};
 
 /// Starts the controllers 1 to 3 and the brokers 4 and 5.
 fn start_cluster(kafka: &Arc<Kafka>, home: &Path) -> Vec<Broker> {

@@ -5,14 +5,15 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use test_support::real_kafka::batches::Batch;
+use test_support::real_kafka::damage::{Victim, number};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::pack::pack;
+use test_support::real_kafka::source::{Recipe, Source};
+use test_support::real_kafka::topics::DEMO;
+use test_support::real_kafka::tree;
+
 use crate::reference_loader::work_folder;
-use crate::support::batches::Batch;
-use crate::support::damage::{Victim, number};
-use crate::support::kafka::Kafka;
-use crate::support::pack::pack;
-use crate::support::source::{Recipe, Source};
-use crate::support::topics::DEMO;
-use crate::support::tree;
 
 const SETTINGS: [&str; 3] =
     ["offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2", "log.cleaner.backoff.ms=1000"];
@@ -93,7 +94,8 @@ pub(crate) fn hurt(demo: &Path) {
 fn victim(demo: &Path, name: &str) -> Victim {
     let dir = ["data1", "data2"].map(|dir| demo.join(dir)).into_iter().find(|dir| dir.join(name).is_dir()).unwrap();
     let (topic, number) = name.rsplit_once('-').unwrap();
-    let points = crate::support::checkpoint::read(&dir.join(crate::support::checkpoint::RECOVERY_POINT));
+    let points =
+        test_support::real_kafka::checkpoint::read(&dir.join(test_support::real_kafka::checkpoint::RECOVERY_POINT));
     Victim {
         path: dir.join(name),
         recovery_point: points.get(&(topic.to_owned(), number.parse().unwrap())).copied(),

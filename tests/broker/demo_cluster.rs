@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::Signal;
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 use serde_json::Value;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::trio::Trio;
 
 use crate::reference_loader::work_folder;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::run;
-use crate::support::trio::Trio;
 
 /// Topics with the replicas of each partition; broker 3 leads one partition of `orders`, and `telemetry`.
 const TOPICS: [&str; 4] = [

@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::trio::RunOutput;
 
 use crate::mirroring::{mirror_properties, pack_clusters};
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::isolation;
-use crate::support::kafka::Kafka;
-use crate::support::process::Process;
-use crate::support::trio::RunOutput;
 
 const SETTINGS: [&str; 2] = ["offsets.topic.num.partitions=2", "auto.create.topics.enable=false"];
 const FLOWS: &str = "primary->secondary.topics = orders, payments\n";

@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::tree;
 
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, run};
-use crate::support::krescue::Answer;
-use crate::support::tree;
 
 const PAGE: &str = include_str!("../../docs/export.md");
 const SETTINGS: [&str; 4] = [
@@ -41,7 +41,7 @@ fn round_trip(version: &str) {
     let mut broker = Broker::create(Arc::clone(&kafka), &folder.join("node"), &SETTINGS);
     broker.start();
     let traffic = |mode: &str| {
-        let mut program = kafka.program_from("ExportTraffic", include_str!("java/ExportTraffic.java"));
+        let mut program = kafka.program_from("ExportTraffic", include_str!("../support/java/ExportTraffic.java"));
         program.arg(broker.bootstrap()).arg(&folder).arg(mode).run("the traffic");
     };
     let consumed = |name: &str| -> Vec<String> {

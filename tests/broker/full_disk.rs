@@ -11,15 +11,15 @@ use std::time::{Duration, Instant};
 
 use krescue::disk::{LockState, lock_state, users_in};
 use serde_json::Value;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, tool};
+use test_support::real_kafka::krescue::{Answer, watch_command};
+use test_support::real_kafka::source::SETTINGS;
 
 use crate::reference_loader::work_folder;
 use crate::relocating::{done, krescue};
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, tool};
-use crate::support::krescue::{Answer, watch_command};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::source::SETTINGS;
 
 const DIRS: [&str; 2] = ["data1", "data2"];
 const PARTITIONS: usize = 6;

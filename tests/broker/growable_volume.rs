@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use crate::support::kafka::run;
-use crate::support::trio::RunOutput;
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::trio::RunOutput;
 
 /// The journal and the tables take a quarter of this file system, and `df` leaves them out.
 const SCRIPT: &str = r#"

@@ -6,16 +6,16 @@ use std::fs;
 use krescue::format::file_name::PartitionFile;
 use krescue::plan::{EvidenceSource, OnLoss, RecoveryInputs, ReplicaEvidence, StopState, TruncationTarget, Verdict};
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
+use test_support::real_kafka::checkpoint::{self, HIGH_WATERMARK, LOG_START, RECOVERY_POINT};
+use test_support::real_kafka::compare::{differences, is_compared, order};
+use test_support::real_kafka::loader::Loaded;
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree::{self, Tree};
 
 use crate::partial_plans::{HalfDone, boot, configs, memory};
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
-use crate::support::checkpoint::{self, HIGH_WATERMARK, LOG_START, RECOVERY_POINT};
-use crate::support::compare::{differences, is_compared, order};
-use crate::support::loader::Loaded;
-use crate::support::random::Random;
-use crate::support::source::Source;
-use crate::support::tree::{self, Tree};
 use crate::truncating::{Asked, kafka, targets};
 
 #[test]

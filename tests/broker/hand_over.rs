@@ -6,16 +6,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::checkpoint::{self, LOG_START, RECOVERY_POINT};
+use test_support::real_kafka::damage::{Victim, damage, tails};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::source::{SETTINGS, Source, now_ms};
+use test_support::real_kafka::tree;
+
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::checkpoint::{self, LOG_START, RECOVERY_POINT};
-use crate::support::damage::{Victim, damage, tails};
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Target;
-use crate::support::process::Process;
-use crate::support::random::Random;
-use crate::support::source::{SETTINGS, Source, now_ms};
-use crate::support::tree;
 
 #[test]
 fn after_a_clean_hand_over_a_broker_skips_recovery_and_serves_all_remaining_records_3_9_1() {

@@ -8,16 +8,16 @@ use std::sync::Arc;
 use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan};
 use krescue::plan::HandOver;
 use krescue::terms::Timestamp;
+use test_support::real_kafka::checkpoint::{self, LOG_START, RECOVERY_POINT};
+use test_support::real_kafka::compare::is_compared;
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree::{self, Tree};
+use test_support::storage::StoppingStorage;
 
 use crate::partial_plans::Trees;
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
-use crate::stopping_storage::StoppingStorage;
-use crate::support::checkpoint::{self, LOG_START, RECOVERY_POINT};
-use crate::support::compare::is_compared;
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::source::Source;
-use crate::support::tree::{self, Tree};
 
 #[test]
 fn startup_after_a_killed_apply_reaches_the_planned_state_3_9_1() {

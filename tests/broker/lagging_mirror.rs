@@ -7,15 +7,15 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::trio::RunOutput;
 
 use crate::broker_operations::{eventually, krescue, lines};
 use crate::mirroring::mirror_properties;
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::process::Process;
-use crate::support::trio::RunOutput;
 
 /// Writes a backlog, and then 200 records of 1 kB a second until the result is dropped.
 fn produce(mut admin: Admin) -> mpsc::Sender<()> {

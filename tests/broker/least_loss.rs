@@ -4,10 +4,10 @@
 use std::process::Command;
 
 use serde_json::Value;
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::trio::Trio;
 
 use crate::reference_loader::work_folder;
-use crate::support::krescue::Answer;
-use crate::support::trio::Trio;
 
 const RECORDS: i64 = 4000;
 const REPLICATED: [&str; 3] = ["trimmed", "emptied", "consumed"];

@@ -34,12 +34,7 @@ mod demo_broker;
 mod demo_cluster;
 mod demo_mirror;
 mod drills;
-#[path = "../it/support/examples.rs"]
-mod examples;
 mod export;
-#[expect(dead_code, reason = "only what pauses an apply is used here")]
-#[path = "../it/support/faults.rs"]
-mod faults;
 mod full_disk;
 mod growable_volume;
 mod half_truncated;
@@ -49,8 +44,6 @@ mod lagging_mirror;
 mod least_loss;
 mod live;
 mod logins;
-#[path = "../it/support/memory_dir.rs"]
-mod memory_dir;
 mod metadata_image;
 mod metadata_repair;
 mod metrics;
@@ -74,11 +67,7 @@ mod set_aside;
 mod stalled_disk;
 mod start_during_apply;
 mod start_stop;
-#[expect(dead_code, reason = "no change is half done here")]
-#[path = "../it/support/storage.rs"]
-mod stopping_storage;
 mod storage_format;
-mod support;
 mod systemd;
 mod truncating;
 mod unattended;

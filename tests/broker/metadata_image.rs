@@ -13,13 +13,13 @@ use krescue::disk::RealStorage;
 use krescue::engine::read_metadata_dir;
 use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
+use test_support::config_text::{as_text, source_number};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, free_ports};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::source::SETTINGS;
 
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, free_ports};
-use crate::support::config_text::{as_text, source_number};
-use crate::support::kafka::Kafka;
-use crate::support::source::SETTINGS;
 
 /// The number of topics in the cluster.
 const TOPICS: usize = 200;
@@ -221,7 +221,7 @@ fn settled(shell: &mut Admin, metadata: &Path) -> (BTreeSet<String>, MetadataIma
             })
         })
     };
-    let limit = std::time::Instant::now() + crate::support::broker::STARTUP_TIMEOUT;
+    let limit = std::time::Instant::now() + test_support::real_kafka::broker::STARTUP_TIMEOUT;
     loop {
         let before = read();
         let mut lines = || {

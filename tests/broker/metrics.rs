@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::Signal;
 use nix::sys::stat::Mode;
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT, free_ports};
+use test_support::real_kafka::kafka::jar;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::{SETTINGS, Source};
 
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT, free_ports};
-use crate::support::kafka::jar;
-use crate::support::process::Process;
-use crate::support::source::{SETTINGS, Source};
 
 const EXPORTER: &str = "io.prometheus.jmx:jmx_prometheus_javaagent:1.0.1";
 const JOLOKIA: &str = "org.jolokia:jolokia-agent-jvm:2.1.2:jar:javaagent";

@@ -9,15 +9,15 @@ use std::sync::Arc;
 
 use nix::sys::signal::Signal;
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::pack::pack;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::now_ms;
+use test_support::real_kafka::trio::RunOutput;
+use test_support::terminal::{Terminal, confirm};
 
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, run};
-use crate::support::pack::pack;
-use crate::support::process::Process;
-use crate::support::source::now_ms;
-use crate::support::terminal::{Terminal, confirm};
-use crate::support::trio::RunOutput;
 
 #[test]
 fn translations_and_positions_match_mirror_maker_4_3_1() {

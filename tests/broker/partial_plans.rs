@@ -7,18 +7,20 @@ use std::time::Instant;
 
 use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, Step, StepAction, StopState, Verdict};
 use krescue::terms::{Offset, Timestamp, TopicPartition};
+use test_support::memory_dir::MemoryDir;
+use test_support::real_kafka::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
+use test_support::real_kafka::compare::{
+    EXPIRATION_MS, differences, differences_after_interruption, is_compared, order,
+};
+use test_support::real_kafka::damage::{chosen, common, extended};
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::multiply::{Damaged, Plan, multiply};
+use test_support::real_kafka::pack::pack;
+use test_support::real_kafka::source::{Source, committed_archive};
+use test_support::real_kafka::tree::{self, Content, Tree};
 
-use crate::memory_dir::MemoryDir;
 use crate::recovery_equivalence::each_seed;
 use crate::reference_loader::work_folder;
-use crate::support::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
-use crate::support::compare::{EXPIRATION_MS, differences, differences_after_interruption, is_compared, order};
-use crate::support::damage::{chosen, common, extended};
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::multiply::{Damaged, Plan, multiply};
-use crate::support::pack::pack;
-use crate::support::source::{Source, committed_archive};
-use crate::support::tree::{self, Content, Tree};
 
 #[test]
 fn startup_after_any_plan_prefix_reaches_the_planned_state_3_9_1() {

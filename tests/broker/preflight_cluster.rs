@@ -7,14 +7,14 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::trio::RunOutput;
 
 use crate::cluster_recovery::batches;
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
-use crate::support::kafka::Kafka;
-use crate::support::process::Process;
-use crate::support::trio::RunOutput;
 
 #[test]
 fn an_unreachable_controller_is_named_4_4_0() {

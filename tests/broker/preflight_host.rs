@@ -6,11 +6,12 @@ use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::path::Path;
 use std::process::Command;
 
+use test_support::namespace::{inside, is_root, mount, mount_tmpfs, needs_root};
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree;
+
 use crate::preflight::Bench;
-use crate::support::kafka::run;
-use crate::support::namespace::{inside, is_root, mount, mount_tmpfs, needs_root};
-use crate::support::source::Source;
-use crate::support::tree;
 
 const VERSION: &str = "4.4.0";
 /// Runs the broker as `nobody`, who can read what root downloaded and built, but cannot write other users' files.

@@ -6,13 +6,12 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::isolation;
-use crate::support::kafka::{Kafka, run, target};
-use crate::support::krescue::Answer;
-use crate::support::process::Process;
-use crate::support::shipped::shipped;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{Kafka, run, target};
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::process::Process;
+use test_support::shipped::shipped;
 
 const LOG_DIR: &str = "/tmp/kraft-combined-logs";
 

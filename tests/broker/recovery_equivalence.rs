@@ -7,15 +7,16 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Instant;
 
+use test_support::real_kafka::compare::{differences, order};
+use test_support::real_kafka::damage::{Kind, chosen, common, damage_checkpoints, extended, tally};
+use test_support::real_kafka::krescue::{Answer, Target};
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::multiply::{Damaged, Plan, multiply};
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree::{self, Content, Tree};
+
 use crate::reference_loader::work_folder;
-use crate::support::compare::{differences, order};
-use crate::support::damage::{Kind, chosen, common, damage_checkpoints, extended, tally};
-use crate::support::krescue::{Answer, Target};
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::multiply::{Damaged, Plan, multiply};
-use crate::support::random::Random;
-use crate::support::source::Source;
-use crate::support::tree::{self, Content, Tree};
 
 #[test]
 fn damaged_logs_come_out_as_from_kafka_3_9_1() {

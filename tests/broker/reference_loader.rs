@@ -8,14 +8,13 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use krescue::format::archive::{Node as ArchiveNode, entries};
-
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::compare::{SnapshotOrder, differences, is_compared};
-use crate::support::kafka::{Kafka, target};
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::process::Process;
-use crate::support::source::{Source, now_ms};
-use crate::support::tree::{self, Tree};
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::compare::{SnapshotOrder, differences, is_compared};
+use test_support::real_kafka::kafka::{Kafka, target};
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::{Source, now_ms};
+use test_support::real_kafka::tree::{self, Tree};
 
 /// The current time in the golden cases.
 const GOLDEN_NOW: i64 = 1_796_029_200_000;

@@ -8,13 +8,14 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::SETTINGS;
+
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Answer;
-use crate::support::process::Process;
-use crate::support::source::SETTINGS;
 
 const DIRS: [&str; 2] = ["data1", "data2"];
 const EPOCHS: &str = "past-0/leader-epoch-checkpoint";

@@ -1,6 +1,6 @@
 //! The advice while a real systemd restarts a real broker that must not start.
 
-use crate::support::systemd::Systemd;
+use test_support::real_kafka::systemd::Systemd;
 
 #[test]
 fn a_forbidden_startup_and_its_restart_are_stopped() {

@@ -6,14 +6,14 @@ use std::process::Command;
 use std::sync::Arc;
 
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::source::now_ms;
+use test_support::real_kafka::trio::RunOutput;
 
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::isolation;
-use crate::support::kafka::{Kafka, run};
-use crate::support::source::now_ms;
-use crate::support::trio::RunOutput;
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
@@ -97,7 +97,7 @@ impl Scene {
     fn wait_until(&self, is_done: impl Fn() -> bool) {
         let begin = std::time::Instant::now();
         while !is_done() {
-            assert!(begin.elapsed() < crate::support::broker::STARTUP_TIMEOUT, "{}", self.broker.output());
+            assert!(begin.elapsed() < test_support::real_kafka::broker::STARTUP_TIMEOUT, "{}", self.broker.output());
             std::thread::sleep(std::time::Duration::from_millis(100));
         }
     }

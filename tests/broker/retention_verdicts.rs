@@ -8,12 +8,13 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
+use test_support::real_kafka::batches::seal;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::random::Random;
+
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
-use crate::support::batches::seal;
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Target;
-use crate::support::random::Random;
 
 /// Logs of one round.
 const LOGS: usize = 120;

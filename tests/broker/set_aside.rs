@@ -8,14 +8,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::checkpoint::RECOVERY_POINT;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::now_ms;
+
 use crate::cluster_recovery::{batches, boot, bootstrap, lines, replicas, seat};
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::checkpoint::RECOVERY_POINT;
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Target;
-use crate::support::process::Process;
-use crate::support::source::now_ms;
 
 #[test]
 fn a_quarantined_replica_is_refetched_3_9_1() {

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::isolation;
-use crate::support::kafka::{Kafka, run};
-use crate::support::krescue::{Answer, binary};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::krescue::{Answer, binary};
 
 /// No signal ends a process that waits for a frozen file system, so a failed test must thaw it too.
 struct Frozen(PathBuf);

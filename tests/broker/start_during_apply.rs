@@ -8,12 +8,12 @@ use krescue::disk::DiskAction;
 use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::Timestamp;
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::source::{SETTINGS, Source};
 
-use crate::faults::{Fault, FaultyStorage};
 use crate::hand_over::cut_tails;
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::source::{SETTINGS, Source};
 
 #[test]
 fn a_broker_started_in_the_middle_of_an_apply_fails_on_the_lock_3_9_1() {

@@ -1,9 +1,8 @@
 //! The dashboard starts and stops a real broker under a real systemd, and under a real supervisord.
 
 use portable_pty::CommandBuilder;
-
-use crate::support::systemd::Systemd;
-use crate::support::terminal::{Terminal, confirm};
+use test_support::real_kafka::systemd::Systemd;
+use test_support::terminal::{Terminal, confirm};
 
 fn dashboard(host: &Systemd) -> Terminal {
     let mut command = CommandBuilder::new("nsenter");

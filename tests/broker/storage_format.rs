@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use test_support::real_kafka::broker::{STARTUP_TIMEOUT, free_ports};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::process::Process;
+
 use crate::reference_loader::work_folder;
-use crate::support::broker::{STARTUP_TIMEOUT, free_ports};
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Answer;
-use crate::support::process::Process;
 
 const PLAIN_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const DASH_ID: &str = "-kU3OEVBNTcwNTJENDM2Qg";

@@ -3,10 +3,9 @@
 use std::fs;
 
 use serde_json::Value;
-
-use crate::support::golden_archive::unpack;
-use crate::support::kafka::target;
-use crate::support::systemd::Systemd;
+use test_support::golden_archive::unpack;
+use test_support::real_kafka::kafka::target;
+use test_support::real_kafka::systemd::Systemd;
 
 #[test]
 fn a_unit_of_the_administrator_is_held_and_explained() {

@@ -16,16 +16,16 @@ use krescue::plan::{
     EvidenceSource, HandOver, LogConfig, PartitionPlan, ReplicaEvidence, StopState, TruncationTarget, Verdict,
 };
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::checkpoint::{self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT};
+use test_support::real_kafka::compare::{differences, is_compared, order};
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree::{self, Tree};
 
 use crate::partial_plans::configs;
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
-use crate::support::batches::batches;
-use crate::support::checkpoint::{self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT};
-use crate::support::compare::{differences, is_compared, order};
-use crate::support::random::Random;
-use crate::support::source::Source;
-use crate::support::tree::{self, Tree};
 
 const CHECKPOINTS: [&str; 4] = [RECOVERY_POINT, LOG_START, HIGH_WATERMARK, CLEANER];
 const MARKER: &str = ".kafka_cleanshutdown";

@@ -3,8 +3,8 @@
 use std::fs;
 use std::os::unix::fs::FileExt as _;
 
-use crate::support::kafka::Kafka;
-use crate::support::systemd::Systemd;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::systemd::Systemd;
 
 const KILL: &str = "kill -KILL $(systemctl show --value -p MainPID kafka)";
 /// Kafka logs this for each segment that it recovers.

@@ -3,15 +3,16 @@
 use std::fs;
 use std::path::Path;
 
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::checkpoint::RECOVERY_POINT;
+use test_support::real_kafka::compare::{differences_after_interruption, is_compared};
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree::{self, Tree};
+
 use crate::hand_over::{cut_tails, partition_dirs, scanned_segments, served_to};
 use crate::partial_plans::boot;
 use crate::reference_loader::work_folder;
-use crate::support::batches::batches;
-use crate::support::checkpoint::RECOVERY_POINT;
-use crate::support::compare::{differences_after_interruption, is_compared};
-use crate::support::krescue::Target;
-use crate::support::source::Source;
-use crate::support::tree::{self, Tree};
 
 const UNDECIDED: &str = "one-segment-0";
 

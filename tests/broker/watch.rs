@@ -7,13 +7,13 @@ use std::process::Command;
 use std::sync::Arc;
 
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::krescue::watch_command;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::{SETTINGS, Source};
 
 use crate::hand_over::cut_tails;
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::krescue::watch_command;
-use crate::support::process::Process;
-use crate::support::source::{SETTINGS, Source};
 
 #[test]
 fn a_boot_is_watched_to_its_end_3_9_1() {

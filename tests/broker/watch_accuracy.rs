@@ -7,14 +7,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::watch_command;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::startup_load::{BATCH, Sample, Shape, batch, sample, write_logs};
 
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::Kafka;
-use crate::support::krescue::watch_command;
-use crate::support::process::Process;
-use crate::support::random::Random;
-use crate::support::startup_load::{BATCH, Sample, Shape, batch, sample, write_logs};
 
 /// The allowed error of the progress, in percent of the whole startup.
 const OFF: f64 = 3.0;

@@ -9,13 +9,13 @@ use std::sync::Arc;
 use nix::sys::signal::Signal;
 use nix::sys::stat::Mode;
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::krescue::watch_command;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::{SETTINGS, Source};
 
 use crate::metrics::{first_log, logs_of, open_when_read};
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::krescue::watch_command;
-use crate::support::process::Process;
-use crate::support::source::{SETTINGS, Source};
 use crate::watch::{bytes_that_are_read, lines};
 
 #[test]

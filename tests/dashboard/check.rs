@@ -1,7 +1,8 @@
 //! The banner at each stage of the check.
 
+use test_support::namespace::inside;
+
 use super::event_loop::{EventLoop, folder};
-use super::namespace::inside;
 use crate::check::report::Stage;
 use crate::dashboard::action::Operation;
 use crate::dashboard::effect::AppEffect;

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use crossterm::event::KeyCode;
 use ratatui::style::Color;
+use test_support::screen_text::shows_whole;
 
 use super::fixtures::{Host, Plan, crashed, hash, keep, with_plan};
-use super::screen_text::shows_whole;
 use super::session::Session;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;

@@ -4,31 +4,15 @@
 
 mod check;
 mod event_loop;
-#[expect(dead_code, reason = "the integration tests use the rest")]
-#[path = "../it/support/fixture.rs"]
-mod fixture;
 mod fixtures;
 mod flow;
 mod forms;
-#[expect(dead_code, reason = "the integration tests use the rest")]
-#[path = "../it/support/namespace.rs"]
-mod namespace;
 mod overview;
-#[path = "../it/support/random.rs"]
-mod random;
 mod recovery;
 mod sampler;
-#[path = "../it/support/screen_text.rs"]
-mod screen_text;
 mod screens;
 mod segment_map;
-#[path = "../it/dashboard/session.rs"]
 mod session;
-#[path = "../it/support/skip.rs"]
-mod skip;
-#[expect(dead_code, reason = "the integration tests use the rest")]
-#[path = "../it/support/sweep.rs"]
-mod sweep;
 mod synthetic;
 
 // What the shared session is driven with.

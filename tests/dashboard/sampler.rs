@@ -8,7 +8,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use super::fixture::{BATCH, BatchSpec, SEGMENT, Tree, file_name, set_modified};
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, file_name, set_modified};
+
 use crate::disk::{DiskError, DiskView, Listed, ReadAt, RealStorage, Storage};
 use crate::engine::{
     BrokerActivity, LogDirSampler, RetentionSpec, SampleRequest, read_retention_with_times, survey_all,

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the checks of `checks/` under libFuzzer. Exits with 1 if one of them fails.
+"""Runs the checks of `tests/support/src/fuzz` under libFuzzer. Exits with 1 if one of them fails.
 
 The corpus grows from run to run. An input that fails is saved in FOLDER/failures/TARGET. Fix its cause, and copy it to
 `regressions/TARGET`, where `cargo test` runs it.

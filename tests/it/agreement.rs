@@ -6,12 +6,11 @@ use std::os::unix::fs::{FileExt as _, PermissionsExt as _, chown};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-
-use crate::support::namespace::is_root;
-use crate::support::program::{RunOutput, run};
-use crate::support::random::Random;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
+use test_support::namespace::is_root;
+use test_support::program::{RunOutput, run};
+use test_support::random::Random;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 /// A fault in one partition. Each shows in its files, so every command can find it.
 #[derive(Debug, Clone, Copy)]
@@ -152,7 +151,7 @@ fn compare(seed: u64) -> (String, bool) {
 
     #[cfg(feature = "tui")]
     {
-        let mut terminal = crate::support::program::open_terminal(&options, home.path(), (200, 50));
+        let mut terminal = test_support::program::open_terminal(&options, home.path(), (200, 50));
         let text = preflight.summary()["verdict_text"].as_str().unwrap().to_owned();
         let (label, reason) = text.split_once(": ").unwrap();
         terminal.wait_for(&format!("{label} for {case}"), |screen| {

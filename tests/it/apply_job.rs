@@ -7,14 +7,13 @@ use krescue::disk::{LogDirLock, RealStorage};
 use krescue::engine::{AUDIT_FILE, JobOutcome, PlanSpec};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp, TopicPartition};
-
-use crate::support::apply::{apply, contents, copy_tree, job_spec, stored};
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::namespace::needs_root;
-use crate::support::skip::skip;
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
+use test_support::apply::{apply, contents, copy_tree, job_spec, stored};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::namespace::needs_root;
+use test_support::skip::skip;
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 fn spec(dir: &Path, hand_over: HandOver) -> PlanSpec {
     let mut spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000));

@@ -8,11 +8,10 @@ use krescue::demo::{DemoTree, write_crashed};
 use krescue::engine::{JobOutcome, PlanStore};
 use serde_json::Value;
 use tempfile::TempDir;
-
-use crate::support::apply::{apply, copy_tree};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
-use crate::support::storage::StoppingStorage;
+use test_support::apply::{apply, copy_tree};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
+use test_support::storage::StoppingStorage;
 
 const CHECKPOINTS: [&str; 4] = ["recovery-point", "replication", "log-start", "cleaner"];
 
@@ -187,11 +186,11 @@ fn nothing_is_moved_while_the_isr_is_unknown() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_volumes_pane_plans_and_applies_a_balance() {
-    use crate::support::terminal::confirm;
+    use test_support::terminal::confirm;
 
     let host = Host::new(false);
     let config = host.broker.config.to_str().unwrap();
-    let mut terminal = crate::support::program::open_terminal(&["--config", config], host.home.path(), (120, 40));
+    let mut terminal = test_support::program::open_terminal(&["--config", config], host.home.path(), (120, 40));
     terminal.see("DO NOT START");
     terminal.type_keys("4");
     terminal.see("LOG DIR");

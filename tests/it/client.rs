@@ -5,7 +5,7 @@ use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::thread;
 
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 /// Serves each connection by `answer`, which gets the first request's correlation id.
 fn peer(answer: impl Fn(&mut TcpStream, [u8; 4]) + Send + 'static) -> String {

@@ -8,9 +8,8 @@ use krescue::cli::command::{DumpDepth, dump};
 use krescue::ops::Exit;
 use proptest::prelude::*;
 use serde_json::Value;
-
-use crate::support::golden_archive::{Files, below, unpack};
-use crate::support::sweep;
+use test_support::golden_archive::{Files, below, unpack};
+use test_support::sweep;
 
 const CASES: &[u8] = include_bytes!("../golden/recovery/cases.tar.zst");
 const NODES: &[u8] = include_bytes!("../golden/metadata/nodes.tar.zst");

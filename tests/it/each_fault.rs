@@ -15,14 +15,13 @@ use krescue::plan::cleanup::{CleanupGoal, GroupCommits, StaleProof};
 use krescue::plan::{EvidenceSource, HandOver, OnLoss, ReplicaEvidence, TruncationTarget};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use nix::libc::{EINTR, EIO, EMFILE, ENOSPC, EROFS};
-
-use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
-use crate::support::faults::{Call, Fault, FaultyStorage};
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::program::run;
-use crate::support::rewind::Rewind;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
+use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
+use test_support::faults::{Call, Fault, FaultyStorage};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::program::run;
+use test_support::rewind::Rewind;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 const ERRORS: [i32; 5] = [ENOSPC, EIO, EROFS, EMFILE, EINTR];
 const NOW: Timestamp = Timestamp(1_700_000_100_000);

@@ -9,8 +9,7 @@ use krescue::observe::server_log::BootEnd;
 use krescue::ops::ErrorCode;
 use regex::Regex;
 use serde::de::DeserializeOwned;
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 /// Runs `explain` in an empty home, without a broker or a configuration.
 fn explain(arguments: &[&str]) -> RunOutput {

@@ -12,12 +12,11 @@ use krescue::plan::retention::{HighWatermark, TimeSource};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
 use nix::libc::{EACCES, EINTR, EIO, EMFILE, ENOENT, ENOSPC, EROFS};
-
-use crate::support::apply::{apply, contents, copy_tree, stored};
-use crate::support::faults::{Call, Fault, FaultyStorage};
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
+use test_support::apply::{apply, contents, copy_tree, stored};
+use test_support::faults::{Call, Fault, FaultyStorage};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 const MARKER: &str = ".kafka_cleanshutdown";
 

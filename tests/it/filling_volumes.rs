@@ -7,12 +7,12 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 use tempfile::TempDir;
+use test_support::fixture::{set_modified, set_produced};
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 use crate::live::scripted::Scripted;
-use crate::support::fixture::{set_modified, set_produced};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
 
 const NOW: u64 = 1_800_000_000;
 const MIB: usize = 1 << 20;
@@ -515,9 +515,9 @@ fn a_mount_point_gives_the_same_plan_as_its_log_dir() {
 #[ignore = "slow"]
 fn new_writes_count_before_the_broker_opens_its_port() {
     use crate::cli::watch::{BEGUN, STARTED, say};
-    use crate::support::fake_broker::{FakeBroker, unreachable_cluster};
-    use crate::support::ports::stop_listening;
-    use crate::support::program::open_terminal;
+    use test_support::fake_broker::{FakeBroker, unreachable_cluster};
+    use test_support::ports::stop_listening;
+    use test_support::program::open_terminal;
 
     if !inside() {
         return;

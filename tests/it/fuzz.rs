@@ -3,11 +3,12 @@
 
 use std::path::Path;
 
-use crate::checks::CHECKS;
+use test_support::fuzz::CHECKS;
+use test_support::golden_archive::unpack;
+use test_support::random::Random;
+use test_support::sweep;
+
 use crate::golden::PACKED;
-use crate::support::golden_archive::unpack;
-use crate::support::random::Random;
-use crate::support::sweep;
 
 fn fuzz_dir() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fuzz"))

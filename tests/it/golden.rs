@@ -6,9 +6,8 @@ use krescue::format::offset_checkpoint::OffsetCheckpoint;
 use krescue::format::producer_snapshot;
 use krescue::plan::{LogConfig, OnLoss, PartitionPlan, RecoveryInputs, StopState, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
-
-use crate::support::golden_archive::{Files, below, unpack};
-use crate::support::memory_dir::MemoryDir;
+use test_support::golden_archive::{Files, below, unpack};
+use test_support::memory_dir::MemoryDir;
 
 pub(crate) const PACKED: &[u8] = include_bytes!("../golden/recovery/cases.tar.zst");
 pub(crate) const VERSIONS: [KafkaVersion; 2] = [KafkaVersion::new(3, 9, 1), KafkaVersion::new(4, 4, 0)];

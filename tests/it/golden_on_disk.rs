@@ -7,14 +7,14 @@ use std::sync::Arc;
 use krescue::engine::{JobOutcome, PlanSpec};
 use krescue::format::offset_checkpoint::OffsetCheckpoint;
 use krescue::plan::{HandOver, OnLoss, RecoveryInputs};
+use test_support::apply::{apply, stored};
+use test_support::golden_archive::{Files, unpack};
+use test_support::memory_dir::MemoryDir;
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 use crate::golden::{PACKED, VERSIONS, applied, case, names};
-use crate::support::apply::{apply, stored};
-use crate::support::golden_archive::{Files, unpack};
-use crate::support::memory_dir::MemoryDir;
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
 
 /// Writes a case's log dir.
 pub(crate) fn write(dir: &MemoryDir, files: &Files, name: &str, log_dir: &Path) {

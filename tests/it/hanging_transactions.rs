@@ -6,9 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use krescue::format::producer_snapshot::{SnapshotEntry, encode};
 use krescue::format::record_batch::BatchHeader;
 use krescue::terms::{Offset, ProducerEpoch, ProducerId};
-
-use crate::support::fixture::{Tree, aborted_transaction};
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{Tree, aborted_transaction};
+use test_support::program::{RunOutput, run};
 
 const HOUR_MS: i64 = 3_600_000;
 

@@ -5,9 +5,9 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, mount_tmpfs, needs_root};
-use crate::support::program::{run, run_output};
+use test_support::fixture::Tree;
+use test_support::namespace::{inside, mount_tmpfs, needs_root};
+use test_support::program::{run, run_output};
 
 const MASK: &str = "/run/systemd/system/kafka.service";
 const DROP_IN: &str = "/run/systemd/system/kafka.service.d/krescue.conf";

@@ -4,9 +4,9 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 
-use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::Tree;
-use crate::support::program::{program, run, run_output};
+use test_support::fake_broker::FakeBroker;
+use test_support::fixture::Tree;
+use test_support::program::{program, run, run_output};
 
 /// Returns a broker whose configuration has the listener `port`.
 fn broker_on(port: u16) -> Tree {

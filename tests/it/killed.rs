@@ -9,13 +9,12 @@ use std::process::{Child, Stdio};
 use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::signal::Signal;
-
-use crate::support::apply::{contents, copy_tree};
-use crate::support::faults::{Fault, FaultyStorage};
-use crate::support::fixture::{BatchSpec, Tree, segment};
-use crate::support::jobs::{StartedJob, damaged_logs, halt_job, kill_after_bytes, progress_bytes};
-use crate::support::program::{RunOutput, program, run, run_output};
-use crate::support::sweep;
+use test_support::apply::{contents, copy_tree};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::fixture::{BatchSpec, Tree, segment};
+use test_support::jobs::{StartedJob, damaged_logs, halt_job, kill_after_bytes, progress_bytes};
+use test_support::program::{RunOutput, program, run, run_output};
+use test_support::sweep;
 
 const LOGS: usize = 50;
 const ROUNDS: u64 = 20;

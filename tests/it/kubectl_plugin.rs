@@ -7,8 +7,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use krescue::format::properties::Properties;
-
-use crate::support::program::{RunOutput, run_output};
+use test_support::program::{RunOutput, run_output};
 
 const PLUGIN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/kubectl-krescue");
 

@@ -1,5 +1,6 @@
 //! The size limits equal the manual, and input beyond one is refused for that reason.
 
+// The limits are private to the library. In this copy, the compiler reports a limit that `ROWS` lacks.
 #[path = "../../src/terms/limits.rs"]
 mod defined;
 
@@ -13,12 +14,12 @@ use krescue::format::legacy_message::NewMessage;
 use krescue::format::record::NewRecord;
 use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::terms::{Offset, Timestamp};
+use test_support::fixture::segment;
+use test_support::program::run;
+use test_support::volumes::fast_tempdir;
+use test_support::{BINARY, test_host};
 
 use self::defined::*;
-use crate::support::fixture::segment;
-use crate::support::program::run;
-use crate::support::test_host::{self, BINARY};
-use crate::support::volumes::fast_tempdir;
 
 /// The start of each row of the manual that has a size, and its limits. A limit that is missing here is dead code.
 const ROWS: [(&str, &[Limit]); 39] = [

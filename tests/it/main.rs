@@ -1,9 +1,6 @@
 //! The integration tests, in one binary.
 #![expect(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
-#[path = "../fuzz/checks/mod.rs"]
-mod checks;
-
 mod advice;
 mod agreement;
 mod apply_job;
@@ -28,6 +25,7 @@ mod golden;
 mod golden_on_disk;
 mod growth;
 mod hanging_transactions;
+mod harness;
 mod host_advice;
 mod input;
 mod isolation;
@@ -67,7 +65,6 @@ mod staging_dirs;
 mod state_faults;
 mod state_size;
 mod stored_scan;
-mod support;
 mod sweeps;
 mod tiered_storage;
 mod truncation;
@@ -75,5 +72,3 @@ mod undo;
 mod undo_order;
 mod users_text;
 mod volumes;
-
-use support::memory_dir;

@@ -11,9 +11,8 @@ use krescue::engine::read_node_files;
 use krescue::format::properties::Properties;
 use krescue::terms::{LeaderEpoch, Offset, TopicPartition};
 use serde_json::Value;
-
-use crate::support::config_text::{as_text, source_number};
-use crate::support::golden_archive::{Files, below, unpack};
+use test_support::config_text::{as_text, source_number};
+use test_support::golden_archive::{Files, below, unpack};
 
 const NODES: &[u8] = include_bytes!("../golden/metadata/nodes.tar.zst");
 

@@ -8,13 +8,12 @@ use std::rc::Rc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tempfile::TempDir;
-
-use crate::support::alarms::Moment;
-use crate::support::fixture::{TOPIC_ID, Tree, file_name, modified, set_modified};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::ports::stop_listening;
-use crate::support::program::{RunOutput, program, run};
-use crate::support::sweep;
+use test_support::alarms::Moment;
+use test_support::fixture::{TOPIC_ID, Tree, file_name, modified, set_modified};
+use test_support::lock::hold_lock_as_broker;
+use test_support::ports::stop_listening;
+use test_support::program::{RunOutput, program, run};
+use test_support::sweep;
 
 /// One node of an unpacked state.
 struct Node {

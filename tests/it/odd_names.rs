@@ -4,10 +4,9 @@ use std::fs;
 use std::process::Command;
 
 use krescue::plan::AdminRequest;
-
-use crate::support::fixture::{Tree, file_name};
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::fast_tempdir;
+use test_support::fixture::{Tree, file_name};
+use test_support::program::{RunOutput, run};
+use test_support::volumes::fast_tempdir;
 
 const TOPICS: [&str; 6] = ["-x", "--apply", "-", "-x-1", "a-1", "a"];
 
@@ -115,7 +114,7 @@ fn a_name_at_the_start_of_a_finding_gets_no_capital() {
 
 #[test]
 fn a_folder_or_file_that_is_named_like_an_error_changes_no_verdict() {
-    if !crate::support::namespace::needs_root() {
+    if !test_support::namespace::needs_root() {
         return;
     }
     let check = |name: &str| {

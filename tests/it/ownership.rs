@@ -12,15 +12,14 @@ use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
-
-use crate::support::apply::{apply, contents, stored};
-use crate::support::faults::{Fault, FaultyStorage};
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::namespace::needs_root;
-use crate::support::program::{program, run_output};
-use crate::support::skip::skip;
-use crate::support::test_host::{NOBODY, program_as};
-use crate::support::volumes::on_another_volume;
+use test_support::apply::{apply, contents, stored};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::namespace::needs_root;
+use test_support::program::{program, run_output};
+use test_support::skip::skip;
+use test_support::test_host::{NOBODY, program_as};
+use test_support::volumes::on_another_volume;
 
 /// Returns a log whose recovery truncates, rewrites, deletes and creates files.
 fn torn() -> Tree {

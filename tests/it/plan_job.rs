@@ -11,9 +11,8 @@ use krescue::engine::{BrokerActivity, DraftPlan, EngineError, PlanSpec, Reading,
 use krescue::log::FindingCode;
 use krescue::plan::{HandOver, LogDirPlan, LossReason, OnLoss, PartitionPlan, StepAction, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
-
-use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
-use crate::support::sweep;
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
+use test_support::sweep;
 
 fn spec(tree: &Tree, dirs: &[&str]) -> PlanSpec {
     let dirs: Vec<PathBuf> = dirs.iter().map(|dir| tree.path(dir)).collect();

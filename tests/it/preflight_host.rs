@@ -4,11 +4,11 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::os::unix::process::CommandExt as _;
 
-use crate::support::apply::copy_tree;
-use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, list_in_fstab, mount_tmpfs, needs_root};
-use crate::support::program::{RunOutput, program, run, run_output};
-use crate::support::volumes::remount_tmpfs;
+use test_support::apply::copy_tree;
+use test_support::fixture::Tree;
+use test_support::namespace::{inside, list_in_fstab, mount_tmpfs, needs_root};
+use test_support::program::{RunOutput, program, run, run_output};
+use test_support::volumes::remount_tmpfs;
 
 fn preflight(tree: &Tree, log_dirs: &str, version: &str) -> RunOutput {
     let arguments = ["--log-dirs", log_dirs, "--kafka-version", version, "preflight", "--structure", "--json"];

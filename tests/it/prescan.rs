@@ -9,14 +9,14 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
-
-use crate::support::fixture::{BatchSpec, Tree, segment};
-use crate::support::namespace::{inside, mount, mount_tmpfs, needs_root};
-use crate::support::program::{RunOutput, program, run};
-use crate::support::skip::skip;
-use crate::support::test_host::{self, BINARY, NOBODY, program_as};
-use crate::support::tools::can_trace;
-use crate::support::volumes::{on_another_volume, remount_tmpfs};
+use test_support::BINARY;
+use test_support::fixture::{BatchSpec, Tree, segment};
+use test_support::namespace::{inside, mount, mount_tmpfs, needs_root};
+use test_support::program::{RunOutput, program, run};
+use test_support::skip::skip;
+use test_support::test_host::{self, NOBODY, program_as};
+use test_support::tools::can_trace;
+use test_support::volumes::{on_another_volume, remount_tmpfs};
 
 const GLOBAL: &str = "--state-dir state --kafka-version 4.4.0 --json";
 const OFTEN: &str = "--log-dirs d1 --interval 20ms";

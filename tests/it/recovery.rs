@@ -6,12 +6,11 @@ use krescue::log::{FindingCode, ScanStop, SegmentLimits, SegmentScan, SegmentSca
 use krescue::plan::{LossReason, OnLoss, RecoveryInputs, StepAction, StopState, Verdict};
 use krescue::terms::{Offset, Position, Timestamp};
 use proptest::prelude::*;
-
-use crate::support::damage::{apply_damage, damage};
-use crate::support::fixture::{BatchSpec, SEGMENT, segment};
-use crate::support::memory_dir::feed;
-use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
-use crate::support::sweep;
+use test_support::damage::{apply_damage, damage};
+use test_support::fixture::{BatchSpec, SEGMENT, segment};
+use test_support::memory_dir::feed;
+use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
+use test_support::sweep;
 
 const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };
 

@@ -10,13 +10,12 @@ use krescue::disk::RealStorage;
 use krescue::engine::{JobOutcome, PlanStore, RelocationSpec, StoredPlan, make_relocation};
 use krescue::plan::{Class, Verdict};
 use krescue::terms::{KafkaVersion, Timestamp, TopicPartition};
-
-use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence};
-use crate::support::faults::{Call, Fault, FaultyStorage};
-use crate::support::fixture::Tree;
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
-use crate::support::volumes::on_another_volume;
+use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence};
+use test_support::faults::{Call, Fault, FaultyStorage};
+use test_support::fixture::Tree;
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
+use test_support::volumes::on_another_volume;
 
 /// The current time for all plans in this module.
 pub(crate) const NOW: Timestamp = Timestamp(1_700_000_100_000);

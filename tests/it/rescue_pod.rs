@@ -4,9 +4,8 @@ use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use test_support::program::{RunOutput, run, run_output};
 use yaml_rust2::{Yaml, YamlLoader};
-
-use crate::support::program::{RunOutput, run, run_output};
 
 fn claim(name: &str, pod: &str) -> Value {
     json!({ "name": name, "persistentVolumeClaim": { "claimName": format!("{name}-{pod}") } })

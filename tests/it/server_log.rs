@@ -5,8 +5,7 @@ use std::sync::LazyLock;
 
 use krescue::observe::server_log::{Boot, BootEnd, BootEvent, Boots, LogReader, TimedEvent};
 use regex::Regex;
-
-use crate::support::golden_archive::unpack;
+use test_support::golden_archive::unpack;
 
 const PACKED: &[u8] = include_bytes!("../golden/server-logs/logs.tar.zst");
 

@@ -13,15 +13,14 @@ use krescue::plan::{
     Verdict,
 };
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
-
-use crate::support::apply::{apply, contents, copy_tree, stored};
-use crate::support::fixture::{BATCH, SEGMENT, Tree, segment};
-use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
-use crate::support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
+use test_support::apply::{apply, contents, copy_tree, stored};
+use test_support::fixture::{BATCH, SEGMENT, Tree, segment};
+use test_support::memory_dir::MemoryDir;
+use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
+use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 fn evidence(isr: &[i32]) -> ReplicaEvidence {
     ReplicaEvidence {

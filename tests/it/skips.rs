@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use crate::support::skip::skip;
+use test_support::skip::skip;
 
 #[test]
 #[ignore = "started by the other tests of this module"]

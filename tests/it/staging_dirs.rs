@@ -8,13 +8,12 @@ use std::sync::{Arc, Mutex};
 use krescue::disk::{DiskAction, RealStorage};
 use krescue::engine::{JobOutcome, PlanSpec, StoredPlan};
 use krescue::terms::{KafkaVersion, Timestamp};
-
-use crate::support::apply::{apply, contents, stored};
-use crate::support::faults::{Fault, FaultyStorage};
-use crate::support::fixture::{BATCH, Tree, file_name, indexes};
-use crate::support::namespace::{inside, mount};
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
+use test_support::apply::{apply, contents, stored};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::fixture::{BATCH, Tree, file_name, indexes};
+use test_support::namespace::{inside, mount};
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
 
 const LOGS: [&str; 3] = ["a-0", "b-0", "c-0"];
 

@@ -12,16 +12,15 @@ use std::sync::{Arc, Mutex};
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, plan_undo};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
-
-use crate::support::apply::{apply, contents, copy_tree, stored};
-use crate::support::faults::{Fault, FaultyStorage};
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::preload::FAILING_LIBC;
-use crate::support::program::{RunOutput, program, run, run_output};
-use crate::support::sweep;
-use crate::support::test_host::preload;
-use crate::support::volumes::{fast_tempdir, remount_tmpfs};
+use test_support::apply::{apply, contents, copy_tree, stored};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::preload::FAILING_LIBC;
+use test_support::program::{RunOutput, program, run, run_output};
+use test_support::sweep;
+use test_support::test_host::preload;
+use test_support::volumes::{fast_tempdir, remount_tmpfs};
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
 

@@ -5,12 +5,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use krescue::engine::PlanStore;
-
-use crate::support::apply::{contents, copy_tree};
-use crate::support::fixture::{BATCH, Tree, file_name};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::remount_tmpfs;
+use test_support::apply::{contents, copy_tree};
+use test_support::fixture::{BATCH, Tree, file_name};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
+use test_support::volumes::remount_tmpfs;
 
 const INDEX_BYTES: u64 = 10 << 20;
 const RECOVER: &str = "recover --like-kafka";

@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use crate::support::namespace::{is_alone, run_again};
-use crate::support::sweep;
+use test_support::namespace::{is_alone, run_again};
+use test_support::sweep;
 
 #[test]
 fn a_slice_has_one_case_of_each_group() {

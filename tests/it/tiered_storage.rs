@@ -4,10 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
-
-use crate::support::apply::contents;
-use crate::support::golden_archive::unpack;
-use crate::support::program::{RunOutput, run};
+use test_support::apply::contents;
+use test_support::golden_archive::unpack;
+use test_support::program::{RunOutput, run};
 
 const PACKED: &[u8] = include_bytes!("../golden/tiered/3.9.1.tar.zst");
 const METADATA: &str = "data/__remote_log_metadata-0/00000000000000000000.log";

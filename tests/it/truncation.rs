@@ -12,12 +12,11 @@ use krescue::plan::{
     Truncation, TruncationTarget, Verdict,
 };
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, TopicPartition};
-
-use crate::support::apply::{apply, contents, copy_tree, stored};
-use crate::support::fixture::{BATCH, SEGMENT, TOPIC_ID, Tree, indexes, segment};
-use crate::support::memory_dir::MemoryDir;
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
+use test_support::apply::{apply, contents, copy_tree, stored};
+use test_support::fixture::{BATCH, SEGMENT, TOPIC_ID, Tree, indexes, segment};
+use test_support::memory_dir::MemoryDir;
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
 
 fn name(base: i64, kind: FileKind) -> String {
     segment_file_name(Offset(base), kind)

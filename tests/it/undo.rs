@@ -10,18 +10,18 @@ use krescue::engine::{EngineError, JobOutcome, PlanSpec, PlanStore, StoredPlan, 
 use krescue::plan::{Class, EvidenceSource, HandOver, OnLoss, ReplicaEvidence, TruncationTarget};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use proptest::prelude::*;
+use test_support::apply::{apply, copy_tree, stored};
+use test_support::damage::{apply_damage, damage};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::golden_archive::unpack;
+use test_support::memory_t4::t4;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
+use test_support::volumes::{fast_tempdir, on_another_volume};
 
 use crate::golden::{PACKED, VERSIONS, case, names};
 use crate::golden_on_disk;
-use crate::support::apply::{apply, copy_tree, stored};
-use crate::support::damage::{apply_damage, damage};
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::golden_archive::unpack;
-use crate::support::memory_t4::t4;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
-use crate::support::volumes::{fast_tempdir, on_another_volume};
 
 const NOW: Timestamp = Timestamp(1_700_000_200_000);
 

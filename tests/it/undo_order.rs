@@ -1,12 +1,11 @@
 //! If only later plans block an undo, the next steps undo them first. Otherwise none is offered.
 
 use serde_json::Value;
-
-use crate::support::apply::contents;
-use crate::support::fixture::Tree;
-use crate::support::golden_archive::unpack;
-use crate::support::namespace::inside_with;
-use crate::support::program::{RunOutput, run};
+use test_support::apply::contents;
+use test_support::fixture::Tree;
+use test_support::golden_archive::unpack;
+use test_support::namespace::inside_with;
+use test_support::program::{RunOutput, run};
 
 /// Returns the log dirs of a real node, as after a crash.
 fn crashed() -> Tree {

@@ -7,10 +7,9 @@ use std::process::Command;
 
 use krescue::plan::{AdminRequest, QuotaLimit};
 use tempfile::TempDir;
-
-use crate::growth::clusters::Shape;
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::fast_tempdir;
+use test_support::growth::clusters::Shape;
+use test_support::program::{RunOutput, run};
+use test_support::volumes::fast_tempdir;
 
 /// Sets the terminal's title, changes the color, reverses the text and starts a line of its own.
 const FORGING: &str = "x\x1b]0;T\x07\x1b[35m\u{202e}\nFORGED";
@@ -115,7 +114,7 @@ fn the_dashboard_draws_no_control_character() {
     fs::rename(home.path().join("primary/data1"), &dir).unwrap();
     let state = home.path().join("state");
     let words = ["--log-dirs", dir.to_str().unwrap(), "--state-dir", state.to_str().unwrap()];
-    let mut terminal = crate::support::program::open_terminal(&words, home.path(), (200, 50));
+    let mut terminal = test_support::program::open_terminal(&words, home.path(), (200, 50));
     let screen = terminal.wait_for("the log dir", |screen| screen.contains("[2J"));
     assert!(!screen.contains('\u{202e}'), "{screen}");
 }

@@ -7,12 +7,11 @@ use krescue::disk::{DiskAction, RealStorage};
 use krescue::engine::{JobOutcome, PlanSpec};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
-
-use crate::support::apply::{apply, contents, copy_tree, stored};
-use crate::support::faults::{Fault, FaultyStorage};
-use crate::support::fixture::{SEGMENT, Tree, indexes};
-use crate::support::namespace::{inside, mount, mount_tmpfs};
-use crate::support::volumes::remount_tmpfs;
+use test_support::apply::{apply, contents, copy_tree, stored};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::fixture::{SEGMENT, Tree, indexes};
+use test_support::namespace::{inside, mount, mount_tmpfs};
+use test_support::volumes::remount_tmpfs;
 
 fn spec(dir: &Path) -> PlanSpec {
     let mut spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_100_000));

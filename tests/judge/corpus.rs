@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use crate::golden_archive::{below, unpack};
+use test_support::golden_archive::{below, unpack};
+
 use crate::log::{self, Batch, Files, Records};
 
 pub(crate) const CHECKPOINTS: [&str; 4] = ["recovery-point", "replication", "log-start", "cleaner"];

@@ -1,8 +1,9 @@
 //! The kinds of damage.
 
+use test_support::random::Random;
+
 use crate::corpus::Partition;
 use crate::log::{self, Files};
-use crate::random::Random;
 
 /// The position and the length of each field of a batch header. Those that no checksum covers come first.
 const FIELDS: [(usize, usize); 13] =

@@ -2,12 +2,13 @@
 
 use std::fs;
 
+use test_support::sweep;
+use test_support::test_host::preload;
+
 use crate::corpus::corpus;
 use crate::damage::{Damage, damaged};
 use crate::log;
 use crate::product::{Node, run};
-use crate::sweep;
-use crate::test_host::preload;
 
 #[test]
 fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finished() {
@@ -38,7 +39,7 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
         let counter = node.home.path().join("counter");
         fs::write(&counter, "").unwrap();
         let mut killed = salvage(&apply);
-        preload(&mut killed, "judge/killing_libc.rs").env("KILL_COUNTER", &counter);
+        preload(&mut killed, "killing_libc.rs").env("KILL_COUNTER", &counter);
         // The job outlives a killed command. Both inherit this pipe, which ends when both have.
         let (ended, inherited) = nix::unistd::pipe().unwrap();
         run(killed.env("KILL_AT", number.to_string()));

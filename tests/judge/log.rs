@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read as _;
 
-pub(crate) use crate::golden_archive::Files;
+pub(crate) use test_support::golden_archive::Files;
 
 /// The timestamp, key and value of each record, by offset.
 pub(crate) type Records = BTreeMap<i64, (i64, Option<Vec<u8>>, Option<Vec<u8>>)>;

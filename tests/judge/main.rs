@@ -7,39 +7,21 @@
 mod checks;
 mod corpus;
 mod damage;
-#[expect(dead_code, reason = "the judge uses one kind of fault")]
-#[path = "../it/support/faults.rs"]
-mod faults;
-#[path = "../it/support/golden_archive.rs"]
-mod golden_archive;
 mod intact;
 mod kills;
 mod log;
-#[expect(dead_code, reason = "the integration tests use the rest")]
-#[path = "../it/support/namespace.rs"]
-mod namespace;
-#[path = "../it/support/preload.rs"]
-mod preload;
 mod product;
-#[path = "../it/support/random.rs"]
-mod random;
-#[path = "../it/support/skip.rs"]
-mod skip;
-#[expect(dead_code, reason = "the integration tests use the rest")]
-#[path = "../it/support/sweep.rs"]
-mod sweep;
-#[expect(dead_code, reason = "the integration tests use the rest")]
-#[path = "../it/support/test_host.rs"]
-mod test_host;
 mod traces;
 
 use std::collections::BTreeMap;
+
+use test_support::random::Random;
+use test_support::sweep;
 
 use self::corpus::{Partition, corpus};
 use self::damage::{Damage, damaged};
 use self::intact::Intact;
 use self::product::{Choices, Node, Salvaged};
-use self::random::Random;
 
 /// The damages of the whole sweep. `.ci/full judge` runs 2,000.
 const ROUNDS: u64 = 120;

@@ -17,12 +17,13 @@ use krescue::plan::{HandOver, LogConfig, OnLoss, Verdict};
 use krescue::terms::{Offset, Timestamp};
 use serde_json::Value;
 use tempfile::TempDir;
+use test_support::BINARY;
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::preload::FAILING_LIBC;
+use test_support::test_host::{self, preload};
 
 use crate::corpus::{CHECKPOINTS, Partition};
-use crate::faults::{Fault, FaultyStorage};
 use crate::log::{self, Files};
-use crate::preload::FAILING_LIBC;
-use crate::test_host::{self, BINARY, preload};
 
 /// Until it calls exec, a child process holds the files that this one has open, and an apply refuses such a log dir.
 pub(crate) static SPAWNING: RwLock<()> = RwLock::new(());

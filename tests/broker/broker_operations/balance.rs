@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+
 use super::{eventually, kafka_tool, krescue, lines};
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
 
 const PARTITIONS: usize = 8;
 

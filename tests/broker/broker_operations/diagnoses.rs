@@ -8,12 +8,12 @@ use std::process::Command;
 use std::sync::Arc;
 
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::source::now_ms;
 
 use super::{base_offsets, eventually, krescue, lines, partition_dir};
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, run};
-use crate::support::source::now_ms;
 
 on_each_release!(sick);
 

@@ -5,11 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+
 use super::tiered::{SETTINGS, STORAGE};
 use super::{eventually, krescue, lines, partition_dir};
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
 
 const AMOUNT: u64 = 1500 << 10;
 

@@ -4,12 +4,13 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::trio::RunOutput;
+use test_support::terminal::confirm;
+
 use super::{apply_on_screen, dashboard, eventually, krescue, lines, plan_on_screen};
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::{Kafka, run};
-use crate::support::terminal::confirm;
-use crate::support::trio::RunOutput;
 
 /// Prints the offset of the first record that librdkafka gets for the group `rdkafka`.
 const LIBRDKAFKA: &str = "

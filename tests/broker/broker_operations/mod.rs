@@ -33,12 +33,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::trio::RunOutput;
+use test_support::terminal::{Terminal, confirm};
 
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, run};
-use crate::support::terminal::{Terminal, confirm};
-use crate::support::trio::RunOutput;
 
 /// Runs `scenario` in a new folder. After a failure the folder is kept.
 fn in_folder(version: &str, name: &str, scenario: fn(&Arc<Kafka>, &Path)) {

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT, free_ports};
+use test_support::real_kafka::kafka::Kafka;
 
 use super::{dashboard, eventually, kafka_tool, krescue};
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT, free_ports};
-use crate::support::kafka::Kafka;
 
 on_each_release!(replication);
 

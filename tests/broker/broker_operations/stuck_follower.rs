@@ -6,12 +6,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::json;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, ClusterMember};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::trio::RunOutput;
 
 use super::{eventually, kafka_tool, krescue, lines, partition_dir};
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, ClusterMember};
-use crate::support::kafka::Kafka;
-use crate::support::trio::RunOutput;
 
 /// For each partition, the byte of a batch and its bit to flip: in a record, in the leader epoch, in the base offset.
 const DAMAGE: [(usize, u8); 3] = [(200, 1), (15, 64), (6, 4)];

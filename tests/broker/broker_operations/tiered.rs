@@ -4,14 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::trio::RunOutput;
 
 use super::{base_offsets, eventually, krescue, lines};
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::trio::RunOutput;
 
-pub(super) const STORAGE: &str = include_str!("../java/DirectoryStorage.java");
+pub(super) const STORAGE: &str = include_str!("../../support/java/DirectoryStorage.java");
 const RECORDS: u32 = 5000;
 pub(super) const SETTINGS: [&str; 11] = [
     "remote.log.storage.system.enable=true",

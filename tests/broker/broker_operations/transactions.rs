@@ -5,16 +5,17 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
+use test_support::examples::{check_output, commands_under};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::trio::RunOutput;
+
 use super::diagnoses::status;
 use super::{apply_on_screen, dashboard, eventually, kafka_tool, krescue, lines, partition_dir, plan_on_screen};
-use crate::examples::{check_output, commands_under};
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::trio::RunOutput;
 
 const RUNBOOK: &str = "hanging-transaction";
-const CLIENT: &str = include_str!("../java/OpenTransactions.java");
+const CLIENT: &str = include_str!("../../support/java/OpenTransactions.java");
 const TOPICS: [&str; 2] = ["accounts", "ledger"];
 
 on_each_release!(hanging);
@@ -133,7 +134,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
 /// The commit marker of a transaction is corrupt, so the recovery of the only replica leaves the transaction open.
 mod lost_marker {
     use super::*;
-    use crate::support::batches::batches;
+    use test_support::real_kafka::batches::batches;
 
     on_each_release!(marker);
 
@@ -180,7 +181,7 @@ mod lost_marker {
 mod committed {
     use super::super::diagnoses::quoted;
     use super::*;
-    use crate::support::batches::batches;
+    use test_support::real_kafka::batches::batches;
 
     on_each_release!(without_marker);
 
@@ -234,7 +235,7 @@ fn acl_tool(kafka: &Kafka, broker: &Broker) -> Command {
 fn hide(kafka: &Kafka, broker: &Broker, resource: &[&str]) {
     let mut acls = acl_tool(kafka, broker);
     acls.args(["--add", "--allow-principal", "User:app", "--operation", "All"]).args(resource);
-    crate::support::kafka::run(&mut acls, "adding an ACL");
+    test_support::real_kafka::kafka::run(&mut acls, "adding an ACL");
 }
 
 /// An ACL hides one of two topics, so only the other one gets an all-clear.
@@ -255,7 +256,10 @@ mod hidden_topic {
         // A client that may not list the ACLs has no way to learn of the hidden topic.
         let mut rule = acl_tool(kafka, &broker);
         rule.args(["--add", "--allow-principal", "User:ANONYMOUS", "--operation", "ClusterAction", "--cluster"]);
-        crate::support::kafka::run(&mut rule, "leaving the client only the broker's own right on the cluster");
+        test_support::real_kafka::kafka::run(
+            &mut rule,
+            "leaving the client only the broker's own right on the cluster",
+        );
         let mut acls = acl_tool(kafka, &broker);
         acls.arg("--list");
         eventually(|| acls.output().unwrap(), |listed| !listed.status.success());

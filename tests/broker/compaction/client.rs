@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::kafka::{JvmExtras, Kafka};
+
 use super::segments::{self, Logs, Record};
-use crate::support::admin::Admin;
-use crate::support::kafka::{JvmExtras, Kafka};
 
 const SOURCES: [(&str, &str); 5] = [
     ("CompactionClient.java", include_str!("CompactionClient.java")),

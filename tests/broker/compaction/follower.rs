@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use test_support::real_kafka::broker::{Broker, ClusterMember};
+use test_support::real_kafka::kafka::Kafka;
 
 use super::client::{Client, Reading, differences};
 use super::seeded::{self, DIRS, compacted_dirs};
 use super::tool::Tool;
 use super::{assert_none, isolated};
-use crate::support::broker::{Broker, ClusterMember};
-use crate::support::kafka::Kafka;
 
 const LOGS: usize = 16;
 /// The number of keys that the unreplicated batch overwrites.

@@ -7,18 +7,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use test_support::namespace::mount_tmpfs;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::checkpoint::{LOG_START, RECOVERY_POINT};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::loader::{self, Loaded, Node};
+use test_support::real_kafka::tree;
+
 use super::client::{Client, differences};
 use super::rules::Original;
 use super::seeded::{self, Stop, copy_node, partition_dir};
 use super::tool::Tool;
 use super::{assert_none, isolated};
 use crate::full_disk::fill;
-use crate::support::broker::Broker;
-use crate::support::checkpoint::{LOG_START, RECOVERY_POINT};
-use crate::support::kafka::Kafka;
-use crate::support::loader::{self, Loaded, Node};
-use crate::support::namespace::mount_tmpfs;
-use crate::support::tree;
 
 /// The first has only a large active segment, and the second has several small segments.
 const PARTITIONS: [&str; 2] = ["log0-0", "log1-0"];

@@ -23,11 +23,12 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::Kafka;
+
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::isolation;
-use crate::support::kafka::Kafka;
 
 /// Runs `test` in its own namespaces, with Kafka, an empty folder and the seed. A failed test keeps the folder.
 fn isolated(name: &str, version: &str, test: impl FnOnce(&Arc<Kafka>, &Path, u64)) {

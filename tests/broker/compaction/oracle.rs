@@ -10,6 +10,12 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use test_support::namespace::mount_tmpfs;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::checkpoint::CLEANER;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::random::Random;
+
 use super::client::{Client, Reading, differences};
 use super::rules::{Outcome, outcomes};
 use super::seeded::{self, DIRS, Originals, Stop, checkpoints, compacted_dirs, copy_node, partition_dir};
@@ -17,11 +23,6 @@ use super::segments::{Log, Logs};
 use super::tool::Tool;
 use super::{assert_none, isolated};
 use crate::recovery_equivalence::number;
-use crate::support::broker::Broker;
-use crate::support::checkpoint::CLEANER;
-use crate::support::kafka::Kafka;
-use crate::support::namespace::mount_tmpfs;
-use crate::support::random::Random;
 
 /// How often the compaction of a whole log dir is killed.
 const KILLS_OF_LOG_DIR: usize = 6;

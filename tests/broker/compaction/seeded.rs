@@ -8,13 +8,14 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::checkpoint::{self, CLEANER, HIGH_WATERMARK};
+use test_support::real_kafka::kafka::{Kafka, run};
+
 use super::client::Client;
 use super::rules::Original;
 use super::wait_until;
-use crate::support::batches::batches;
-use crate::support::broker::Broker;
-use crate::support::checkpoint::{self, CLEANER, HIGH_WATERMARK};
-use crate::support::kafka::{Kafka, run};
 
 pub(super) const DIRS: [&str; 2] = ["data1", "data2"];
 /// The `min.compaction.lag.ms` that `SeededLogs.java` gives to every seventh topic.

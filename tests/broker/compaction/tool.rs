@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use test_support::real_kafka::krescue::{Answer, binary};
+use test_support::real_kafka::preload;
 
 use super::seeded::partition_dir;
-use crate::support::krescue::{Answer, binary};
-use crate::support::preload;
 
 const APPLY: [&str; 3] = ["--apply", "--yes-to-all", "--json"];
 

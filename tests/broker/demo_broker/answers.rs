@@ -20,8 +20,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Encodable as _, StrBytes};
 use krescue::client::{Api, decode_response};
 use serde_json::json;
-
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
 
 /// The pairs of replica id and timestamp that krescue sends in `ListOffsets`, apart from searches by time.
 const OFFSET_QUERIES: [(i32, i64); 5] = [(-2, -1), (-2, -4), (-1, -2), (-1, -1), (-1, -3)];

@@ -5,15 +5,15 @@ use std::fs;
 use std::path::Path;
 
 use krescue::demo::{DemoTree, write_broker};
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::compare::{differences, is_compared, order};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::tree;
 
 use super::generate::{VERSION, partition_dir, segments, topic_overrides};
 use crate::reference_loader::work_folder;
-use crate::support::batches::batches;
-use crate::support::compare::{differences, is_compared, order};
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Target;
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::tree;
 
 #[test]
 fn kafka_truncates_exactly_the_three_damaged_partitions_of_the_demo() {

@@ -4,11 +4,12 @@
 use std::fs;
 use std::sync::Arc;
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::source::now_ms;
+
 use super::generate::{GENERATOR_SETTINGS, TOPICS, copy_broker, isolated_kafka, pack_demo};
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::source::now_ms;
 
 #[test]
 #[ignore = "writes demo-data/dying-disk.tar.zst; needs root, GNU tar and zstd"]

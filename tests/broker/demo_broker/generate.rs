@@ -11,17 +11,17 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::json;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::pack::pack;
+use test_support::real_kafka::source::now_ms;
+use test_support::real_kafka::{isolation, tree};
 
 use super::answers::{LOG_DIRS, Recorder};
 use crate::demo::hurt;
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::batches::batches;
-use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, run};
-use crate::support::pack::pack;
-use crate::support::source::now_ms;
-use crate::support::{isolation, tree};
 
 pub(super) const VERSION: &str = "4.4.0";
 const SETTINGS: [&str; 5] = [

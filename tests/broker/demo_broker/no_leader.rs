@@ -11,17 +11,17 @@ use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, ElectLeadersRequest, ListGroupsRequest,
     ListPartitionReassignmentsRequest, MetadataResponse, TopicName,
 };
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::{Broker, ClusterMember};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::source::now_ms;
 
 use super::answers::{Recorder, text};
 use super::generate::{
     GENERATOR_SETTINGS, answers_file, copy_broker, isolated_kafka, pack_demo, partition_dir, segments,
 };
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::batches::batches;
-use crate::support::broker::{Broker, ClusterMember};
-use crate::support::kafka::Kafka;
-use crate::support::source::now_ms;
 
 /// The topic of the partition that loses its leader.
 const TOPIC: &str = "payments";

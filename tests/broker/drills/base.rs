@@ -18,10 +18,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::kafka::{Kafka, target};
+use test_support::real_kafka::tree;
 
 use super::cluster::{CLIENT, Cluster, Shape};
-use crate::support::kafka::{Kafka, target};
-use crate::support::tree;
 
 /// Producer state expires after a day, so older files would behave differently.
 const MAX_AGE: Duration = Duration::from_hours(12);

@@ -6,15 +6,16 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::kafka::{JvmExtras, Kafka, run};
+
 use super::intact::{HIGH_WATERMARKS, Intact};
 use super::ledger::Ledger;
 use super::moments::Observer;
 use super::moments::truth::{Cause, Truth};
 use super::node::{Node, POLL_INTERVAL, Role};
 use super::reading::Reading;
-use crate::support::admin::Admin;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::{JvmExtras, Kafka, run};
 
 pub(super) const CLIENT: &str = include_str!("DrillClient.java");
 const LIBRDKAFKA: &str = include_str!("librdkafka_groups.py");

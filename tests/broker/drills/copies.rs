@@ -4,13 +4,13 @@ use std::fs;
 use std::process::{Command, Stdio};
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::krescue::Answer;
 
 use super::cluster::Cluster;
 use super::faults::Scene;
 use super::judge::Unavoidable;
 use super::operator::{binary, options};
-use crate::support::admin::Admin;
-use crate::support::krescue::Answer;
 
 // After an unclean election, broker 1 has other records at the offsets of broker 2, and more of them.
 drill!(diverged_follower, Three, Loss, [], |scene| {

@@ -3,9 +3,9 @@
 use std::ffi::OsStr;
 
 use portable_pty::CommandBuilder;
+use test_support::terminal::{Terminal, confirmation_phrase};
 
 use super::passes::Environment;
-use crate::support::terminal::{Terminal, confirmation_phrase};
 
 const STOPPED_VERDICTS: [(&str, &str); 3] =
     [("DO NOT START", "do_not_start"), ("START WITH CARE", "start_with_care"), ("SAFE TO START", "safe_to_start")];

@@ -11,14 +11,14 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use portable_pty::CommandBuilder;
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::terminal::Terminal;
 
 use super::node::POLL_INTERVAL;
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::isolation;
-use crate::support::kafka::{Kafka, run};
-use crate::support::terminal::Terminal;
 
 const RECORDS: usize = 9000;
 const SETTINGS: [&str; 5] = [

@@ -3,13 +3,14 @@
 use std::fs;
 use std::process::Command;
 
+use test_support::real_kafka::krescue::Answer;
+
 use super::cluster::Shape;
 use super::faults::Scene;
 use super::harness::{Drill, Harm};
 use super::intact::{HIGH_WATERMARKS, segments};
 use super::judge::Check;
 use super::operator::{Operator, binary};
-use crate::support::krescue::Answer;
 
 /// The size of a transaction marker's batch, and the position and the bit that mark it as one.
 const MARKER_BYTES: usize = 78;

@@ -6,6 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use serde_json::json;
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{Kafka, target};
 
 use super::base;
 use super::cluster::{Shape, client_jar};
@@ -14,8 +16,6 @@ use super::judge::{Check, Evidence, Judgement, judge};
 use super::moments::{Observer, Tally};
 use super::node::Node;
 use super::operator::{Operator, Shift, options};
-use crate::support::isolation;
-use crate::support::kafka::{Kafka, target};
 
 /// What a fault does if Kafka is simply started. Checking it shows that the fault is real.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,12 +1,12 @@
 //! Incidents and routine work on a cluster whose producers keep running. Each drill states the truth of each period.
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 
 use super::faults::Damage::LostTail;
 use super::faults::Scene;
 use super::intact::entries;
 use super::moments::truth::{Cause, Truth};
-use crate::support::broker::STARTUP_TIMEOUT;
 
 macro_rules! incident {
     ($name:ident, $shape:ident, $harm:ident, [$($run:ident),*], $fault:expr) => {

@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use test_support::real_kafka::tree;
+
 use super::copies::{krescue, shut_down, start};
 use super::intact::segments;
-use crate::support::tree;
 
 // Someone frees space with `rm` on the preferred leader of orders-1.
 drill!(removed_oldest_segments, Three, Loss, [dashboard_4_4_0], |scene| {

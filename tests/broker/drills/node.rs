@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::kafka::{JvmExtras, Kafka};
 
 use super::intact::checkpoint;
 use super::passes::Environment;
 use super::supervisor::Supervisor;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::{JvmExtras, Kafka};
 
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -7,10 +7,11 @@ use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::preload;
+
 use super::intact::{HIGH_WATERMARKS, base_offset, checkpoint, entries, segments, unflushed};
 use super::node::Node;
-use crate::support::batches::batches;
-use crate::support::preload;
 
 /// From this many unflushed bytes on, the operator must be told to recover even an undamaged node.
 pub(super) const LARGE: u64 = 1 << 30;

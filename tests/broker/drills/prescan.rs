@@ -5,6 +5,8 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::process::Process;
 
 use super::cluster::{Cluster, Shape};
 use super::faults::Scene;
@@ -12,8 +14,6 @@ use super::intact::segments;
 use super::judge::Unavoidable;
 use super::operator::{binary, options};
 use super::passes::Meter;
-use crate::support::krescue::Answer;
-use crate::support::process::Process;
 
 // The service outlives the broker, and runs during the recovery and the startup.
 drill!(@tests large_kill, One, Nothing, [commands_4_4_0, commands_3_9_1, dashboard_4_4_0], |scene| {

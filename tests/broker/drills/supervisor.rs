@@ -9,9 +9,9 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::process::Process;
 
 use super::node::POLL_INTERVAL;
-use crate::support::process::Process;
 
 const RESTART_PAUSE: Duration = Duration::from_secs(3);
 

@@ -5,9 +5,8 @@ use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 
 use serde_json::Value;
-
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::trio::{RunOutput, Trio};
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::trio::{RunOutput, Trio};
 
 /// Where a batch's records begin.
 const RECORDS_AT: u64 = 61;

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::secured::PASSWORD;
+use test_support::real_kafka::source::now_ms;
+use test_support::real_kafka::trio::{RunOutput, SECURITY_MODES, Trio};
 
 use super::security::all_let_in;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::process::Process;
-use crate::support::secured::PASSWORD;
-use crate::support::source::now_ms;
-use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
 on_each_release!(
     retention_is_shortened_and_restored,

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use serde_json::Value;
+use test_support::namespace::{inside, mount, mount_tmpfs};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::trio::RunOutput;
 
 use crate::broker_operations::{eventually, krescue, lines};
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::namespace::{inside, mount, mount_tmpfs};
-use crate::support::trio::RunOutput;
 
 const MIB: u64 = 1 << 20;
 const HOUR_MS: u128 = 3_600_000;

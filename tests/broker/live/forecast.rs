@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::trio::{RunOutput, SECURITY_MODES, Trio};
 
 use super::replicas::end_on_disk;
 use super::security::all_let_in;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
 const TOPIC: &str = "forked";
 

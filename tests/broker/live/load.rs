@@ -3,9 +3,10 @@
 use std::thread;
 use std::time::Instant;
 
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::trio::{RunOutput, SECURITY_MODES, Trio, end_of_files};
+
 use super::security::all_let_in;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::trio::{RunOutput, SECURITY_MODES, Trio, end_of_files};
 
 /// The number of samples to compare: two for each listener, each taken while the log grew.
 const SAMPLES: usize = 6;

@@ -31,8 +31,9 @@ mod space;
 
 use std::fs;
 
+use test_support::real_kafka::trio::Trio;
+
 use crate::reference_loader::work_folder;
-use crate::support::trio::Trio;
 
 /// Runs `scenario` on a new cluster. After a failure the cluster's folder is kept.
 fn with_cluster(version: &str, name: &str, scenario: fn(&mut Trio)) {

@@ -10,11 +10,11 @@ use std::time::Instant;
 
 use nix::sys::signal::Signal;
 use serde_json::Value;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::trio::{RunOutput, SECURITY_MODES, Trio};
 
 use super::security::all_let_in;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::process::Process;
-use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
 on_each_release!(all_in_sync, a_dead_follower_is_followed_until_it_is_back, one_is_frozen, one_answers_garbage,);
 

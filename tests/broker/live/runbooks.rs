@@ -1,8 +1,9 @@
 //! The steps of the runbooks that need a running cluster, as they are written.
 
+use test_support::examples::{check_output, commands_under};
+use test_support::real_kafka::trio::Trio;
+
 use super::cluster_changes::becomes;
-use crate::examples::{check_output, commands_under};
-use crate::support::trio::Trio;
 
 on_each_release!(the_runbooks_work);
 

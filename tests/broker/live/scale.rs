@@ -3,9 +3,8 @@
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::trio::{RunOutput, Trio};
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::trio::{RunOutput, Trio};
 
 const TOPICS: u64 = 40;
 const PARTITIONS: u64 = 50;

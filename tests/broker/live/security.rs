@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::secured::{PASSWORD, SCRAM};
-use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::secured::{PASSWORD, SCRAM};
+use test_support::real_kafka::trio::{RunOutput, SECURITY_MODES, Trio};
 
 /// Retries until each broker answers with each security setup. The first handshakes of a fresh JVM can exceed krescue's
 /// timeout.

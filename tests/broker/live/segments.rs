@@ -3,10 +3,10 @@
 use std::time::Instant;
 
 use serde_json::Value;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::trio::{RunOutput, Trio};
 
 use super::cluster_changes::becomes;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::trio::{RunOutput, Trio};
 
 on_each_release!(segments_are_judged_by_the_brokers);
 

@@ -6,10 +6,10 @@ use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::trio::{RunOutput, Trio};
 
 use super::cluster_changes::becomes;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::trio::{RunOutput, Trio};
 
 const THROTTLE: &str = "broker 1 replica.alter.log.dirs.io.max.bytes.per.second";
 

@@ -2,13 +2,14 @@
 
 use std::fs;
 
-use super::fixtures::{MODULES, PASSWORD, leaked};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::production::{Node, PeerLogin, ProductionCluster, SECRET};
+use test_support::security::{MODULES, PASSWORD, leaked};
+use test_support::terminal::confirm;
+
 use super::{Site, all_text, kdc};
-use crate::support::isolation;
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Answer;
-use crate::support::production::{Node, PeerLogin, ProductionCluster, SECRET};
-use crate::support::terminal::confirm;
 
 /// Returns the words after `--broker-login` in the command that `answer` offers.
 #[track_caller]

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::fixtures::{CLIENT_SECRET, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, oauth};
+use test_support::security::{CLIENT_SECRET, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, oauth};
+
 use super::kdc;
 
 /// The certificates that have an SSL listener of their own, and the words of krescue's refusal.

@@ -3,8 +3,9 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
+use test_support::real_kafka::process::Process;
+
 use super::{Site, kdc};
-use crate::support::process::Process;
 
 /// The first name is the canonical one. The broker has the key of `kafka/localhost`.
 const HOSTS: &str = "127.0.0.1 node-1.test localhost Alias.Test node-1 node-1.other\n";

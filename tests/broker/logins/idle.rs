@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use krescue::client::{Address, Client, ClientError};
 use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::security::{PASSWORD, login};
+use test_support::terminal::Terminal;
 
 use super::Site;
-use super::fixtures::{PASSWORD, login};
-use crate::support::admin::Admin;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::terminal::Terminal;
 
 const SESSION: Duration = Duration::from_secs(15);
 

@@ -10,10 +10,9 @@ use ring::rand::SystemRandom;
 use ring::rsa::{KeyPair, PublicKeyComponents};
 use ring::signature::RSA_PKCS1_SHA256;
 use serde_json::json;
+use test_support::security::{stores, token_response};
 use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-
-use super::fixtures::{stores, token_response};
 
 /// Starts the endpoint, writes its public key to `jwks`, and returns its URL.
 ///

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::broker::{STARTUP_TIMEOUT, free_ports};
-use crate::support::kafka::run;
-use crate::support::process::Process;
+use test_support::real_kafka::broker::{STARTUP_TIMEOUT, free_ports};
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::process::Process;
 
 /// Starts the KDC of the realm `TEST`.
 ///

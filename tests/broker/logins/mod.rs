@@ -2,8 +2,6 @@
 
 mod as_broker;
 mod cases;
-#[path = "../../it/security/fixtures.rs"]
-mod fixtures;
 mod host_names;
 mod idle;
 mod issuer;
@@ -16,15 +14,15 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use portable_pty::CommandBuilder;
+use test_support::real_kafka::broker::{Broker, ClusterMember, free_ports};
+use test_support::real_kafka::kafka::{JvmExtras, Kafka, run};
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::process::Process;
+use test_support::security::{MODULES, PASSWORD, leaked, login_module, write_stores};
+use test_support::terminal::Terminal;
 
 use self::cases::{CERTIFICATES, Case};
-use self::fixtures::{MODULES, PASSWORD, leaked, login_module, write_stores};
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, ClusterMember, free_ports};
-use crate::support::kafka::{JvmExtras, Kafka, run};
-use crate::support::krescue::Answer;
-use crate::support::process::Process;
-use crate::support::terminal::Terminal;
 
 /// A broker with further listeners, in a folder that also has the clients' files.
 struct Site {
@@ -105,7 +103,7 @@ impl Site {
     fn ask_java(&self, files: &[&str]) -> BTreeMap<String, String> {
         let extras = JvmExtras {
             options: self.options.clone(),
-            jars: vec![self.kafka.jar_from("TryLogins", include_str!("../java/TryLogins.java"))],
+            jars: vec![self.kafka.jar_from("TryLogins", include_str!("../../support/java/TryLogins.java"))],
         };
         let mut command = self.kafka.java_with("256m", "TryLogins", &extras);
         command.current_dir(&self.folder).env("PASSWORD", PASSWORD).args(files);

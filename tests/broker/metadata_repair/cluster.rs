@@ -10,13 +10,12 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 use tempfile::TempDir;
-
-use super::damage::{Log, names, offset_of};
-use crate::support::broker::{STARTUP_TIMEOUT, free_ports};
-use crate::support::kafka::{JvmExtras, Kafka};
-use crate::support::krescue::Answer;
-use crate::support::process::Process;
-use crate::support::tree;
+use test_support::metadata_damage::{Log, names, offset_of};
+use test_support::real_kafka::broker::{STARTUP_TIMEOUT, free_ports};
+use test_support::real_kafka::kafka::{JvmExtras, Kafka};
+use test_support::real_kafka::krescue::Answer;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::tree;
 
 pub(super) const COMBINED: &str = "broker,controller";
 const TOPICS: &str = "orders,payments,archive,table,lagged,reborn,late,last";
@@ -175,7 +174,7 @@ impl Cluster {
         let kafka = Kafka::resolve(version);
         let extras = JvmExtras {
             options: Vec::new(),
-            jars: vec![kafka.jar_from("MetadataProof", include_str!("../java/MetadataProof.java"))],
+            jars: vec![kafka.jar_from("MetadataProof", include_str!("../../support/java/MetadataProof.java"))],
         };
         let mut command = kafka.java_with("256m", "MetadataProof", &extras);
         let mut clients = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
@@ -292,7 +291,8 @@ impl Cluster {
     }
 
     fn launch(&mut self, id: usize) -> &mut Process {
-        let storage = || self.kafka.jar_from("DirectoryStorage", include_str!("../java/DirectoryStorage.java"));
+        let storage =
+            || self.kafka.jar_from("DirectoryStorage", include_str!("../../support/java/DirectoryStorage.java"));
         let extras =
             JvmExtras { options: Vec::new(), jars: Vec::from_iter((self.variant == Variant::Tiered).then(storage)) };
         let mut command = self.kafka.attached_with("384m", "kafka.Kafka", &extras);

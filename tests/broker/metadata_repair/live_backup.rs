@@ -3,9 +3,10 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::kafka::Kafka;
+
 use super::cluster::{Cluster, Quorum, Variant};
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::Kafka;
 
 const BROKER: usize = 3;
 

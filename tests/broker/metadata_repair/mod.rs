@@ -3,8 +3,6 @@
 //! Each case prints a row with its role, damage and repair. `KRESCUE_DAMAGE` selects cases by a part of their row.
 
 mod cluster;
-#[path = "../../it/metadata_repair/damage.rs"]
-mod damage;
 mod live_backup;
 mod one_voter;
 mod retention_after_repair;

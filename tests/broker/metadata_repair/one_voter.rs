@@ -2,11 +2,11 @@
 
 use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
 use krescue::terms::Timestamp;
+use test_support::metadata_damage::{DAMAGE, Log, damage, names};
+use test_support::real_kafka::tree;
+use test_support::storage::StoppingStorage;
 
 use super::cluster::{COMBINED, Cluster, Quorum};
-use super::damage::{DAMAGE, Log, damage, names};
-use crate::stopping_storage::StoppingStorage;
-use crate::support::tree;
 
 const GUARD: &str = "krescue-is-repairing.cleaned";
 /// The cleanup policy of `table`, and the numbers of ACLs and SCRAM users.

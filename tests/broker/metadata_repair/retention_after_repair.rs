@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use test_support::metadata_damage::Log;
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::random::Random;
+
 use super::cluster::{COMBINED, Cluster, Quorum, Variant};
-use super::damage::Log;
-use crate::support::batches::batches;
-use crate::support::random::Random;
 
 const ALL: [usize; 3] = [1, 2, 3];
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];

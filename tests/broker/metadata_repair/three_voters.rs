@@ -1,7 +1,8 @@
 //! Three combined nodes. Node 1 was killed first, so it lacks records and the newest topics.
 
+use test_support::metadata_damage::damage;
+
 use super::cluster::{COMBINED, Cluster, Quorum};
-use super::damage::damage;
 
 const ALL: [usize; 3] = [1, 2, 3];
 

@@ -4,12 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::zookeeper::ZooKeeper;
+
 use super::{CLIENTS, Host, of_kind, of_topic, problems};
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::zookeeper::ZooKeeper;
 
 const VERSION: &str = "2.8.2";
 const APPLY: &str = "--apply --yes-to-all";

@@ -3,11 +3,12 @@
 use std::fs;
 use std::sync::Arc;
 
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::zookeeper::ZooKeeper;
+
 use super::{Host, has_problem, problems, watch_startup};
 use crate::reference_loader::work_folder;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::zookeeper::ZooKeeper;
 
 #[test]
 fn zookeeper_failures_are_predicted_and_explained_2_8_2() {

@@ -5,16 +5,17 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::source::{Recipe, SETTINGS, Source};
+use test_support::real_kafka::topics::EVERY_KIND;
+use test_support::real_kafka::zookeeper::ZooKeeper;
+
 use super::recovery::compare_recoveries;
 use super::{CLIENTS, Host, has_problem, of_kind, of_topic, problems, watch_startup};
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::batches::batches;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::source::{Recipe, SETTINGS, Source};
-use crate::support::topics::EVERY_KIND;
-use crate::support::zookeeper::ZooKeeper;
 
 #[test]
 fn zookeeper_mode_2_8_2() {

@@ -9,10 +9,9 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::krescue::{Answer, watch_command};
-use crate::support::process::Process;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::krescue::{Answer, watch_command};
+use test_support::real_kafka::process::Process;
 
 /// The release whose Java clients the tests use. They work with all older brokers.
 const CLIENTS: &str = "3.9.1";

@@ -4,16 +4,17 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::compare::{SnapshotOrder, differences};
+use test_support::real_kafka::damage::common;
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::multiply::{Plan, multiply};
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree;
+
 use super::{Host, of_kind};
 use crate::recovery_equivalence::number;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::compare::{SnapshotOrder, differences};
-use crate::support::damage::common;
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::multiply::{Plan, multiply};
-use crate::support::process::Process;
-use crate::support::source::Source;
-use crate::support::tree;
 
 /// The minimum number of partitions that both sides must have recovered.
 const COMPARED: usize = 200;

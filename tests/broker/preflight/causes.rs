@@ -214,7 +214,7 @@ fn a_segment_with_offsets_below_its_base_4_4_0() {
 fn a_second_metadata_log_4_4_0() {
     repaired("4.4.0", |bench, _| {
         let second = bench.path("data2/__cluster_metadata-0");
-        crate::support::tree::copy(&bench.path("data1/__cluster_metadata-0"), &second);
+        test_support::real_kafka::tree::copy(&bench.path("data1/__cluster_metadata-0"), &second);
         bench.dies("metadata_log", "Found unexpected metadata location");
         fs::remove_dir_all(&second).unwrap();
     });

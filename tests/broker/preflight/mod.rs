@@ -13,12 +13,12 @@ use std::sync::Arc;
 
 use nix::sys::signal::Signal;
 use serde_json::Value;
+use test_support::examples::commands_under;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::{SETTINGS, Source};
 
-use crate::examples::commands_under;
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::process::Process;
-use crate::support::source::{SETTINGS, Source};
 
 /// The log dirs. The first holds the metadata log, and the source broker has only the first two.
 const DIRS: [&str; 7] = ["data1", "data2", "data3", "data4", "data5", "data6", "data7"];

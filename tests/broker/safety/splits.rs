@@ -14,19 +14,7 @@ use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here
 use krescue::terms::Timestamp;
 use serde_json::Value;
 
-use crate::faults::{Fault, FaultyStorage};
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::batches::batches;
-use crate::support::broker::Broker;
-use crate::support::checkpoint::{self, Offsets, RECOVERY_POINT};
-use crate::support::compare::{differences_after_interruption, is_compared};
-use crate::support::isolation;
-use crate::support::kafka::{Kafka, run};
-use crate::support::krescue::Target;
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::source::Source;
-use crate::support::tree::{self, Tree};
 
 #[test]
 fn each_state_starts_or_is_finished_first_3_9_1() {
@@ -65,6 +53,18 @@ enum Also {
 }
 
 use Also::{Corrupt, Flushed, Gap, Later, NoIndex};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::checkpoint::{self, Offsets, RECOVERY_POINT};
+use test_support::real_kafka::compare::{differences_after_interruption, is_compared};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree::{self, Tree};
 
 const CASES: [&[Also]; 8] = [
     &[],

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use crate::support::batches::{Batch, batches};
-use crate::support::random::Random;
+use test_support::real_kafka::batches::{Batch, batches};
+use test_support::real_kafka::random::Random;
 
 /// The segments of a partition, by file name.
 pub(super) type Segments = BTreeMap<String, Vec<u8>>;

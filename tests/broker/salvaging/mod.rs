@@ -8,20 +8,21 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT, free_ports};
+use test_support::real_kafka::checkpoint::{self, CLEANER, HIGH_WATERMARK};
+use test_support::real_kafka::kafka::{JvmExtras, Kafka};
+use test_support::real_kafka::krescue::{Answer, Target};
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::source::now_ms;
+use test_support::real_kafka::tree;
+use test_support::terminal::{Terminal, confirm};
+
 use self::damage::{KINDS, Kind, Segments, damage, has_committed, missing_records, segments};
 use crate::recovery_equivalence::each_seed;
 use crate::reference_loader::work_folder;
-use crate::support::batches::batches;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT, free_ports};
-use crate::support::checkpoint::{self, CLEANER, HIGH_WATERMARK};
-use crate::support::kafka::{JvmExtras, Kafka};
-use crate::support::krescue::{Answer, Target};
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::process::Process;
-use crate::support::random::Random;
-use crate::support::source::now_ms;
-use crate::support::terminal::{Terminal, confirm};
-use crate::support::tree;
 
 const SETTINGS: [&str; 9] = [
     "offsets.topic.num.partitions=10",
@@ -51,7 +52,7 @@ struct Clients {
 impl Clients {
     fn start(kafka: &Kafka, broker: &Broker, folder: &Path) -> Self {
         let extras = JvmExtras {
-            jars: vec![kafka.jar_from("Salvaging", include_str!("../java/Salvaging.java"))],
+            jars: vec![kafka.jar_from("Salvaging", include_str!("../../support/java/Salvaging.java"))],
             ..JvmExtras::default()
         };
         let mut command = kafka.attached_with("512m", "Salvaging", &extras);

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 
 use crossterm::event::KeyCode;
+use test_support::golden_archive;
 
 use super::fixtures::{listed, listing};
 use super::screens::keep_at;
@@ -16,10 +17,6 @@ use crate::dashboard::event::AppEvent;
 use crate::dashboard::panes::kafka_log::state::ShownLog;
 use crate::observe::server_log::entries::{EntryReader, LogEntries};
 use crate::plan::StopState;
-
-#[expect(dead_code, reason = "the integration tests use the rest")]
-#[path = "../../it/support/golden_archive.rs"]
-mod golden_archive;
 
 fn golden_logs() -> BTreeMap<String, Vec<u8>> {
     let archives: [&[u8]; 3] = [

@@ -16,9 +16,9 @@ use crate::present::mirror::MirrorState;
 use crate::present::mirror::failover::{FailoverAction, FailoverRequest};
 use crate::terms::{Offset, Timestamp};
 use crossterm::event::KeyCode;
+use test_support::screen_text::shows_whole;
 
 use super::fixtures::listed;
-use super::screen_text::shows_whole;
 use super::screens::keep;
 use super::session::Session;
 use super::sizes;

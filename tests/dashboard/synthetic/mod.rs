@@ -22,7 +22,9 @@ mod stuck_follower;
 mod verdict;
 mod volumes;
 
-use super::{screen_text, session, sweep};
+use test_support::sweep;
+
+use super::session;
 
 /// Returns a [`slice`] of all terminal sizes with these widths and heights.
 pub(super) fn sizes(widths: &[u16], heights: impl IntoIterator<Item = u16>) -> Vec<(u16, u16)> {

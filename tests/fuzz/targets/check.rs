@@ -2,17 +2,14 @@
 
 #![no_main]
 
-#[path = "../checks/mod.rs"]
-mod checks;
-#[path = "../../it/support/memory_dir.rs"]
-mod memory_dir;
-
 use std::sync::LazyLock;
+
+use test_support::fuzz::CHECKS;
 
 static CHECK: LazyLock<fn(&[u8])> = LazyLock::new(|| {
     let name = std::env::var("KRESCUE_FUZZ").unwrap_or_default();
-    let Some((_, check)) = checks::CHECKS.iter().find(|(known, _)| *known == name) else {
-        let names = checks::CHECKS.map(|(name, _)| name).join(", ");
+    let Some((_, check)) = CHECKS.iter().find(|(known, _)| *known == name) else {
+        let names = CHECKS.map(|(name, _)| name).join(", ");
         eprintln!("KRESCUE_FUZZ must be one of {names}");
         std::process::exit(2);
     };

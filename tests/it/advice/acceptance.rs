@@ -3,9 +3,9 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::sweep;
 
 use super::broker::{Broker, HIGH_WATERMARKS, RECOVERY_POINTS, delete_segment, losses, resize};
-use crate::support::sweep;
 
 /// Consumer groups have committed offsets in it. It has segments at 0, 36, 70, 101 and 137, and high watermark 166.
 const CONSUMED: &str = "consumed-0";

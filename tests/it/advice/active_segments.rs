@@ -2,13 +2,14 @@
 
 use std::fs;
 
+use test_support::apply::contents;
+use test_support::namespace::inside;
+use test_support::volumes::remount_tmpfs;
+
 use super::broker::{Broker, edit, losses, resize};
 use super::free_list::{APPLY, cleanup, free_bytes};
 use super::freed_space::{on_file_system, shell};
 use super::logs::Log;
-use crate::support::apply::contents;
-use crate::support::namespace::inside;
-use crate::support::volumes::remount_tmpfs;
 
 const ONLY_ACTIVE: &str = "one-segment-0";
 

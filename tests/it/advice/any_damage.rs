@@ -6,14 +6,14 @@ use std::fs::File;
 use std::ops::Range;
 
 use serde_json::Value;
+use test_support::namespace::inside;
+use test_support::random::Random;
+use test_support::sweep;
 
 use super::broker::{Broker, losses, next_command};
 use super::damage::{Damages, damage};
 use super::judge::{Batches, batches, check_count, missing, names, ranges_text};
 use super::logs::{Batch, Log, Logs, read_logs};
-use crate::support::namespace::inside;
-use crate::support::random::Random;
-use crate::support::sweep;
 
 const MAX_STEPS: usize = 6;
 

@@ -5,13 +5,14 @@
 use std::fs;
 use std::path::Path;
 
+use test_support::program::{open_terminal, run};
+use test_support::random::Random;
+use test_support::sweep;
+
 use super::broker::{Broker, delete_segment};
 use super::damage::damage;
 use crate::live::leaders::{assign, leaderless};
 use crate::live::scripted::Scripted;
-use crate::support::program::{open_terminal, run};
-use crate::support::random::Random;
-use crate::support::sweep;
 
 /// Compares the two front ends, and returns the verdict.
 fn assert_same(case: &str, home: &Path, config: &Path) -> String {

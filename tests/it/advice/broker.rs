@@ -10,10 +10,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use krescue::format::archive::{Node, entries};
 use serde_json::Value;
 use tempfile::TempDir;
-
-use crate::support::namespace::{is_inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::{fast_tempdir, remount_tmpfs};
+use test_support::namespace::{is_inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
+use test_support::volumes::{fast_tempdir, remount_tmpfs};
 
 /// Kafka 4.4.0, killed under load: one node with 45 undamaged partitions of every kind.
 static SOLE: LazyLock<Vec<u8>> = LazyLock::new(|| {
@@ -136,11 +135,11 @@ impl Broker {
 
     /// Opens the dashboard in a terminal of `size`.
     #[cfg(feature = "tui")]
-    pub(super) fn dashboard(&self, size: (u16, u16)) -> crate::support::terminal::Terminal {
+    pub(super) fn dashboard(&self, size: (u16, u16)) -> test_support::terminal::Terminal {
         let paths = ["server.properties", "kept"].map(|it| self.path(it));
         let [config, state] = paths.each_ref().map(|it| it.to_str().unwrap());
         let words = ["--config", config, "--state-dir", state, "--kafka-version", "4.4.0"];
-        crate::support::program::open_terminal(&words, self.home(), size)
+        test_support::program::open_terminal(&words, self.home(), size)
     }
 
     pub(super) fn home(&self) -> &Path {

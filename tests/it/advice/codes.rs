@@ -5,12 +5,12 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use krescue::log::FindingCode;
 use serde_json::Value;
+use test_support::lock::hold_lock;
+use test_support::namespace::inside;
+use test_support::sweep;
 
 use super::broker::{Broker, HIGH_WATERMARKS, METADATA, delete_segment, edit, resize};
 use super::states::{self, PLAIN, edit_batch, segment};
-use crate::support::lock::hold_lock;
-use crate::support::namespace::inside;
-use crate::support::sweep;
 
 type State = fn(&Broker);
 

@@ -4,13 +4,13 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
+use test_support::release::hide_release;
+use test_support::sweep;
 
 use super::broker::{Broker, HIGH_WATERMARKS, edit, losses, next_command};
 use super::logs::read_logs;
 use super::states::{self, PLAIN};
-use crate::support::program::RunOutput;
-use crate::support::release::hide_release;
-use crate::support::sweep;
 
 /// Returns the arguments of the last command in a text, as a shell splits them.
 fn printed_command(text: &str) -> Vec<String> {

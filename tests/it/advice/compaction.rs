@@ -2,12 +2,13 @@
 
 use std::fs;
 
+use test_support::apply::contents;
+use test_support::namespace::inside;
+
 use super::broker::{Broker, HIGH_WATERMARKS, RECOVERY_POINTS, losses};
 use super::free_list::{APPLY, cleanup, free_bytes};
 use super::freed_space::{on_file_system, shell};
 use crate::compaction::log::{TestLog, data_offsets, read};
-use crate::support::apply::contents;
-use crate::support::namespace::inside;
 
 const PARTITION: &str = "compacted-0";
 
@@ -275,7 +276,7 @@ fn on_a_file_system_without_a_free_block(mkfs: &str) {
     // The survivors wait in a state dir on another disk.
     let state = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     fs::create_dir(broker.path("kept")).unwrap();
-    crate::support::namespace::mount(&["--bind", state.path().to_str().unwrap()], &broker.path("kept"));
+    test_support::namespace::mount(&["--bind", state.path().to_str().unwrap()], &broker.path("kept"));
     shell(
         &broker,
         "sync -f disk; : > disk/filler

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use test_support::random::Random;
+
 use super::broker::{
     Broker, HIGH_WATERMARKS, LOG_DIRS, LOG_STARTS, METADATA, RECOVERY_POINTS, delete_segment, edit, resize,
 };
 use super::logs::{Log, Segment};
 use super::states::stop_cleanly;
-use crate::support::random::Random;
 
 /// Few, so that damages meet. They are plain, compressed, compacted, transactional and preallocated.
 const PARTITIONS: [&str; 12] = [

@@ -5,13 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::inside;
+use test_support::program::RunOutput;
+use test_support::release::hide_release;
+use test_support::volumes::remount_tmpfs;
 
 use super::broker::{Broker, losses};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::inside;
-use crate::support::program::RunOutput;
-use crate::support::release::hide_release;
-use crate::support::volumes::remount_tmpfs;
 
 const DUMP: &str = "data1/java_pid7.hprof";
 pub(super) const APPLY: &str = "--apply --yes-to-all --json";

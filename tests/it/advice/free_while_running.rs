@@ -7,11 +7,11 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::Value;
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::inside;
+use test_support::program::RunOutput;
 
 use super::broker::{Broker, HIGH_WATERMARKS, LOG_DIRS, losses, next_command};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::inside;
-use crate::support::program::RunOutput;
 
 const DUMP: &str = "data1/java_pid7.hprof";
 const APPLY: &str = "--apply --yes-to-all --json";

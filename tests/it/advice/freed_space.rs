@@ -4,13 +4,14 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
+use test_support::apply::contents;
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::{inside, needs_root};
+use test_support::program::RunOutput;
+use test_support::tools::can_mount_image;
+
 use super::broker::Broker;
 use super::free_list::{APPLY, cleanup, free_bytes};
-use crate::support::apply::contents;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::{inside, needs_root};
-use crate::support::program::RunOutput;
-use crate::support::tools::can_mount_image;
 
 const EVERYTHING: &str = "--free 1g --quarantine none";
 

@@ -4,15 +4,15 @@ use std::fs;
 use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
+use test_support::apply::copy_tree;
+use test_support::fixture::{file_name, set_produced};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{open_terminal, run};
+use test_support::volumes::remount_tmpfs;
 
 use super::broker::next_command;
 use super::free_list::{APPLY, free_bytes};
 use crate::live::scripted::Scripted;
-use crate::support::apply::copy_tree;
-use crate::support::fixture::{file_name, set_produced};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{open_terminal, run};
-use crate::support::volumes::remount_tmpfs;
 
 /// Returns a broker whose volumes were filled by topic `t`, with a segment of 112 KiB every two minutes.
 fn flooded() -> Scripted {

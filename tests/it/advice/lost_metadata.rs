@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use test_support::namespace::inside;
 
 use super::broker::{Broker, METADATA, edit, losses, next_command, resize};
-use crate::support::namespace::inside;
 
 fn empty_the_log(broker: &Broker) {
     resize(&broker.file(METADATA, 0, "log"), 0);

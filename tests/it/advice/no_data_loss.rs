@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::json;
+use test_support::fixture::aborted_transaction;
+use test_support::random::Random;
+use test_support::sweep::seeds;
 
 use super::broker::{Broker, HIGH_WATERMARKS, LOG_STARTS, METADATA, RECOVERY_POINTS, edit, losses, resize};
 use super::free_list::cleanup;
 use super::logs::Log;
-use crate::support::fixture::aborted_transaction;
-use crate::support::random::Random;
-use crate::support::sweep::seeds;
 
 const PARTITION: &str = "plain-0";
 /// The base offset of its active segment.

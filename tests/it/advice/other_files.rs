@@ -4,11 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::{inside, mount_tmpfs, needs_privileges};
 
 use super::broker::{Broker, LOG_DIRS, edit};
 use super::free_list::{APPLY, cleanup};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::{inside, mount_tmpfs, needs_privileges};
 
 fn put(broker: &Broker, name: &str, mib: usize) -> PathBuf {
     let path = broker.path("disk").join(name);

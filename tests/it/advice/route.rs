@@ -1,10 +1,10 @@
 //! The steps that `preflight` and `status` list, and the limits that wait for a broker.
 
 use serde_json::{Value, json};
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::inside;
 
 use super::broker::Broker;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::inside;
 
 fn tasks(summary: &Value) -> Vec<&str> {
     summary["route"]["steps"].as_array().unwrap().iter().map(|step| step["task"].as_str().unwrap()).collect()

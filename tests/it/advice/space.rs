@@ -2,12 +2,13 @@
 
 use std::fs;
 
+use test_support::fixture::{modified, set_modified};
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::inside;
+use test_support::volumes::remount_tmpfs;
+
 use super::broker::{Broker, losses};
 use super::states;
-use crate::support::fixture::{modified, set_modified};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::inside;
-use crate::support::volumes::remount_tmpfs;
 
 const RECOVERY: &str = "recover --hand-over clean --decide plain-0=salvage";
 
@@ -96,13 +97,13 @@ fn a_volume_without_a_free_inode_gets_a_move() {
 #[cfg(feature = "tui")]
 #[test]
 fn no_confirmation_is_asked_for_a_plan_that_lacks_space() {
-    use crate::support::terminal::Terminal;
+    use test_support::terminal::Terminal;
 
     if !inside() {
         return;
     }
     let broker = full();
-    let mut command = crate::support::test_host::for_terminal(&crate::support::program::program(broker.home()));
+    let mut command = test_support::test_host::for_terminal(&test_support::program::program(broker.home()));
     command.args(Broker::options());
     command.args(RECOVERY.split(' ').chain(["--apply"]));
     let mut terminal = Terminal::open(command, (200, 200));
@@ -304,6 +305,6 @@ fn old_records_are_a_flood_only_in_a_replica_that_was_in_sync() {
     let record =
         [&[1, 3, 0, 0, 0, 0, 0][..], &id.0, &replicas, &isr, &[1, 1, 0, 0, 0, 9], &[0, 0, 0, 99, 0, 0, 0, 99, 0]];
     let log = broker.partition(super::broker::METADATA);
-    crate::growth::clusters::append(&log, &[(Vec::new(), record.concat())]);
+    test_support::growth::clusters::append(&log, &[(Vec::new(), record.concat())]);
     assert!(!is_blamed());
 }

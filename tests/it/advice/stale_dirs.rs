@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use test_support::apply::copy_tree;
+
 use super::broker::{Broker, delete_segment, edit, losses, next_command};
 use super::freed_space::shell;
-use crate::support::apply::copy_tree;
 
 const MOVED: &str = "consumed-0";
 const ID: &str = "3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5";

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
+use test_support::fixture::{BatchSpec, aborted_transaction};
+
 use super::broker::{Broker, HIGH_WATERMARKS, RECOVERY_POINTS};
 use super::indexes::follow_to_the_start;
-use crate::support::fixture::{BatchSpec, aborted_transaction};
 
 const SPARSE: &str = "idle-1";
 const SEGMENTS: i64 = 3;

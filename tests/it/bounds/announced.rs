@@ -6,11 +6,10 @@ use std::path::PathBuf;
 
 use krescue::demo::{DemoTree, write_broker};
 use serde_json::Value;
-
-use crate::support::demo::write_only_copy;
-use crate::support::program::{RunOutput, run};
-use crate::support::random::Random;
-use crate::support::sweep;
+use test_support::demo::write_only_copy;
+use test_support::program::{RunOutput, run};
+use test_support::random::Random;
+use test_support::sweep;
 
 /// The only replica in [`write_only_copy`]. It has a corrupt batch.
 const SOLE: &str = "payments-1";

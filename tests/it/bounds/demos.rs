@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::support::apply::contents;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{open_terminal, run};
-use crate::support::terminal::Terminal;
+use test_support::apply::contents;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{open_terminal, run};
+use test_support::terminal::Terminal;
 
 /// The size of the viewer's disk, as the dashboard would show it.
 const DISK_SIZE: &str = "777 MiB";

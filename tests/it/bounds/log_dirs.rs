@@ -4,11 +4,11 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, lchown};
 use std::path::{Path, PathBuf};
 
-use crate::support::demo::write_only_copy;
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::namespace::needs_root;
-use crate::support::program::{RunOutput, run};
-use crate::support::test_host::NOBODY;
+use test_support::demo::write_only_copy;
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::namespace::needs_root;
+use test_support::program::{RunOutput, run};
+use test_support::test_host::NOBODY;
 
 /// Each command that changes files. `t-0` is in the log dir `d1`, and `backup-1` in the directory `other`.
 const CHANGES: [&str; 17] = [

@@ -6,11 +6,11 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::fs::symlink;
 
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::namespace::{can_mount, inside, mount_tmpfs, unshare};
-use crate::support::program::{RunOutput, run};
-use crate::support::sweep;
-use crate::support::test_host::{BINARY, NOBODY, isolated, program_as};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::namespace::{can_mount, inside, mount_tmpfs, unshare};
+use test_support::program::{RunOutput, run};
+use test_support::test_host::{NOBODY, isolated, program_as};
+use test_support::{BINARY, sweep};
 
 fn scan(tree: &Tree, dirs: &str) -> RunOutput {
     let before = tree.fingerprint("d1");
@@ -233,7 +233,7 @@ fn with_mounts(tree: &Tree, script: &str) -> RunOutput {
         .env("K", BINARY)
         .env("XDG_STATE_HOME", tree.path("state"))
         .output();
-    let ran = crate::support::program::run_output(output.unwrap());
+    let ran = test_support::program::run_output(output.unwrap());
     assert!(!ran.err.contains("unshare:") && !ran.err.contains("mount:"), "{}", ran.err);
     ran
 }
@@ -389,7 +389,7 @@ fn as_nobody(tree: &Tree) -> RunOutput {
     let output = program_as(NOBODY, &tree.path("."))
         .args(["--log-dirs", "d1", "--state-dir", "/nonexistent/state", "scan", "--json"])
         .output();
-    crate::support::program::run_output(output.unwrap())
+    test_support::program::run_output(output.unwrap())
 }
 
 #[test]
@@ -400,11 +400,11 @@ fn a_batch_that_claims_gigabytes_allocates_nothing() {
         bytes[at..at + 4].copy_from_slice(&i32::MAX.to_be_bytes());
     });
     let before = tree.fingerprint("d1");
-    let output = crate::support::program::program(&tree.path("."))
+    let output = test_support::program::program(&tree.path("."))
         .args(["--log-dirs", "d1", "scan", "--json", "--threads", "1"])
         .output()
         .unwrap();
-    let ran = crate::support::program::run_output(output).exits(3);
+    let ran = test_support::program::run_output(output).exits(3);
     assert_eq!(ran.finding("length_past_end")["position"], 50 * BATCH);
     assert_eq!(tree.fingerprint("d1"), before);
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::support::apply::{contents, copy_tree};
-use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
+use test_support::apply::{contents, copy_tree};
+use test_support::fixture::Tree;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 const ID: &str = "3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5";
 

@@ -6,13 +6,13 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use tempfile::TempDir;
+use test_support::apply::copy_tree;
+use test_support::fixture::Tree;
+use test_support::lock::hold_lock;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 use super::past_retention::walk;
-use crate::support::apply::copy_tree;
-use crate::support::fixture::Tree;
-use crate::support::lock::hold_lock;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
 
 const METADATA: &str = "data1/__cluster_metadata-0";
 const PAST: &str = "--past-retention";

@@ -4,10 +4,9 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 
 use portable_pty::{PtySize, native_pty_system};
-
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::program::program;
-use crate::support::test_host::for_terminal;
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::program::program;
+use test_support::test_host::for_terminal;
 
 /// The result of a confirmation.
 struct Answered {

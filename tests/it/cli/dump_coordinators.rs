@@ -3,8 +3,7 @@
 use std::fs;
 
 use serde_json::{Map, Value};
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/coordinators");
 

@@ -5,16 +5,15 @@ use std::io::Write as _;
 use std::process::Stdio;
 
 use serde_json::Value;
-
-use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::ports::stop_listening;
-use crate::support::program::{program, run, run_output};
-use crate::support::test_host::{self, BINARY};
+use test_support::fake_broker::FakeBroker;
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::ports::stop_listening;
+use test_support::program::{program, run, run_output};
+use test_support::{BINARY, test_host};
 
 const STATUS: [&str; 6] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "status", "--json"];
 
-fn merge(tree: &Tree, lines: &str, more: &[&str]) -> crate::support::program::RunOutput {
+fn merge(tree: &Tree, lines: &str, more: &[&str]) -> test_support::program::RunOutput {
     let mut command = program(&tree.path("."));
     command.args(["status", "--merge", "-"]).args(more);
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

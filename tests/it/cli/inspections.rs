@@ -1,7 +1,7 @@
 //! `scan`, `status` and `recover` without `--apply`: they change nothing, and the exit code says what was found.
 
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::program::{RunOutput, run};
 
 /// Scans the log dir `d1` and checks that nothing was changed.
 fn scan(tree: &Tree) -> RunOutput {
@@ -174,7 +174,7 @@ fn a_configuration_gives_log_dirs_and_log_settings() {
 fn progress_goes_to_the_standard_error_and_a_closed_pipe_is_no_error() {
     use std::process::Stdio;
     let tree = Tree::t4();
-    let mut child = crate::support::program::program(&tree.path("."))
+    let mut child = test_support::program::program(&tree.path("."))
         .args(["--log-dirs", "d1", "scan", "--json"])
         .stdout(Stdio::piped())
         .spawn()
@@ -230,7 +230,7 @@ fn the_cluster_metadata_on_disk_is_reported_with_its_source() {
 #[test]
 fn scan_says_when_a_running_broker_kept_it_from_reading_batches() {
     let tree = Tree::t4();
-    let _lock = crate::support::lock::hold_lock(&tree.path("d1"));
+    let _lock = test_support::lock::hold_lock(&tree.path("d1"));
     let arguments = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "scan"];
     let out = run(&tree.path("."), &arguments).exits(0).out;
     assert!(out.contains("damaged batches were not"), "{out}");

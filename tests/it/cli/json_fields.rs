@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::Tree;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 /// Returns the keys of each kind, in the order in which they are printed.
 fn shapes(runs: &[RunOutput]) -> String {

@@ -9,13 +9,13 @@ use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
+use test_support::fake_broker::FakeBroker;
+use test_support::namespace::inside;
+use test_support::ports::stop_listening;
+use test_support::program::{RunOutput, program, run, run_output};
 
 use super::preflight_stop::{broker, install_unit};
 use super::watch::{BEGUN, STARTED, say};
-use crate::support::fake_broker::FakeBroker;
-use crate::support::namespace::inside;
-use crate::support::ports::stop_listening;
-use crate::support::program::{RunOutput, program, run, run_output};
 
 const OPTIONS: [&str; 4] = ["--config", "server.properties", "--kafka-version", "4.4.0"];
 pub(crate) const SIGTERM: &str =
@@ -193,7 +193,7 @@ fn one_death_on_a_volume_that_is_still_full_forbids_the_start() {
     }
     let host = super::startup_advice::full_host();
     let dir = host.path("data1");
-    crate::support::volumes::remount_tmpfs(&dir, "size=64m");
+    test_support::volumes::remount_tmpfs(&dir, "size=64m");
     // That is enough for the startup itself, as the rest that XFS reports can be.
     let free = rustix::fs::statvfs(&dir).unwrap().f_bfree * 4096;
     fs::write(dir.join("ballast"), vec![1; usize::try_from(free).unwrap() - (1 << 20)]).unwrap();

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use krescue::demo::{DemoTree, write_crashed};
+use test_support::apply::contents;
+use test_support::fixture::Tree;
+use test_support::lock::hold_lock;
+use test_support::program::{RunOutput, run};
 
 use super::recover_apply::assert_text;
-use crate::support::apply::contents;
-use crate::support::fixture::Tree;
-use crate::support::lock::hold_lock;
-use crate::support::program::{RunOutput, run};
 
 fn words<'a>(dirs: &'a str, version: &'a str, rest: &[&'a str]) -> Vec<&'a str> {
     [&["--log-dirs", dirs, "--kafka-version", version], rest].concat()

@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, segment};
+
 use super::recover_apply::run_suggested;
 use super::recover_decide::recover;
-use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, segment};
 
 /// The first offset that a segment at 0 cannot have by its index.
 const FAR: i64 = 3_000_000_000;

@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use serde_json::json;
-
-use crate::support::apply::contents;
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
+use test_support::apply::contents;
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 /// The global options of every run.
 const NAMED: [&str; 6] = ["--log-dirs", "d1", "--topic-config", "topics", "--kafka-version", "4.4.0"];

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, Tree};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
+use test_support::apply::contents;
+use test_support::fixture::{BATCH, Tree};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 /// Makes `/etc/krescue/policy.toml`, in the namespace only.
 fn policy(text: &str) {

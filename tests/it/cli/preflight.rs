@@ -5,13 +5,12 @@ use std::net::TcpListener;
 use std::os::unix::fs::{PermissionsExt as _, chown, symlink};
 
 use serde_json::Value;
-
-use crate::support::apply::contents;
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::lock::hold_lock;
-use crate::support::ports::stop_listening;
-use crate::support::program::{RunOutput, run};
-use crate::support::test_host::{self, BINARY};
+use test_support::apply::contents;
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::lock::hold_lock;
+use test_support::ports::stop_listening;
+use test_support::program::{RunOutput, run};
+use test_support::{BINARY, test_host};
 
 fn preflight(tree: &Tree, version: &str, more: &[&str]) -> RunOutput {
     let mut arguments =
@@ -276,7 +275,7 @@ fn files_that_the_broker_cannot_write_get_its_owner() {
         ("4.4.0", "d1/recovery-point-offset-checkpoint", 0o000, "dir_offline"),
     ] {
         // krescue could not repair another user's unreadable file either.
-        if bits == 0 && !crate::support::namespace::needs_root() {
+        if bits == 0 && !test_support::namespace::needs_root() {
             continue;
         }
         let tree = two_dirs();

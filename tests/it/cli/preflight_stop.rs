@@ -4,9 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use krescue::demo::write_crashed;
-
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 /// The demo's log dirs with the configuration of their broker.
 pub(crate) fn broker(folder: &Path, more: &str) {

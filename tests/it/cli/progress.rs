@@ -4,9 +4,9 @@ use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 use std::process::Stdio;
 
-use crate::support::fixture::Tree;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::program::{program, run};
+use test_support::fixture::Tree;
+use test_support::lock::hold_lock_as_broker;
+use test_support::program::{program, run};
 
 /// The rate applies while a broker is running.
 const SLOW_SCAN: [&str; 4] = ["--log-dirs=d1", "--kafka-version=4.4.0", "verify", "--rate=128KiB"];
@@ -49,7 +49,7 @@ fn the_result_replaces_the_bar_on_a_narrow_terminal() {
     let _broker = hold_lock_as_broker(&tree.path("d1"));
     let dirs = format!("--log-dirs={}", tree.path("d1").display());
     let words = [&[dirs.as_str()], &SLOW_SCAN[1..]].concat();
-    let mut terminal = crate::support::program::open_terminal(&words, &tree.path("."), (50, 60));
+    let mut terminal = test_support::program::open_terminal(&words, &tree.path("."), (50, 60));
     terminal.see("% Reading");
     let screen = terminal.see("No problems found");
     assert!(!screen.contains("Reading") && !screen.contains("Working"), "{screen}");

@@ -1,9 +1,10 @@
 //! `quarantine ls`, `quarantine purge` and `audit`.
 
+use test_support::apply::contents;
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::program::{program, run, run_output};
+
 use super::recover_apply::assert_text;
-use crate::support::apply::contents;
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::program::{program, run, run_output};
 
 fn recovered() -> (Tree, String) {
     let tree = Tree::t4();

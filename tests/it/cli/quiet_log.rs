@@ -4,11 +4,12 @@ use std::fs;
 use std::net::TcpListener;
 use std::os::fd::OwnedFd;
 
+use test_support::fake_broker::FakeBroker;
+use test_support::program::run;
+
 use super::last_stop::Host;
 use super::watch::BEGUN;
 use crate::server_log::logs;
-use crate::support::fake_broker::FakeBroker;
-use crate::support::program::run;
 
 #[test]
 fn a_real_log_has_the_same_outcome_without_the_info_lines_of_kafka_server() {
@@ -43,12 +44,12 @@ fn an_open_port_ends_a_startup_whose_log_does_not() {
 fn only_markers_from_the_last_run_show_a_shutdown_that_was_not_logged() {
     let host = Host::new();
     host.log(&BEGUN[..1]);
-    let logged_at = crate::support::fixture::modified(&host.path("logs/server.log"));
+    let logged_at = test_support::fixture::modified(&host.path("logs/server.log"));
     let seconds = std::time::Duration::from_secs(5);
     for (closed_at, outcome) in [(logged_at - seconds, "startup_killed"), (logged_at + seconds, "stopped")] {
         for marker in ["data1/.kafka_cleanshutdown", "data2/.kafka_cleanshutdown"].map(|it| host.path(it)) {
             fs::write(&marker, r#"{"version":0,"brokerEpoch":7}"#).unwrap();
-            crate::support::fixture::set_modified(&marker, closed_at);
+            test_support::fixture::set_modified(&marker, closed_at);
         }
         let ran = run(host.home(), &["--config", "server.properties", "--kafka-version", "4.4.0", "status", "--json"]);
         assert_eq!(ran.lines().pop().unwrap()["last_stop"]["outcome"], outcome);

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use crate::support::apply::copy_tree;
-use crate::support::fixture::Tree;
-use crate::support::namespace::alone;
-use crate::support::program::{RunOutput, program, run_output};
-use crate::support::watch::Watch;
+use test_support::apply::copy_tree;
+use test_support::fixture::Tree;
+use test_support::namespace::alone;
+use test_support::program::{RunOutput, program, run_output};
+use test_support::watch::Watch;
 
 /// `T4`, torn, with a lock file and all that a look may want to open.
 fn torn() -> Tree {

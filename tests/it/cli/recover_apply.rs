@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::program::{RunOutput, program, run};
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::program::{RunOutput, program, run};
 
 /// The options of every apply here.
 const COMMON: [&str; 8] =

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use crate::support::fixture::{SEGMENT, Tree, segment};
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{SEGMENT, Tree, segment};
+use test_support::program::{RunOutput, run};
 
 /// Runs `recover` on `d1` at the fixtures' moment.
 pub(super) fn recover(tree: &Tree, more: &[&str]) -> RunOutput {

@@ -5,13 +5,12 @@ use std::io::Read as _;
 use std::process::Stdio;
 
 use krescue::disk::{users_in, writers_in};
-
-use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::Tree;
-use crate::support::lock::hold_lock;
-use crate::support::namespace::{inside, needs_root, unshare};
-use crate::support::program::{RunOutput, run};
-use crate::support::test_host::{NOBODY, program_as};
+use test_support::fake_broker::FakeBroker;
+use test_support::fixture::Tree;
+use test_support::lock::hold_lock;
+use test_support::namespace::{inside, needs_root, unshare};
+use test_support::program::{RunOutput, run};
+use test_support::test_host::{NOBODY, program_as};
 
 fn apply(tree: &Tree, more: &[&str]) -> RunOutput {
     let mut arguments = vec!["--log-dirs", "d1", "recover", "--apply"];
@@ -217,7 +216,7 @@ fn a_user_without_write_access_is_refused_before_any_change() {
         .arg(state.path())
         .args(["recover", "--apply", "--yes-to-all"])
         .output();
-    let ran = crate::support::program::run_output(output.unwrap()).exits(4);
+    let ran = test_support::program::run_output(output.unwrap()).exits(4);
     assert!(ran.err.contains("run as the broker's user or as root"), "{}", ran.err);
     assert_eq!(tree.fingerprint("d1"), before);
 }

@@ -1,9 +1,8 @@
 //! `segments` judges each segment by its files, the checkpoints and the settings, and changes nothing.
 
 use serde_json::json;
-
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::program::{RunOutput, run};
 
 /// 3.47 days after the fixture's records.
 const NOW: &str = "1700300000000";

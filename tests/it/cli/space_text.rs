@@ -7,11 +7,11 @@ use std::io::Write as _;
 use std::time::{Duration, UNIX_EPOCH};
 
 use tempfile::TempDir;
+use test_support::apply::copy_tree;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::run;
 
 use super::past_retention::walk;
-use crate::support::apply::copy_tree;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::run;
 
 const ID: &str = "3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5";
 const DAY_MS: u64 = 86_400_000;

@@ -8,17 +8,17 @@ use std::process::{Command, Stdio};
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
+use test_support::fake_broker::FakeBroker;
+use test_support::golden_archive::unpack;
+use test_support::jobs::simulate_kill;
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{program, run};
+use test_support::volumes::remount_tmpfs;
 
 use super::last_stop::{Host, SIGTERM};
 use super::preflight_stop::{broker, install_unit};
 use super::watch::{BEGUN, STARTED, say};
-use crate::support::fake_broker::FakeBroker;
-use crate::support::golden_archive::unpack;
-use crate::support::jobs::simulate_kill;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{program, run};
-use crate::support::volumes::remount_tmpfs;
 
 const OPTIONS: [&str; 4] = ["--config", "server.properties", "--kafka-version", "4.4.0"];
 /// A startup that fails after 17 s.

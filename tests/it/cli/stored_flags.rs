@@ -1,7 +1,7 @@
 //! Flags next to `--apply --yes HASH`: those that the plan was made with are fine, others are a usage error.
 
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::program::{RunOutput, run};
 
 const COMMON: [&str; 6] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "--now", "1700000400000"];
 

@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use krescue::demo::{DemoTree, write_crashed};
+use test_support::apply::contents;
+use test_support::fixture::Tree;
+use test_support::jobs::simulate_kill;
+use test_support::program::{RunOutput, run};
 
 use super::recover_apply::assert_text;
-use crate::support::apply::contents;
-use crate::support::fixture::Tree;
-use crate::support::jobs::simulate_kill;
-use crate::support::program::{RunOutput, run};
 
 struct Node {
     home: tempfile::TempDir,

@@ -2,11 +2,12 @@
 
 use std::fs;
 
+use test_support::apply::contents;
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::jobs::simulate_kill;
+use test_support::program::{RunOutput, run};
+
 use super::recover_apply::assert_text;
-use crate::support::apply::contents;
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::jobs::simulate_kill;
-use crate::support::program::{RunOutput, run};
 
 const RECOVER: [&str; 7] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--apply", "--yes-to-all"];
 

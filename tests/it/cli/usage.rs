@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::support::fixture::Tree;
-use crate::support::program::{program, run, run_output};
+use test_support::fixture::Tree;
+use test_support::program::{program, run, run_output};
 
 #[test]
 fn invalid_arguments_exit_with_2() {

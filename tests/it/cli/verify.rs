@@ -6,10 +6,9 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 use serde_json::Value;
-
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::lock::hold_lock;
-use crate::support::program::{RunOutput, program, run, run_output};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::lock::hold_lock;
+use test_support::program::{RunOutput, program, run, run_output};
 
 fn verify(tree: &Tree, more: &[&str]) -> RunOutput {
     let before = tree.fingerprint("d1");

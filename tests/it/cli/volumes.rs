@@ -5,11 +5,10 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
-
-use crate::support::fixture::{Tree, set_modified};
-use crate::support::namespace::{inside, mount, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::remount_tmpfs;
+use test_support::fixture::{Tree, set_modified};
+use test_support::namespace::{inside, mount, mount_tmpfs};
+use test_support::program::{RunOutput, run};
+use test_support::volumes::remount_tmpfs;
 
 const ID: &str = "3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5";
 
@@ -37,7 +36,7 @@ fn volume(ran: &RunOutput, end: &str) -> Value {
 fn with_stale_files(place: &str) -> Tree {
     let tree = Tree::t4();
     if place != "d1" {
-        crate::support::apply::copy_tree(&tree.path("d1"), &tree.path(place));
+        test_support::apply::copy_tree(&tree.path("d1"), &tree.path(place));
     }
     for (file, len) in [
         (format!("t-9.{ID}-delete/00000000000000000000.log"), 50_000),
@@ -109,7 +108,7 @@ fn two_dirs_on_one_full_volume_are_counted_once() {
     let tree = Tree::t4();
     mount_tmpfs(&tree.path("mount"), "size=4m");
     for dir in ["mount/d1", "mount/d2"] {
-        crate::support::apply::copy_tree(&tree.path("d1"), &tree.path(dir));
+        test_support::apply::copy_tree(&tree.path("d1"), &tree.path(dir));
     }
     let dirs = format!("{},{}", tree.path("mount/d1").display(), tree.path("mount/d2").display());
     let volumes = |exit| run(&tree.path("."), &["volumes", "--json", "--log-dirs", &dirs]).exits(exit);
@@ -143,7 +142,7 @@ fn a_volume_that_can_only_be_read_says_so() {
     }
     let tree = Tree::t4();
     mount_tmpfs(&tree.path("mount"), "size=4m");
-    crate::support::apply::copy_tree(&tree.path("d1"), &tree.path("mount/d1"));
+    test_support::apply::copy_tree(&tree.path("d1"), &tree.path("mount/d1"));
     remount_tmpfs(&tree.path("mount"), "ro");
     let dir = tree.path("mount/d1");
     let ran = run(&tree.path("."), &["volumes", "--json", "--log-dirs", dir.to_str().unwrap()]).exits(3);
@@ -202,7 +201,7 @@ fn blocks_after_the_end_of_a_segment_are_listed_apart() {
     }
     let tree = Tree::t4();
     mount_tmpfs(&tree.path("v"), "size=16m");
-    crate::support::apply::copy_tree(&tree.path("d1"), &tree.path("v/d1"));
+    test_support::apply::copy_tree(&tree.path("d1"), &tree.path("v/d1"));
     let volumes = |more: &[&str]| run(&tree.path("."), &[&["--log-dirs", "v/d1", "volumes"], more].concat());
     assert_eq!(volume(&volumes(&["--json"]), "d1")["preallocated"], 0);
     std::fs::create_dir(tree.path("v/d1/audit-0")).unwrap();
@@ -225,7 +224,7 @@ fn a_volume_counts_as_full_at_the_share_that_is_named() {
     let tree = Tree::t4();
     mount_tmpfs(&tree.path("v"), "size=4m");
     let dir = tree.path("v/d1");
-    crate::support::apply::copy_tree(&tree.path("d1"), &dir);
+    test_support::apply::copy_tree(&tree.path("d1"), &dir);
     std::fs::write(tree.path("v/filler"), vec![1; 2 << 20]).unwrap();
     let volumes = |more: &[&str]| {
         let words = [&["--log-dirs", "v/d1", "volumes", "--json"], more].concat();
@@ -298,7 +297,7 @@ fn a_missing_segment_is_reported_only_if_the_broker_is_stopped() {
     }
     let finding = volumes().exits(3).finding("segment_missing");
     assert_eq!((&finding["file"], &finding["offset"]), (&"t-0".into(), &1000.into()));
-    let _lock = crate::support::lock::hold_lock(&tree.path("d1"));
+    let _lock = test_support::lock::hold_lock(&tree.path("d1"));
     assert!(!volumes().codes().contains(&"segment_missing".to_owned()));
 }
 

@@ -4,12 +4,13 @@ use std::fs;
 use std::io::{BufRead as _, Read as _, Write as _};
 use std::process::Stdio;
 
+use test_support::fake_broker::FakeBroker;
+use test_support::fixture::Tree;
+use test_support::lock::hold_lock;
+use test_support::program::{RunOutput, program, run, run_output as finished};
+use test_support::sweep;
+
 use crate::server_log::logs;
-use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::Tree;
-use crate::support::lock::hold_lock;
-use crate::support::program::{RunOutput, program, run, run_output as finished};
-use crate::support::sweep;
 
 fn watch(name: &str, arguments: &[&str]) -> RunOutput {
     let tmp = tempfile::tempdir().unwrap();

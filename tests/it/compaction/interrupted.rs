@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use krescue::engine::{JobOutcome, PlanStore, StoredPlan};
+use test_support::apply::{apply, contents};
+use test_support::namespace::inside;
+use test_support::power_cut::{Files, RecordingStorage};
+use test_support::storage::StoppingStorage;
 
 use super::log::{self, Batch, TestLog, data_offsets, table};
 use super::{APPLY, Host, SELECT};
-use crate::support::apply::{apply, contents};
-use crate::support::namespace::inside;
-use crate::support::power_cut::{Files, RecordingStorage};
-use crate::support::storage::StoppingStorage;
 
 /// The offsets of [`sample`] that stay.
 const SURVIVORS: [i64; 4] = [1, 12, 17, 18];
@@ -186,7 +186,7 @@ fn without_room_on_any_disk_the_missing_bytes_are_named_and_nothing_changes() {
     }
     let host = Host::full(&sample());
     fs::create_dir(host.tree.path("kept")).unwrap();
-    crate::support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
+    test_support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
     let before = host.tree.fingerprint("d1/t-0");
     for flags in ["--select compact:t-0", "--free 10KiB --also compaction"] {
         let refused = host.run(&format!("cleanup --on d1 {flags} --apply --yes-to-all")).exits(4);
@@ -204,7 +204,7 @@ fn a_first_segment_without_survivors_makes_the_room_for_the_others() {
     }
     let host = Host::full(&TestLog::overwritten("ab", 3, 4));
     fs::create_dir(host.tree.path("kept")).unwrap();
-    crate::support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
+    test_support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
     let summary = host.run(&format!("{SELECT} {APPLY}")).exits(0).summary();
     assert_eq!(host.offsets(), [22, 23], "{summary}");
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::support::fixture::{file_name, varint};
+use test_support::fixture::{file_name, varint};
 
 pub(super) const OLD: i64 = 1_700_000_000_000;
 const TRANSACTIONAL: i16 = 0x10;
@@ -239,7 +239,7 @@ pub(super) fn decode(files: &BTreeMap<PathBuf, Vec<u8>>) -> Vec<Batch> {
 }
 
 pub(crate) fn read(dir: &Path) -> Vec<Batch> {
-    decode(&crate::support::apply::contents(dir))
+    decode(&test_support::apply::contents(dir))
 }
 
 pub(crate) fn data_offsets(batches: &[Batch]) -> Vec<i64> {

@@ -7,11 +7,12 @@ mod rules;
 use std::fs;
 use std::path::PathBuf;
 
+use test_support::fixture::{TOPIC_ID, Tree};
+use test_support::namespace::mount_tmpfs;
+use test_support::program::{RunOutput, run};
+use test_support::volumes::remount_tmpfs;
+
 use self::log::{Batch, TestLog};
-use crate::support::fixture::{TOPIC_ID, Tree};
-use crate::support::namespace::mount_tmpfs;
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::remount_tmpfs;
 
 const APPLY: &str = "--apply --yes-to-all --json";
 const SELECT: &str = "cleanup --on d1 --select compact:t-0";

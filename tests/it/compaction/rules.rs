@@ -3,9 +3,10 @@
 use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
+use test_support::fixture::{file_name, modified, set_modified};
+
 use super::log::{OLD, TestLog, table};
 use super::{APPLY, Host, SELECT};
-use crate::support::fixture::{file_name, modified, set_modified};
 
 #[test]
 fn each_key_keeps_its_newest_record_in_closed_and_active_segments() {

@@ -5,11 +5,11 @@ use std::fs;
 use krescue::app::state::Overlay;
 use krescue::demo::write_crashed;
 use krescue::engine::PlanStore;
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::program::{RunOutput, run};
+use test_support::release::hide_release;
 
 use super::fixtures::{listed, planned};
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::program::{RunOutput, run};
-use crate::support::release::hide_release;
 
 /// Prepares a tree, and returns the command line that plans a change of it without naming a version.
 type Setup = fn(&Tree) -> String;

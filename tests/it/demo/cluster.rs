@@ -6,8 +6,7 @@ use std::time::{Duration, SystemTime};
 use krescue::demo::write_broker;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 struct Folder {
     temp: TempDir,
@@ -165,7 +164,7 @@ fn retention_verdicts_do_not_change_for_six_hours() {
 #[ignore = "slow"]
 fn the_default_demo_loses_records_without_a_salvage() {
     let temp = tempfile::tempdir().unwrap();
-    let config = crate::support::demo::write_only_copy(temp.path()).config;
+    let config = test_support::demo::write_only_copy(temp.path()).config;
     let config = config.display().to_string();
     let folder = Folder { temp, config };
     let before = folder.run("preflight --json").exits(3).summary();

@@ -9,10 +9,9 @@ use std::sync::atomic::AtomicBool;
 use krescue::demo::{DemoTree, LargeSpec, write_crashed, write_full_disk, write_large, write_retention};
 use krescue::engine::{PlanSpec, start_plan};
 use krescue::plan::{RecoveryPlan, Verdict};
-
-use crate::support::namespace::{alone, inside, is_alone, run_again};
-use crate::support::program::run;
-use crate::support::skip::skip;
+use test_support::namespace::{alone, inside, is_alone, run_again};
+use test_support::program::run;
+use test_support::skip::skip;
 
 fn plan(tree: &DemoTree) -> RecoveryPlan {
     let spec = PlanSpec::new(tree.log_dirs.clone(), tree.kafka_version, tree.now);
@@ -127,7 +126,7 @@ fn the_full_disk_demo_is_full_and_has_reclaimable_stale_files() {
     for kind in ["topics", "delete_dirs", "stray_dirs", "deleted_files"] {
         assert!(row["kinds"][kind].as_u64() > Some(0), "{kind}: {row}");
     }
-    let texts = |kind: &str, ran: &crate::support::program::RunOutput| -> String {
+    let texts = |kind: &str, ran: &test_support::program::RunOutput| -> String {
         let lines = ran.kind(kind);
         let lines: Vec<String> = lines.iter().map(ToString::to_string).collect();
         lines.join("\n")

@@ -9,11 +9,11 @@ use krescue::demo::{write_broker, write_crashed};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
+use test_support::lock::hold_lock;
+use test_support::namespace::inside;
+use test_support::program::{RunOutput, program, run};
 
 use super::{batch, export, offsets, plain, segment, value};
-use crate::support::lock::hold_lock;
-use crate::support::namespace::inside;
-use crate::support::program::{RunOutput, program, run};
 
 fn krescue(home: &Path, line: &str) -> RunOutput {
     run(home, &["--log-dirs", "data"].into_iter().chain(line.split(' ')).collect::<Vec<_>>())

@@ -7,9 +7,9 @@ use std::process::Stdio;
 use krescue::format::record::NewRecord;
 use krescue::format::record_batch::Attributes;
 use serde_json::json;
+use test_support::program::{program, run_output};
 
 use super::{batch, export, offsets, plain, report, segment, value};
-use crate::support::program::{program, run_output};
 
 #[test]
 fn null_empty_text_and_binary_data_stay_distinct() {

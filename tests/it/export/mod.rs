@@ -12,8 +12,7 @@ use krescue::format::record::NewRecord;
 use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 use serde_json::Value;
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 /// Returns a batch. Its base timestamp is 1,000 times its base offset.
 fn batch(base: i64, attributes: Attributes, producer: i64, records: &[NewRecord<'_>]) -> Vec<u8> {

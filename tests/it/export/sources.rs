@@ -7,9 +7,9 @@ use std::path::Path;
 use krescue::demo::write_crashed;
 use krescue::format::txn_index;
 use serde_json::Value;
+use test_support::program::{RunOutput, run};
 
 use super::{export, offsets, plain, report, segment, skipped};
-use crate::support::program::{RunOutput, run};
 
 fn files(dir: &Path, extension: &str) -> Vec<String> {
     let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path().display().to_string());

@@ -3,12 +3,12 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::apply::{contents, copy_tree};
+use test_support::fixture::{BATCH, Tree, file_name, segment};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::volumes::remount_tmpfs;
 
 use super::{APPLY, FailingDisk, broker, krescue, segment_path};
-use crate::support::apply::{contents, copy_tree};
-use crate::support::fixture::{BATCH, Tree, file_name, segment};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::volumes::remount_tmpfs;
 
 fn text(tree: &Tree, path: &str) -> String {
     fs::read_to_string(tree.path(path)).unwrap()

@@ -3,13 +3,13 @@
 use std::fs;
 
 use krescue::engine::{JobOutcome, PlanStore, StoredPlan};
+use test_support::apply::{apply, contents};
+use test_support::fixture::{file_name, segment};
+use test_support::rewind::Rewind;
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
 
 use super::{APPLY, FailingDisk, segment_path};
-use crate::support::apply::{apply, contents};
-use crate::support::fixture::{file_name, segment};
-use crate::support::rewind::Rewind;
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
 
 fn plan(disk: &FailingDisk, target: &str) -> Option<StoredPlan> {
     let ran = disk.run(&format!("evacuate d1 --to {target}"));

@@ -12,11 +12,11 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::support::fixture::{Tree, file_name};
-use crate::support::namespace::{inside, needs_root};
-use crate::support::program::{RunOutput, program, run_output};
-use crate::support::skip::skip;
-use crate::support::tools::can_run;
+use test_support::fixture::{Tree, file_name};
+use test_support::namespace::{inside, needs_root};
+use test_support::program::{RunOutput, program, run_output};
+use test_support::skip::skip;
+use test_support::tools::can_run;
 
 const APPLY: &str = "--apply --yes-to-all";
 

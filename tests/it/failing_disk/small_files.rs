@@ -3,12 +3,12 @@
 use std::fs;
 use std::os::unix::fs::{DirEntryExt as _, MetadataExt as _};
 
-use super::{APPLY, command, krescue};
-use crate::support::preload::FAILING_LIBC;
-use crate::support::test_host::preload;
+use test_support::fixture::{Tree, file_name, indexes};
+use test_support::preload::FAILING_LIBC;
+use test_support::program::run_output;
+use test_support::test_host::preload;
 
-use crate::support::fixture::{Tree, file_name, indexes};
-use crate::support::program::run_output;
+use super::{APPLY, command, krescue};
 
 /// Takes the next step of `preflight` while the byte at `position` of `file` cannot be read. Returns the applied plan.
 fn repair(tree: &Tree, file: &str, position: u64) -> String {

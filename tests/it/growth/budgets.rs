@@ -12,14 +12,14 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::Value;
 use tempfile::TempDir;
-
-use super::clusters::Shape;
-use super::node::Node;
-use super::reads::{Reads, sum};
-use crate::support::fixture::set_modified;
-use crate::support::test_host::{BINARY, isolated};
-use crate::support::tools::can_trace;
-use crate::support::volumes::fast_tempdir;
+use test_support::BINARY;
+use test_support::fixture::set_modified;
+use test_support::growth::clusters::Shape;
+use test_support::growth::node::Node;
+use test_support::growth::reads::{Reads, sum};
+use test_support::test_host::isolated;
+use test_support::tools::can_trace;
+use test_support::volumes::fast_tempdir;
 
 const MIB: u64 = 1 << 20;
 const TRUNCATE: &str = "truncate t0-0 --to-offset 0";
@@ -135,10 +135,10 @@ fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
 }
 
 #[cfg(feature = "tui")]
-fn launch(host: &Host, then: fn(&mut crate::support::terminal::Terminal)) -> Reads {
-    let command = crate::support::test_host::for_terminal(&host.tracer());
-    let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
-    terminal.wait_for("verdict", super::reads::shows_verdict);
+fn launch(host: &Host, then: fn(&mut test_support::terminal::Terminal)) -> Reads {
+    let command = test_support::test_host::for_terminal(&host.tracer());
+    let mut terminal = test_support::terminal::Terminal::open(command, (200, 50));
+    terminal.wait_for("verdict", test_support::growth::reads::shows_verdict);
     then(&mut terminal);
     terminal.type_keys("q");
     assert!(terminal.end());

@@ -7,12 +7,12 @@ use std::process::Command;
 use krescue::format::record_batch::UncheckedBatch;
 use krescue::terms::Offset;
 use serde_json::Value;
+use test_support::program::{run, run_output};
+use test_support::tools::can_trace;
+use test_support::{BINARY, test_host};
 
 use crate::live::leaders::assign;
 use crate::live::scripted::Scripted;
-use crate::support::program::{run, run_output};
-use crate::support::test_host::{self, BINARY};
-use crate::support::tools::can_trace;
 
 const MIB: u64 = 1 << 20;
 const OPTIONS: &str = "--config server.properties --kafka-version 4.4.0";
@@ -31,7 +31,7 @@ fn follower(bytes: u64) -> (Scripted, i64) {
     // krescue's checksum kernels are slow without optimization. They take four short batches in a row, or multiples of
     // 16,128 bytes. These sizes leave four fifths of the bytes to the optimized `crc32c` crate.
     let mut batches = [16_000, 16_000, 16_000, 32_000].map(|len| {
-        super::clusters::batch(
+        test_support::growth::clusters::batch(
             Offset(0),
             header.partition_leader_epoch,
             header.max_timestamp,
@@ -109,9 +109,9 @@ fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
     #[cfg(feature = "tui")]
     {
         let command = test_host::for_terminal(&on_slow_disk(&cluster));
-        let mut terminal = crate::support::terminal::Terminal::open(command, (80, 24));
+        let mut terminal = test_support::terminal::Terminal::open(command, (80, 24));
         assert!(terminal.see_wrapped(risk).contains("CHECKING"));
-        terminal.wait_for("verdict", |it| super::reads::shows_verdict(it) && !it.contains("Next: wait"));
+        terminal.wait_for("verdict", |it| test_support::growth::reads::shows_verdict(it) && !it.contains("Next: wait"));
         terminal.type_keys("q");
         assert!(terminal.end());
     }

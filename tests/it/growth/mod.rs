@@ -1,26 +1,21 @@
 //! Ten times the input must not cost much more than ten times the operations. `benches/growth.rs` measures the time.
 
 mod budgets;
-mod cases;
-pub(crate) mod clusters;
 mod fastest_step;
-mod node;
 mod output;
-pub(crate) mod reads;
 mod traffic;
-mod wide_cluster;
 
 use std::fs;
 use std::path::Path;
 
-use cases::{CHANGES, DAMAGE, INSPECTIONS, MIRROR, PLANS};
-use clusters::Shape;
 use tempfile::TempDir;
+use test_support::BINARY;
+use test_support::growth::cases::{self, CHANGES, DAMAGE, INSPECTIONS, MIRROR, PLANS};
+use test_support::growth::clusters::Shape;
+use test_support::test_host::{isolated, preload};
+use test_support::volumes::fast_tempdir;
 
-use crate::support::test_host::{BINARY, isolated, preload};
-use crate::support::volumes::fast_tempdir;
-
-/// What `support/counting_libc.rs` counts, and by how much each count may grow. Sorting and searching trees add a
+/// What `counting_libc.rs` counts, and by how much each count may grow. Sorting and searching trees add a
 /// logarithm to the comparisons and copies.
 const COUNTS: [(&str, u64); 4] = [("comparisons", 16), ("allocations", 13), ("allocated bytes", 13), ("copies", 15)];
 
@@ -29,7 +24,7 @@ fn count(folder: &Path, words: &str) -> [u64; 4] {
     let file = folder.join("counts");
     fs::write(&file, [0; 32]).unwrap();
     let mut command = isolated(cases::command(Path::new(BINARY), folder, words));
-    preload(&mut command, "it/support/counting_libc.rs").env("COUNT_FILE", &file);
+    preload(&mut command, "counting_libc.rs").env("COUNT_FILE", &file);
     cases::check_exit(folder, words, command.status().unwrap().code());
     let bytes = fs::read(file).unwrap();
     #[expect(clippy::host_endian_bytes, reason = "the file is the memory of four counters")]

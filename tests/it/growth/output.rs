@@ -5,14 +5,14 @@ use std::path::Path;
 
 use serde_json::Value;
 use tempfile::TempDir;
-
-use super::cases::{self, PLANS};
-use super::clusters::Shape;
-use crate::support::fixture::Tree;
-use crate::support::namespace::inside;
-use crate::support::program::run;
-use crate::support::test_host::{BINARY, isolated};
-use crate::support::volumes::fast_tempdir;
+use test_support::BINARY;
+use test_support::fixture::Tree;
+use test_support::growth::cases::{self, PLANS};
+use test_support::growth::clusters::Shape;
+use test_support::namespace::inside;
+use test_support::program::run;
+use test_support::test_host::isolated;
+use test_support::volumes::fast_tempdir;
 
 const TOPICS: i32 = 50;
 

@@ -1,10 +1,9 @@
 //! What krescue asks of a large cluster follows this host's partitions.
 
 use tempfile::TempDir;
-
-use super::wide_cluster::{Exchange, LIST_OFFSETS, LOG_DIRS, Layout, METADATA, WideCluster, topic_name};
-use crate::support::program::run;
-use crate::support::volumes::fast_tempdir;
+use test_support::growth::wide_cluster::{Exchange, LIST_OFFSETS, LOG_DIRS, Layout, METADATA, WideCluster, topic_name};
+use test_support::program::run;
+use test_support::volumes::fast_tempdir;
 
 const HOST: [&str; 4] = ["--config", "server.properties", "--kafka-version", "4.4.0"];
 /// Brokers 4 to 8 share nothing with this host, which has 10 of the 500 partitions.
@@ -45,9 +44,9 @@ fn preflight_and_a_plan_fetch_the_metadata_once_whichever_peers_are_frozen() {
 #[cfg(feature = "tui")]
 mod dashboard {
     use super::*;
-    use crate::support::lock::hold_lock;
-    use crate::support::program::open_terminal;
-    use crate::support::terminal::Terminal;
+    use test_support::lock::hold_lock;
+    use test_support::program::open_terminal;
+    use test_support::terminal::Terminal;
 
     /// Waits for a sample that begins after this call, and returns its bytes.
     fn next_sample(terminal: &mut Terminal, cluster: &WideCluster) -> usize {

@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use test_support::program::run;
+
 use super::Broker;
-use crate::support::program::run;
 
 /// Returns the path of `orders-1`, relative to the broker's home.
 fn orders_1(broker: &Broker) -> &'static str {

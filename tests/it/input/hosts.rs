@@ -3,11 +3,11 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::program::{RunOutput, run};
 
 use super::layouts::{with_encoding, with_prefix};
 use super::piped;
 use crate::mirror::recorded_clusters::Mirror;
-use crate::support::program::{RunOutput, run};
 
 fn status(host: &str, exit: u8) -> Value {
     json!({"kind": "status", "host": host, "broker": "running", "situation": "It is {\"up\"}.", "exit": exit})

@@ -8,13 +8,13 @@ use std::sync::LazyLock;
 
 use krescue::observe::server_log::{BootEvent, LogLine, LogReader};
 use proptest::prelude::*;
+use test_support::sweep;
 
 use super::layouts::{
     ENCODINGS, Event, JSON_LAYOUTS, KAFKA, PATTERNS, PREFIXES, STRIMZI, WRAPPERS, events_of, with_encoding, with_json,
     with_pattern, with_prefix, with_wrapper,
 };
 use crate::server_log::logs;
-use crate::support::sweep;
 
 /// A real log, and its events with their second of the day.
 struct Sample {

@@ -6,11 +6,11 @@ use std::fs;
 use krescue::mirror::ConnectFile;
 use proptest::prelude::*;
 use serde_json::{Value, json};
+use test_support::program::{RunOutput, run};
+use test_support::sweep;
 
 use super::layouts::with_encoding;
 use crate::mirror::recorded_clusters::Mirror;
-use crate::support::program::{RunOutput, run};
-use crate::support::sweep;
 
 const PROPERTIES: &str = "\
 clusters = primary, secondary

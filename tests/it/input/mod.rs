@@ -15,7 +15,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Child, Stdio};
 
-use crate::support::program::{RunOutput, program, run, run_output};
+use test_support::program::{RunOutput, program, run, run_output};
 
 /// The crashed demo broker, without its metadata log.
 struct Broker(tempfile::TempDir);

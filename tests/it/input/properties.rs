@@ -1,8 +1,9 @@
 //! A byte order mark hides the first key of a properties file, as in Java, and every command says so.
 
+use test_support::program::run;
+
 use super::Broker;
 use super::layouts::with_encoding;
-use crate::support::program::run;
 
 const HIDDEN: &str = "ignore its first key, log.retention.hours";
 

@@ -1,8 +1,9 @@
 //! `watch` with excerpts from the logs of running brokers.
 
+use test_support::program::{RunOutput, run};
+
 use super::piped;
 use crate::server_log::logs;
-use crate::support::program::{RunOutput, run};
 
 const UNKNOWN_HOST: &str = include_str!("../../golden/server-logs/running/unknown-host.txt");
 const MIN_ISR: &str = include_str!("../../golden/server-logs/running/min-isr.txt");

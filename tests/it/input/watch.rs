@@ -3,13 +3,14 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 
+use test_support::fake_broker::FakeBroker;
+use test_support::program::{RunOutput, run, run_output};
+
 use super::layouts::{
     KAFKA, PREFIXES, STRIMZI, events_of, with_encoding, with_json, with_pattern, with_prefix, with_wrapper,
 };
 use super::{piped, with_open_pipe};
 use crate::server_log::logs;
-use crate::support::fake_broker::FakeBroker;
-use crate::support::program::{RunOutput, run, run_output};
 
 const FROM_PIPE: [&str; 4] = ["watch", "--log", "-", "--json"];
 

@@ -5,11 +5,11 @@ use std::os::unix::fs::chown;
 
 use nix::mount::{MsFlags, mount};
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
+use test_support::random::Random;
+use test_support::sweep;
 
 use super::host::{Host, KAFKA};
-use crate::support::program::RunOutput;
-use crate::support::random::Random;
-use crate::support::sweep;
 
 const CONFIG: &str = "/claim/server.properties";
 const POD: &str = "/own/pod.json";

@@ -6,9 +6,9 @@ use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::Path;
 
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
 
 use super::host::{Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
-use crate::support::program::RunOutput;
 
 const HOME: &str = "/var/lib/docker/containers/c";
 const VOLUME: &str = "/var/lib/docker/volumes/data/_data";

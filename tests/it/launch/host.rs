@@ -11,22 +11,21 @@ use std::process::{Child, Command, Stdio};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 use nix::mount::MsFlags;
+use test_support::BINARY;
+use test_support::golden_archive::unpack;
+use test_support::namespace::{inside_with, mount, needs_root};
+use test_support::program::{RunOutput, run_output};
+use test_support::tools::can_run;
 
-use crate::support::golden_archive::unpack;
-use crate::support::namespace::{inside_with, mount, needs_root};
-use crate::support::program::{RunOutput, run_output};
-use crate::support::test_host::BINARY;
-use crate::support::tools::can_run;
-
-pub(super) const ROOT: u32 = 0;
+pub(crate) const ROOT: u32 = 0;
 /// The broker's user.
-pub(super) const KAFKA: u32 = 4242;
+pub(crate) const KAFKA: u32 = 4242;
 /// The file that the process of [`Host::start`] has open, in a place that nothing else names.
-pub(super) const BROKER_LOG: &str = "/anywhere/events.txt";
-pub(super) const JAR: &str = "kafka_2.13-4.4.0.jar";
+pub(crate) const BROKER_LOG: &str = "/anywhere/events.txt";
+pub(crate) const JAR: &str = "kafka_2.13-4.4.0.jar";
 
 /// The settings of the node in [`Host::log_dirs`], except for `log.dirs`.
-pub(super) const SETTINGS: &str = "process.roles=broker,controller\nnode.id=1\n\
+pub(crate) const SETTINGS: &str = "process.roles=broker,controller\nnode.id=1\n\
     controller.quorum.voters=1@localhost:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
     advertised.listeners=PLAINTEXT://localhost:9092\ncontroller.listener.names=CONTROLLER\n";
 
@@ -35,11 +34,11 @@ const START_SCRIPT: &str =
     "#!/bin/sh\necho \"usage: $0 FILE [--override K=V]\"\nexec kafka-run-class.sh $MORE kafka.Kafka \"$@\"\n";
 
 /// This process has the host's root directory as its own.
-pub(super) struct Host(());
+pub(crate) struct Host(());
 
 impl Host {
     /// Runs the calling test again on an empty host. Returns `None` in the first run.
-    pub(super) fn enter() -> Option<Self> {
+    pub(crate) fn enter() -> Option<Self> {
         if !needs_root() || !can_run(&["ip", "link"]) || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {
             return None;
         }
@@ -72,25 +71,25 @@ impl Host {
     }
 
     /// Writes a file. A script can be run.
-    pub(super) fn write(&self, path: &str, text: &str) -> &Self {
+    pub(crate) fn write(&self, path: &str, text: &str) -> &Self {
         fs::create_dir_all(Path::new(path).parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
         self.mode(path, if text.starts_with("#!") { 0o755 } else { 0o644 })
     }
 
-    pub(super) fn mode(&self, path: &str, mode: u32) -> &Self {
+    pub(crate) fn mode(&self, path: &str, mode: u32) -> &Self {
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
         self
     }
 
-    pub(super) fn link(&self, path: &str, target: &str) -> &Self {
+    pub(crate) fn link(&self, path: &str, target: &str) -> &Self {
         fs::create_dir_all(Path::new(path).parent().unwrap()).unwrap();
         symlink(target, path).unwrap();
         self
     }
 
     /// Mounts `from` on `to`, or a new file system if `from` is `None`.
-    pub(super) fn mount(&self, from: Option<&str>, to: &str) -> &Self {
+    pub(crate) fn mount(&self, from: Option<&str>, to: &str) -> &Self {
         fs::create_dir_all(to).unwrap();
         let flags = from.map_or(MsFlags::empty(), |_| MsFlags::MS_BIND);
         nix::mount::mount(from.or(Some("volume")), to, Some("tmpfs"), flags, None::<&str>).unwrap();
@@ -98,12 +97,12 @@ impl Host {
     }
 
     /// Writes a unit with these lines in its `[Service]` section.
-    pub(super) fn unit(&self, path: &str, lines: &str) -> &Self {
+    pub(crate) fn unit(&self, path: &str, lines: &str) -> &Self {
         self.write(path, &format!("[Service]\n{lines}\n"))
     }
 
     /// Unpacks Kafka into `home`, with a sample configuration.
-    pub(super) fn tarball(&self, home: &str) -> &Self {
+    pub(crate) fn tarball(&self, home: &str) -> &Self {
         self.write(&format!("{home}/libs/{JAR}"), "")
             .write(&format!("{home}/bin/kafka-server-start.sh"), START_SCRIPT)
             .write(&format!("{home}/config/producer.properties"), "bootstrap.servers=localhost:9092\n")
@@ -111,17 +110,17 @@ impl Host {
     }
 
     /// Writes a configuration that was never used.
-    pub(super) fn sample(&self, path: &str, log_dir: &str) -> &Self {
+    pub(crate) fn sample(&self, path: &str, log_dir: &str) -> &Self {
         self.write(path, &format!("{SETTINGS}log.dirs={log_dir}\n"))
     }
 
     /// Writes the configuration of the node whose log dirs are in `data`.
-    pub(super) fn config(&self, path: &str, data: &str) -> &Self {
+    pub(crate) fn config(&self, path: &str, data: &str) -> &Self {
         self.sample(path, &log_dirs_in(data).join(","))
     }
 
     /// Puts the log dirs of a node that real Kafka stopped cleanly into `data`.
-    pub(super) fn log_dirs(&self, data: &str) -> &Self {
+    pub(crate) fn log_dirs(&self, data: &str) -> &Self {
         let files = unpack(include_bytes!("../../golden/retention/node-4.4.0-clean.tar.zst"));
         for (name, bytes) in files.iter().filter(|(name, _)| name.starts_with("data")) {
             let path = Path::new(data).join(name);
@@ -137,7 +136,7 @@ impl Host {
 
     /// Starts a process of the broker's user with the command line, locks and ports of a broker. With a `container`, that
     /// is its root directory.
-    pub(super) fn start(&self, [jars, config, data]: [&str; 3], container: Option<&str>) -> Running {
+    pub(crate) fn start(&self, [jars, config, data]: [&str; 3], container: Option<&str>) -> Running {
         let locks = log_dirs_in(data).iter().map(|dir| lock(dir)).collect();
         let script = match container {
             Some(_) => "echo; read line".to_owned(),
@@ -167,12 +166,12 @@ impl Host {
     }
 
     /// Runs krescue in the home directory of `user`, who has just logged in.
-    pub(super) fn krescue(&self, user: u32, arguments: &[&str]) -> RunOutput {
+    pub(crate) fn krescue(&self, user: u32, arguments: &[&str]) -> RunOutput {
         self.krescue_with(user, &[], arguments)
     }
 
     #[expect(clippy::unused_self, reason = "the paths exist only on the host")]
-    pub(super) fn krescue_with(&self, user: u32, variables: &[(String, String)], arguments: &[&str]) -> RunOutput {
+    pub(crate) fn krescue_with(&self, user: u32, variables: &[(String, String)], arguments: &[&str]) -> RunOutput {
         let home = if user == ROOT { "/root" } else { "/home/kafka" };
         let mut command = Command::new("/krescue");
         command.args(arguments).env_clear().env("HOME", home).envs(variables.iter().cloned()).current_dir(home);
@@ -181,14 +180,14 @@ impl Host {
 }
 
 /// A stand-in for a running broker, which ends when it is dropped.
-pub(super) struct Running {
+pub(crate) struct Running {
     child: Child,
     _locks: Vec<File>,
     _ports: [Port; 2],
 }
 
 impl Running {
-    pub(super) fn id(&self) -> u32 {
+    pub(crate) fn id(&self) -> u32 {
         self.child.id()
     }
 }
@@ -219,7 +218,7 @@ impl Drop for Port {
     }
 }
 
-pub(super) fn log_dirs_in(data: &str) -> [String; 3] {
+pub(crate) fn log_dirs_in(data: &str) -> [String; 3] {
     [1, 2, 3].map(|number| format!("{data}/data{number}"))
 }
 

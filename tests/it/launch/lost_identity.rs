@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 
+use test_support::program::RunOutput;
+
 use super::host::{Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
-use crate::support::program::RunOutput;
 
 const CONFIG: &str = "/opt/kafka/config/server.properties";
 const LOGS: &str = "/opt/kafka/logs";

@@ -18,7 +18,7 @@ mod choices;
 mod containerd;
 mod engine_clients;
 mod engines;
-mod host;
+pub(crate) mod host;
 mod layouts;
 mod lost_identity;
 mod removal;
@@ -28,9 +28,9 @@ mod several;
 mod shipped;
 
 use serde_json::{Value, json};
+use test_support::sweep;
 
 use self::host::{Host, KAFKA, ROOT, log_dirs_in};
-use crate::support::sweep;
 
 /// What krescue must find.
 #[derive(Clone, Copy)]

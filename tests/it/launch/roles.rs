@@ -2,11 +2,12 @@
 
 use std::os::unix::fs::chown;
 
+use test_support::fake_zookeeper::FakeZooKeeper;
+
 use super::Finds::{Asks, Config};
 use super::Layout;
 use super::host::{Host, JAR, KAFKA, ROOT, log_dirs_in};
 use super::layouts::confluent_package;
-use crate::support::fake_zookeeper::FakeZooKeeper;
 
 const UNIT: &str = "/etc/systemd/system/kafka.service";
 const LIBS: &str = "/opt/kafka/libs";

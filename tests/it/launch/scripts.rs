@@ -47,7 +47,7 @@ fn scripts() -> impl Iterator<Item = (bool, &'static str)> {
 #[test]
 fn bash_starts_every_script_on_the_real_log_dir() {
     // In a process of its own, no child of another test can hold a new script open for writing.
-    if !crate::support::namespace::inside() {
+    if !test_support::namespace::inside() {
         return;
     }
     for (_, script) in scripts() {

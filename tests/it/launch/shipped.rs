@@ -1,8 +1,7 @@
 //! The settings of the sample configurations in Kafka's releases.
 
 use krescue::settings::ConfigCheck;
-
-use crate::support::shipped::shipped;
+use test_support::shipped::shipped;
 
 #[test]
 fn no_sample_configuration_of_any_release_has_an_issue() {

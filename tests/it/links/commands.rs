@@ -1,8 +1,9 @@
 //! Every command that changes files, against a link at each kind of path.
 
+use test_support::namespace::needs_root;
+use test_support::sweep;
+
 use super::host::{DELETED, Host, INDEX, LOG, METADATA, SECRET};
-use crate::support::namespace::needs_root;
-use crate::support::sweep;
 
 /// Returns sets of names that become links together. A name that does not exist leads to a file of root's.
 fn link_sets() -> Vec<Vec<String>> {

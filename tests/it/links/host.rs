@@ -5,9 +5,9 @@ use std::os::unix::fs::{PermissionsExt as _, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::support::fixture::Tree;
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::fast_tempdir;
+use test_support::fixture::Tree;
+use test_support::program::{RunOutput, run};
+use test_support::volumes::fast_tempdir;
 
 pub(super) const USER: u32 = 1500;
 pub(super) const LOG: &str = "kafka/data1/orders-0/00000000000000000000.log";

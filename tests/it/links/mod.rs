@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use krescue::disk::{Ownership, Piece, RealStorage, Storage as _};
 use rustix::fs::{CWD, RenameFlags, XattrFlags, getxattr, renameat_with, setxattr};
+use test_support::namespace::needs_root;
 
 use self::host::{DELETED, Host, INDEX, LOG, USER, mode_of};
-use crate::support::namespace::needs_root;
 
 fn as_root(test: impl FnOnce(&Host)) {
     if needs_root() {

@@ -3,9 +3,9 @@
 use std::sync::mpsc::channel;
 
 use krescue::engine::LiveStore;
+use test_support::program::run;
 
 use super::scripted::{NOT_LEADER, Scripted, TIMED_OUT};
-use crate::support::program::run;
 
 const SHORTEN: &str = "retention t --set retention.ms=1h --apply --yes-to-all";
 const DELETE: &str = "delete-records t-0 --delete-before 100 --apply --yes-to-all";

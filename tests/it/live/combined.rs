@@ -1,10 +1,10 @@
 //! One plan for several topics, or for several levels of a quota.
 
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
 
 use super::scripted::Scripted;
 use super::settings::Settings;
-use crate::support::program::RunOutput;
 
 const POLICY_VIOLATION: i16 = 44;
 pub(super) const SHORTEN: &str = "retention a b c --set retention.ms=6d b:retention.ms=60h";

@@ -1,12 +1,12 @@
 //! What a change to the running cluster causes later, and that knowing less never makes it "No data loss".
 
 use serde_json::{Value, json};
+use test_support::random::Random;
+use test_support::sweep::seeds;
 
 use super::controller::Controller;
 use super::loss::only_entry;
 use super::scripted::{Script, Scripted};
-use crate::support::random::Random;
-use crate::support::sweep::seeds;
 
 const POLICY_VIOLATION: i16 = 44;
 const HOUR_MS: i64 = 3_600_000;
@@ -187,7 +187,7 @@ fn the_dashboard_shows_a_later_loss_on_a_small_screen() {
     let cluster = young_topic("delete");
     let config = cluster.tree.path("server.properties").display().to_string();
     let words = ["--config", &config, "--bootstrap", &cluster.address()];
-    let mut terminal = crate::support::program::open_terminal(&words, &cluster.tree.path("."), (80, 24));
+    let mut terminal = test_support::program::open_terminal(&words, &cluster.tree.path("."), (80, 24));
     terminal.see("t-0");
     terminal.type_keys(":retention t set retention.ms=3h\r");
     terminal.see("Kafka can delete in ");

@@ -5,9 +5,9 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::fixture::BATCH;
 
 use super::scripted::Scripted;
-use crate::support::fixture::BATCH;
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 const EPOCH: &str = r#"{"version":0,"brokerEpoch":7}"#;
@@ -192,7 +192,7 @@ fn the_banner_follows_the_isr_of_a_stopped_broker_in_any_pane() {
     cluster.script().isr = vec![1, 2, 3];
     let config = cluster.tree.path("server.properties");
     let words = ["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0"];
-    let mut terminal = crate::support::program::open_terminal(&words, &cluster.tree.path("."), (80, 24));
+    let mut terminal = test_support::program::open_terminal(&words, &cluster.tree.path("."), (80, 24));
     terminal.see(" DO NOT START ");
     terminal.type_keys("3");
     cluster.script().isr = vec![2, 3];

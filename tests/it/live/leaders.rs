@@ -8,12 +8,12 @@ use std::sync::mpsc;
 
 use krescue::terms::Uuid;
 use serde_json::{Value, json};
+use test_support::fixture::TOPIC_ID;
+use test_support::program::{RunOutput, program, run};
 
 use super::controller::Controller;
 use super::next_step::follow;
 use super::scripted::{Scripted, int, list, metadata_batch, text};
-use crate::support::fixture::TOPIC_ID;
-use crate::support::program::{RunOutput, program, run};
 
 const APPLY: &str = "elect --apply --yes-to-all --json";
 

@@ -6,11 +6,11 @@ use std::fmt::Write as _;
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::program::{RunOutput, run};
 
 use super::leaders::{assign, leaderless};
 use super::missing::{follower, sole_replica};
 use super::scripted::Scripted;
-use crate::support::program::{RunOutput, run};
 
 const BEGIN: &str = "INFO Registered kafka:type=kafka.Log4jController MBean";
 const UP: &str = "INFO [KafkaRaftServer nodeId=1] Kafka Server started";

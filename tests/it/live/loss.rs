@@ -1,9 +1,9 @@
 //! The loss account of a change to the running cluster: in the plan, the result and the audit log.
 
 use serde_json::{Value, json};
+use test_support::program::open_terminal;
 
 use super::scripted::Scripted;
-use crate::support::program::open_terminal;
 
 const DELETE: &str = "--state-dir kept delete-records t-0 --to-offset 100";
 const SHORTEN: &str = "--state-dir kept retention t --set retention.ms=1h";

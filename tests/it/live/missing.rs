@@ -6,15 +6,15 @@ use std::fs::{self, File};
 use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
+use test_support::fixture::set_modified;
+use test_support::lock::hold_lock_as_broker;
+use test_support::program::run;
+use test_support::tools::can_trace;
+use test_support::{BINARY, test_host};
 
 use super::controller::Controller;
 use super::leaders::assign;
 use super::scripted::{Scripted, int, list, long, metadata_batch, text};
-use crate::support::fixture::set_modified;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::program::run;
-use crate::support::test_host::{self, BINARY};
-use crate::support::tools::can_trace;
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 const EPOCHS: &str = "d1/t-0/leader-epoch-checkpoint";

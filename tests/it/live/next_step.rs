@@ -1,10 +1,10 @@
 //! The next step after a plan for the running cluster, after its refusal, and after `replicas`.
 
 use serde_json::{Value, json};
+use test_support::program::{RunOutput, run};
 
 use super::loss::only_entry;
 use super::scripted::Scripted;
-use crate::support::program::{RunOutput, run};
 
 const LIMIT: &str = "--state-dir kept quota --producer-rate 1MiB/s --apply --yes-to-all";
 const REPLICAS: &str = "--state-dir kept replicas";

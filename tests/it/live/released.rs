@@ -7,13 +7,13 @@ use std::{env, fs};
 
 use krescue::engine::LiveStore;
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
 
 use super::combined::{RESTORE, SHORTEN, hours, quotas, with_quotas};
 use super::groups::with_groups;
 use super::leaders::{control, leaderless, remote};
 use super::scripted::Scripted;
 use crate::released::scenarios::assert_includes;
-use crate::support::program::RunOutput;
 
 const RELEASES: [&str; 3] = ["753c681c", "fc862af5", "b715774f"];
 const STATE_DIR: &str = "state/krescue";

@@ -8,13 +8,13 @@ use std::time::{Duration, SystemTime};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
+use test_support::fake_broker::FakeBroker;
+use test_support::fixture::{Tree, set_modified};
+use test_support::lock::hold_lock_as_broker;
+use test_support::ports::stop_listening;
+use test_support::program::{RunOutput, run};
 
 use super::scripted::{Scripted, int, list, metadata_batch, text};
-use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::{Tree, set_modified};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::ports::stop_listening;
-use crate::support::program::{RunOutput, run};
 
 const VOTER_IS_BROKER: &str = include_str!("../../golden/server-logs/running/voter-is-broker.txt");
 const TOPIC: [u8; 16] = [9; 16];
@@ -100,7 +100,7 @@ fn status_is_healthy_only_with_an_answer_from_the_cluster() {
     }
     let _lock = hold_lock_as_broker(&cluster.tree.path("d1"));
     for (address, label) in
-        [(cluster.address(), "HEALTHY"), (crate::support::ports::closing_port().to_string(), "UNKNOWN")]
+        [(cluster.address(), "HEALTHY"), (test_support::ports::closing_port().to_string(), "UNKNOWN")]
     {
         let line = ["--log-dirs", "d1", "--bootstrap", &address, "status", "--json"];
         let status = run(&cluster.tree.path("."), &line).lines().pop().unwrap();
@@ -219,7 +219,7 @@ fn the_banner_follows_a_quota_of_another_krescue() {
     let (cluster, port) = cluster();
     let _broker = FakeBroker::writing(&cluster.tree.path("server.properties"), OwnedFd::from(port));
     let words = ["--config", "server.properties", "--bootstrap", &cluster.address()];
-    let mut terminal = crate::support::program::open_terminal(&words, &cluster.tree.path("."), (200, 50));
+    let mut terminal = test_support::program::open_terminal(&words, &cluster.tree.path("."), (200, 50));
     terminal.see("does not list this node");
     ask(&cluster, "quota --producer-rate 1MiB/s --apply --yes-to-all").exits(0);
     terminal.see("An emergency setting");
@@ -259,11 +259,11 @@ fn the_loss_of_an_unattended_recovery_is_named_until_it_is_undone() {
 
 #[test]
 fn only_a_stopped_broker_is_advised_to_delete_its_stale_files() {
-    if !crate::support::namespace::inside() {
+    if !test_support::namespace::inside() {
         return;
     }
     let home = tempfile::tempdir().unwrap();
-    crate::support::namespace::mount_tmpfs(home.path(), "size=1g");
+    test_support::namespace::mount_tmpfs(home.path(), "size=1g");
     let tree = Tree::empty_in(tempfile::tempdir_in(home.path()).unwrap());
     tree.add_log_dir("d1", 1);
     tree.add_partition("d1", "t-0", 1);

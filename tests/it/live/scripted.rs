@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
 use krescue::terms::Uuid;
+use test_support::fixture::{BatchSpec, TOPIC_ID, Tree};
+use test_support::program::{RunOutput, run};
 
 use super::controller::{self, Controller};
 use super::settings::{self, Settings};
-use crate::support::fixture::{BatchSpec, TOPIC_ID, Tree};
-use crate::support::program::{RunOutput, run};
 
 pub(super) const LIST_OFFSETS: i16 = 2;
 const METADATA: i16 = 3;

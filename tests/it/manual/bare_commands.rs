@@ -1,9 +1,10 @@
 //! A bare `undo`, `cleanup` or `truncate PARTITION` is a usage error that lists what is possible.
 
+use test_support::apply::contents;
+use test_support::lock::hold_lock;
+use test_support::program::run;
+
 use super::host::Host;
-use crate::support::apply::contents;
-use crate::support::lock::hold_lock;
-use crate::support::program::run;
 
 /// Returns the list of a bare command, which must change nothing and keep standard output empty.
 #[track_caller]

@@ -6,15 +6,15 @@ use std::io::{Read as _, Write as _};
 
 use portable_pty::{PtySize, native_pty_system};
 use serde_json::Value;
+use test_support::apply::copy_tree;
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{program, run};
+use test_support::test_host::for_terminal;
 
 use super::host::Host;
 use super::references::inline_code;
 use super::shell_lines;
-use crate::support::apply::copy_tree;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{program, run};
-use crate::support::test_host::for_terminal;
 
 const COMMANDS: &str = include_str!("../../../docs/commands.md");
 const JSON: &str = include_str!("../../../docs/json.md");

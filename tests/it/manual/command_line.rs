@@ -1,11 +1,11 @@
 //! The rules that all commands share: plain names, printed values, `--dry-run`, short help and hints for guesses.
 
 use serde_json::Value;
+use test_support::apply::contents;
+use test_support::fixture::Tree;
+use test_support::program::{RunOutput, run};
 
 use super::host::Host;
-use crate::support::apply::contents;
-use crate::support::fixture::Tree;
-use crate::support::program::{RunOutput, run};
 
 fn run_line(tree: &Tree, line: &str) -> RunOutput {
     run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())

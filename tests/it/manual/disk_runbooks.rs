@@ -3,11 +3,12 @@
 use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
+use test_support::fixture::set_modified;
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::{inside, mount_tmpfs};
+
 use super::runbook::Runbook;
 use crate::balance::write_uneven_broker;
-use crate::support::fixture::set_modified;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::{inside, mount_tmpfs};
 use crate::tiered_storage::write_tiered_broker;
 
 #[test]

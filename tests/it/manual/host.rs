@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use krescue::demo::{DemoTree, write_broker};
 use tempfile::TempDir;
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 pub(super) struct Host {
     home: TempDir,
@@ -22,7 +21,7 @@ impl Host {
     /// Returns the crashed broker with the only replica of its corrupt partition.
     pub(super) fn with_only_copy() -> Self {
         let home = tempfile::tempdir().unwrap();
-        let broker = crate::support::demo::write_only_copy(home.path());
+        let broker = test_support::demo::write_only_copy(home.path());
         Self { home, broker }
     }
 

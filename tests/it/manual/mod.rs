@@ -12,7 +12,7 @@ mod runbooks;
 
 use std::path::Path;
 
-use crate::support::examples::examples;
+use test_support::examples::examples;
 
 fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
+use test_support::program::run;
+
 use super::{repository, shell_lines};
-use crate::support::program::run;
 
 /// Text in backticks that starts like this is a path in the repository.
 const TOP_FOLDERS: [&str; 9] =

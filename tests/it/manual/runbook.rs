@@ -6,10 +6,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use krescue::demo::DemoTree;
-
-use crate::support::examples::{check_output, examples, runbook_path};
-use crate::support::program::{RunOutput, run_output};
-use crate::support::test_host::{self, BINARY};
+use test_support::examples::{check_output, examples, runbook_path};
+use test_support::program::{RunOutput, run_output};
+use test_support::{BINARY, test_host};
 
 /// Local stand-ins for the tools that reach other hosts. A pod and its logs are files in the working directory.
 const REMOTE_TOOLS: &str = r#"

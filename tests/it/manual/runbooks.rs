@@ -5,14 +5,14 @@ use std::io::Write as _;
 
 use krescue::demo::{write_broker, write_crashed, write_mirror};
 use serde_json::Value;
+use test_support::BINARY;
+use test_support::apply::copy_tree;
+use test_support::examples::{commands_under, examples, is_excerpt};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::RunOutput;
 
 use super::runbook::Runbook;
 use crate::server_log::logs;
-use crate::support::apply::copy_tree;
-use crate::support::examples::{commands_under, examples, is_excerpt};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::RunOutput;
-use crate::support::test_host::BINARY;
 
 fn partition(ran: &RunOutput, name: &str) -> Value {
     let mut lines = ran.kind("partition").into_iter();

@@ -5,12 +5,12 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::Value;
+use test_support::apply::copy_tree;
+use test_support::lock::hold_lock;
+use test_support::metadata_damage::{damage, names};
+use test_support::namespace::{inside, mount};
 
-use super::damage::{damage, names};
 use super::node::{Node, config};
-use crate::support::apply::copy_tree;
-use crate::support::lock::hold_lock;
-use crate::support::namespace::{inside, mount};
 
 fn save(node: &Node, more: &[&str]) -> Value {
     let ran = node.metadata(&[&["backup", "--to", "backups"], more].concat());

@@ -5,13 +5,13 @@ use std::path::Path;
 use krescue::disk::Storage;
 use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_undo};
 use krescue::terms::Timestamp;
+use test_support::apply::apply;
+use test_support::metadata_damage::damage;
+use test_support::power_cut::RecordingStorage;
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
 
-use super::damage::damage;
 use super::node::{Files, Node, plan_of};
-use crate::support::apply::apply;
-use crate::support::power_cut::RecordingStorage;
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
 
 const GUARD: &str = "data1/__cluster_metadata-0/krescue-is-repairing.cleaned";
 const NO_RECORDS: &str = "only snapshot truncated, no record after it";

@@ -7,9 +7,10 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use test_support::test_host;
+use test_support::tools::can_run;
+
 use super::node::{Node, compact, config};
-use crate::support::test_host;
-use crate::support::tools::can_run;
 
 const SEGMENT: &str = "data1/orders-0/00000000000000000000.log";
 const OTHER: &str = "data2/orders-1/00000000000000000000.log";

@@ -2,7 +2,6 @@
 
 mod backups;
 mod copies;
-mod damage;
 mod inputs;
 mod interrupted;
 mod mistakes;

@@ -11,11 +11,10 @@ use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 use serde_json::Value;
 use tempfile::TempDir;
-
-use super::damage::{Log, names};
-use crate::support::apply::contents;
-use crate::support::program::{RunOutput, run};
-use crate::support::volumes::fast_tempdir;
+use test_support::apply::contents;
+use test_support::metadata_damage::{Log, names};
+use test_support::program::{RunOutput, run};
+use test_support::volumes::fast_tempdir;
 
 pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
 

@@ -2,12 +2,12 @@
 
 use std::fs;
 
+use test_support::apply::copy_tree;
+use test_support::lock::hold_lock;
+use test_support::metadata_damage::damage;
 use tokio::net::TcpSocket;
 
-use super::damage::damage;
 use super::node::{Node, ONLY_VOTER};
-use crate::support::apply::copy_tree;
-use crate::support::lock::hold_lock;
 
 const CLUSTER: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const OTHER_ID: &str = "J8aAPcfLQt2bqs1JT_rMgQ";

@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::apply::{contents, copy_tree};
+use test_support::metadata_damage::{DAMAGE, damage, names};
 
-use super::damage::{DAMAGE, damage, names};
 use super::node::{Node, config, plan_of};
-use crate::support::apply::{contents, copy_tree};
 
 fn repairs_and_undoes(repair: &str) {
     let topics = Node::new().topics();

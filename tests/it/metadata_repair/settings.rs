@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::lock::hold_lock;
+use test_support::metadata_damage::damage;
 
-use super::damage::damage;
 use super::node::{Node, compact, config};
-use crate::support::lock::hold_lock;
 
 const FOREVER: &str = "9223372036854775807";
 const TOPIC: u8 = 2;

@@ -5,9 +5,9 @@ use std::fs;
 use krescue::format::cursor::Cursor;
 use krescue::format::record_batch::HEADER_LEN;
 use serde_json::Value;
+use test_support::program::{RunOutput, run};
 
 use super::recorded_clusters::Mirror;
-use crate::support::program::{RunOutput, run};
 
 /// Runs a command on the golden clusters with a changed configuration file.
 fn with_file(mirror: &Mirror, words: &[&str], change: impl FnOnce(String) -> String) -> RunOutput {

@@ -3,11 +3,11 @@
 use std::fs;
 
 use serde_json::Value;
+use test_support::fixture::{file_name, indexes, segment};
+use test_support::lock::hold_lock;
+use test_support::program::{RunOutput, run};
 
 use super::recorded_clusters::Mirror;
-use crate::support::fixture::{file_name, indexes, segment};
-use crate::support::lock::hold_lock;
-use crate::support::program::{RunOutput, run};
 
 /// The mirrored topic. The last sync of the golden mirror confirms its offsets 0 to 285.
 const TOPIC: &str = "sensor-suhu";

@@ -3,8 +3,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 const TRACE: &str = "org.apache.kafka.connect.errors.ConnectException: Unrecoverable exception from producer send callback\n\
     Caused by: org.apache.kafka.common.errors.RecordTooLargeException: The message is 1500088 bytes when serialized which is \

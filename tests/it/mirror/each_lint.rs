@@ -1,10 +1,10 @@
 //! Each lint rule fires on the golden clusters with one fault added, and not without it.
 
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
 
 use super::live_lints::{lint, places};
 use super::recorded_clusters::Mirror;
-use crate::support::program::RunOutput;
 
 /// A fault, with the code and the place of the expected finding.
 type Case = (&'static str, &'static str, fn(&mut Value));

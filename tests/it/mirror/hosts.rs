@@ -3,9 +3,9 @@
 use std::fs;
 
 use serde_json::Value;
+use test_support::program::run;
 
 use super::recorded_clusters::Mirror;
-use crate::support::program::run;
 
 /// Moves half of the groups' partitions and the offset syncs to a second host's log dir.
 fn split(mirror: &Mirror) {

@@ -3,9 +3,9 @@
 use std::fs;
 
 use serde_json::Value;
+use test_support::program::run;
 
 use super::recorded_clusters::{Mirror, VERSIONS};
-use crate::support::program::run;
 
 /// Returns the codes of the findings for a configuration file alone.
 fn codes(text: &str) -> Vec<String> {

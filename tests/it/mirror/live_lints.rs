@@ -3,9 +3,9 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
 
 use super::recorded_clusters::{Mirror, VERSIONS};
-use crate::support::program::RunOutput;
 
 const FLOW: &str = "primary->secondary";
 
@@ -21,7 +21,7 @@ pub(super) fn lint(mirror: &Mirror, file: &str, change: impl FnOnce(&mut Value))
     let text = fs::read_to_string(mirror.path("mm2.properties")).unwrap();
     fs::write(mirror.path("other.properties"), format!("{text}\n{file}")).unwrap();
     let words = ["mirror", "lint", "--json", "--mm2", "other.properties", "--facts", "facts.json"];
-    crate::support::program::run(mirror.folder.path(), &words).exits(3)
+    test_support::program::run(mirror.folder.path(), &words).exits(3)
 }
 
 pub(super) fn places(ran: &RunOutput, code: &str) -> Vec<String> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 /// The Kafka releases that have golden clusters.
 pub(crate) const VERSIONS: [&str; 2] = ["4.3.1", "3.9.1"];

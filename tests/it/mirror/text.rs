@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use crate::support::program::{RunOutput, run, run_output};
-use crate::support::test_host::{self, BINARY};
+use test_support::program::{RunOutput, run, run_output};
+use test_support::{BINARY, test_host};
 
 const FLOW: &str = "primary->secondary";
 /// The time at which the source cluster was killed.

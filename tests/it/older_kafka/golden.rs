@@ -5,8 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 /// Unpacks the broker of `version`, and returns its folder too.
 fn unpack(version: &str) -> (TempDir, PathBuf) {
@@ -113,10 +112,10 @@ fn watch_reads_the_losses_the_counts_and_the_start_of_older_releases() {
         let log = fs::read_to_string(folder.join("load.log")).unwrap();
         let started = "[2026-12-26 05:44:00,000] INFO [KafkaServer id=1] started (kafka.server.KafkaServer)\n";
         fs::write(folder.join("server.log"), format!("{log}{started}")).unwrap();
-        let mut watch = crate::support::program::program(&folder);
+        let mut watch = test_support::program::program(&folder);
         watch.args(["watch", "--json", "--log", "-"]);
         watch.stdin(fs::File::open(folder.join("server.log")).unwrap());
-        let ran = crate::support::program::run_output(watch.output().unwrap()).exits(3);
+        let ran = test_support::program::run_output(watch.output().unwrap()).exits(3);
         assert_eq!(ran.summary()["outcome"], "up", "{version}");
         let findings = ran.kind("finding");
         let count = |code: &str, severity: Option<&str>| {

@@ -4,10 +4,9 @@ use std::fs;
 use std::net::TcpListener;
 
 use serde_json::Value;
-
-use crate::support::fake_zookeeper::{FakeZooKeeper, PROTECTED};
-use crate::support::fixture::Tree;
-use crate::support::program::{RunOutput, run};
+use test_support::fake_zookeeper::{FakeZooKeeper, PROTECTED};
+use test_support::fixture::Tree;
+use test_support::program::{RunOutput, run};
 
 const CLUSTER: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const CLEANUP: &str = "--now 2036-01-01T00:00:00Z cleanup --past-retention --quarantine none";

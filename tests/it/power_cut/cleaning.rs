@@ -8,15 +8,15 @@ use krescue::disk::RealStorage;
 use krescue::engine::{CleanupSpec, JobOutcome, PlanStore, StoredPlan, make_cleanup, plan_undo};
 use krescue::plan::cleanup::{CleanupGoal, FreeableLog, FreeableSegment, GroupCommits, StaleProof};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence};
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::memory_t4::inputs;
+use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 use super::boot_in;
-use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence};
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::memory_t4::inputs;
-use crate::support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
 const DELETED: &str = "v-9.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete";

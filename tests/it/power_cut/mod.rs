@@ -17,16 +17,16 @@ use krescue::engine::{EngineError, JobOutcome, PlanStore, StoredPlan, plan_undo}
 use krescue::format::checkpoint::CheckpointFailure;
 use krescue::format::offset_checkpoint::OffsetCheckpoint;
 use krescue::plan::{HandOver, OnLoss, Quarantine, RecoveryInputs, StepAction, StopState, Verdict};
+use test_support::apply::{apply, stored};
+use test_support::golden_archive::unpack;
+use test_support::memory_dir::MemoryDir;
+use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
+use test_support::random::Random;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 use crate::golden::{PACKED, VERSIONS, applied, case, names};
 use crate::golden_on_disk::{spec, write};
-use crate::support::apply::{apply, stored};
-use crate::support::golden_archive::unpack;
-use crate::support::memory_dir::MemoryDir;
-use crate::support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
-use crate::support::random::Random;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 const POINTS: &str = "d1/recovery-point-offset-checkpoint";

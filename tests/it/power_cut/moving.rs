@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use krescue::engine::JobOutcome;
+use test_support::apply::apply;
+use test_support::memory_t4::inputs;
+use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
+use test_support::sweep;
 
 use super::boot_in;
 use crate::relocation::Host;
-use crate::support::apply::apply;
-use crate::support::memory_t4::inputs;
-use crate::support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
-use crate::support::sweep;
 
 /// Returns the `.log` files of `t-0` in a log dir.
 fn logs(files: &Files, dir: &str) -> BTreeMap<String, Vec<u8>> {

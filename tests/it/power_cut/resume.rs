@@ -9,14 +9,14 @@ use std::sync::Arc;
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, plan_undo};
 use krescue::plan::{HandOver, OnLoss, TruncationTarget};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
+use test_support::power_cut::{CUTS_ONE_IN, CrashState, Files, Recording, RecordingStorage};
+use test_support::storage::StoppingStorage;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 use crate::staging_dirs::three_logs;
-use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
-use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
-use crate::support::power_cut::{CUTS_ONE_IN, CrashState, Files, Recording, RecordingStorage};
-use crate::support::storage::StoppingStorage;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
 

@@ -2,14 +2,14 @@
 
 use krescue::engine::JobOutcome;
 use krescue::format::offset_index;
+use test_support::apply::{apply, copy_tree, stored};
+use test_support::memory_t4::inputs;
+use test_support::power_cut::{CUTS_ONE_IN, RecordingStorage};
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 use super::{boot, log};
 use crate::salvage::{damaged, spec};
-use crate::support::apply::{apply, copy_tree, stored};
-use crate::support::memory_t4::inputs;
-use crate::support::power_cut::{CUTS_ONE_IN, RecordingStorage};
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
 
 /// Each segment is as it was or repaired, its index fits it, and a startup keeps what it would have kept before.
 #[test]

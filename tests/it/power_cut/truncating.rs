@@ -5,16 +5,16 @@ use krescue::format::file_name::PartitionFile;
 use krescue::plan::{HandOver, TruncationTarget};
 use krescue::terms::{Offset, TopicPartition};
 use std::sync::Arc;
+use test_support::apply::{apply, sole_replica_evidence, stored};
+use test_support::golden_archive::unpack;
+use test_support::power_cut::{CUTS_ONE_IN, RecordingStorage};
+use test_support::random::Random;
+use test_support::sweep;
+use test_support::volumes::fast_tempdir;
 
 use super::{Booted, MARKER, boot};
 use crate::golden::{PACKED, VERSIONS, applied, case, names};
 use crate::golden_on_disk::{spec, topic_of, write};
-use crate::support::apply::{apply, sole_replica_evidence, stored};
-use crate::support::golden_archive::unpack;
-use crate::support::power_cut::{CUTS_ONE_IN, RecordingStorage};
-use crate::support::random::Random;
-use crate::support::sweep;
-use crate::support::volumes::fast_tempdir;
 
 /// Truncates to random offsets. The log never ends below the target and never has a hole.
 #[test]

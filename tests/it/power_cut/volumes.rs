@@ -7,14 +7,14 @@ use std::path::Path;
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, plan_undo};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
+use test_support::apply::{apply, copy_tree, stored};
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::memory_t4::inputs;
+use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
+use test_support::sweep;
+use test_support::volumes::on_another_volume;
 
 use super::{boot_in, same};
-use crate::support::apply::{apply, copy_tree, stored};
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::memory_t4::inputs;
-use crate::support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
-use crate::support::sweep;
-use crate::support::volumes::on_another_volume;
 
 /// Creates `d1` on one file system and `d2` as a symlink to another. `t-0` and `u-0` need truncation.
 fn two_volumes(root: &Path, other: &Path) {

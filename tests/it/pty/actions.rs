@@ -61,7 +61,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     let temp = tempfile::tempdir().unwrap();
     let (home, state) = (temp.path().join("broker"), temp.path().join("state"));
     std::fs::create_dir(&home).unwrap();
-    let demo = crate::support::demo::write_only_copy(&home);
+    let demo = test_support::demo::write_only_copy(&home);
     let config = demo.config.to_str().unwrap();
     let words = ["--config", config, "--state-dir", state.to_str().unwrap()];
     let words = [&words[..], &["--kafka-version", "4.4.0"]].concat();
@@ -181,7 +181,7 @@ fn large_demo(temp: &Path) -> (Vec<String>, PathBuf) {
         "--state-dir".to_owned(),
         state.display().to_string(),
         "--command-config".to_owned(),
-        crate::support::fake_broker::unreachable_cluster(temp),
+        test_support::fake_broker::unreachable_cluster(temp),
     ];
     (words, state)
 }

@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use test_support::ports::stop_listening;
+
 use super::*;
 use crate::cli::last_stop::{Host, SIGTERM, WRONG_PASSWORD};
-use crate::support::ports::stop_listening;
 
 fn open(host: &Host) -> Terminal {
     let state = host.path("state/krescue");

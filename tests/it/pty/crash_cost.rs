@@ -4,10 +4,11 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::Stdio;
 
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT};
+use test_support::lock::hold_lock_as_broker;
+use test_support::program::program;
+
 use super::*;
-use crate::support::fixture::{BATCH, BatchSpec, SEGMENT};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::program::program;
 
 /// Runs `prescan` until its first pass has ended.
 fn one_pass(tree: &Tree, options: &[&str]) {

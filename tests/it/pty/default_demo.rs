@@ -3,9 +3,9 @@
 use std::os::unix::fs::PermissionsExt as _;
 
 use tempfile::TempDir;
+use test_support::test_host::unprivileged_program;
 
 use super::*;
-use crate::support::test_host::unprivileged_program;
 
 /// Starts the demo. Root runs it as `nobody`, from a copy that this user can reach.
 fn demo(size: (u16, u16), flags: &[&str]) -> (TempDir, Terminal) {
@@ -77,7 +77,7 @@ fn log(dir: &Path) -> Vec<u8> {
 }
 
 /// Runs a command on the demo's folder, as from another terminal.
-fn command(temp: &TempDir, line: &str) -> crate::support::program::RunOutput {
+fn command(temp: &TempDir, line: &str) -> test_support::program::RunOutput {
     let (config, home) = (folder(temp).unwrap().join("server.properties"), tempfile::tempdir().unwrap());
     run(home.path(), &["--config", config.to_str().unwrap()].into_iter().chain(line.split(' ')).collect::<Vec<_>>())
 }

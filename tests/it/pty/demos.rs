@@ -1,11 +1,10 @@
 //! The demo scenarios.
 
 use tempfile::TempDir;
+use test_support::namespace::{mount_tmpfs, needs_privileges};
+use test_support::volumes::remount_tmpfs;
 
 use super::*;
-use crate::support::namespace::mount_tmpfs;
-use crate::support::namespace::needs_privileges;
-use crate::support::volumes::remount_tmpfs;
 
 const PANES: [&str; 4] = ["┌ 2 Recovery", "┌ 3 Segments", "┌ 4 Volumes", "┌ 5 Replicas"];
 

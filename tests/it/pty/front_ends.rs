@@ -3,13 +3,13 @@
 use std::fs;
 
 use krescue::demo::{write_broker, write_crashed};
+use test_support::fake_broker::unreachable_cluster;
+use test_support::namespace::mount_tmpfs;
+use test_support::program::{program, run_output};
+use test_support::release::hide_release;
+use test_support::terminal::shows_whole;
 
 use super::*;
-use crate::support::fake_broker::unreachable_cluster;
-use crate::support::namespace::mount_tmpfs;
-use crate::support::program::{program, run_output};
-use crate::support::release::hide_release;
-use crate::support::terminal::shows_whole;
 
 /// One state of a host and one request. `{}` stands for the host's folder.
 struct Case {
@@ -189,7 +189,7 @@ fn assert_same(case: &Case) {
     if !options.contains(&"--config") {
         options.extend(["--command-config", &client]);
     }
-    let mut dashboard = for_terminal(&crate::support::program::program(home.path()));
+    let mut dashboard = for_terminal(&test_support::program::program(home.path()));
     dashboard.args(options);
 
     dashboard.env(QUARANTINE, quarantine);

@@ -1,10 +1,11 @@
 //! The election and the reset of groups in the dashboard, against mock brokers.
 
+use test_support::program::open_terminal;
+use test_support::terminal::{Terminal, confirm};
+
 use crate::live::groups::with_groups;
 use crate::live::leaders::{assign, leaderless, with_open_transaction};
 use crate::live::scripted::Scripted;
-use crate::support::program::open_terminal;
-use crate::support::terminal::{Terminal, confirm};
 
 fn open(cluster: &Scripted) -> Terminal {
     assign(cluster, &[1]);

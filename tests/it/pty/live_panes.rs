@@ -3,9 +3,10 @@
 use std::fs;
 use std::io::Write as _;
 
+use test_support::fixture::segment;
+use test_support::lock::hold_lock_as_broker;
+
 use super::*;
-use crate::support::fixture::segment;
-use crate::support::lock::hold_lock_as_broker;
 
 fn open(tree: &Tree, dirs: &[&str]) -> Terminal {
     let dirs: Vec<_> = dirs.iter().map(|it| tree.path(it).display().to_string()).collect();

@@ -1,7 +1,8 @@
 //! A result that is taller than the terminal ends with its verdict.
 
+use test_support::demo::write_only_copy;
+
 use super::*;
-use crate::support::demo::write_only_copy;
 
 /// Runs a command on a crashed broker in a terminal of `rows`, and returns every line that it printed.
 fn printed(command: &str, rows: u16) -> Vec<String> {

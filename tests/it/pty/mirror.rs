@@ -42,7 +42,7 @@ fn mirror_without_a_command_shows_what_is_named_and_plans_for_the_flows_target()
     // Naming a broker prevents the chooser, whatever runs on this host.
     let (config, mm2) = (demo.tree.config.to_str().unwrap(), demo.mm2.to_str().unwrap());
     // Both the local cluster and the target are a port of this process that closes every connection.
-    let client = crate::support::fake_broker::unreachable_cluster(temp.path());
+    let client = test_support::fake_broker::unreachable_cluster(temp.path());
     let properties = std::fs::read_to_string(&client).unwrap();
     let target = properties.trim().replace("bootstrap.servers", "secondary");
     let words = [

@@ -32,22 +32,22 @@ use krescue::engine::{JobState, list_jobs};
 
 use crate::cli::preflight_stop::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say};
-use crate::support::apply::contents;
-use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::Tree;
-use crate::support::jobs::{StartedJob, halt_job};
-use crate::support::namespace::{alone, inside};
-use crate::support::program::{open_terminal, program, run};
-use crate::support::terminal::{TIMEOUT, Terminal, confirm};
-use crate::support::test_host::for_terminal;
-use crate::support::watch::Watch;
 use nix::sys::signal::Signal;
 use portable_pty::CommandBuilder;
+use test_support::apply::contents;
+use test_support::fake_broker::FakeBroker;
+use test_support::fixture::Tree;
+use test_support::jobs::{StartedJob, halt_job};
+use test_support::namespace::{alone, inside};
+use test_support::program::{open_terminal, program, run};
+use test_support::terminal::{TIMEOUT, Terminal, confirm};
+use test_support::test_host::for_terminal;
+use test_support::watch::Watch;
 
 /// Opens the dashboard over the broker of `home`.
 fn dashboard_of(home: &Path, more: &[&str]) -> Terminal {
     let config = home.join("server.properties");
-    let client = crate::support::fake_broker::unreachable_cluster(home);
+    let client = test_support::fake_broker::unreachable_cluster(home);
     let words = ["--config", config.to_str().unwrap(), "--command-config", &client];
     open_terminal(&[&words, more].concat(), home, (117, 32))
 }

@@ -1,10 +1,10 @@
 //! The mouse, the order of tables, and the copy of a command.
 
 use base64::Engine as _;
+use test_support::terminal::confirmation_phrase;
 use vt100::MouseProtocolMode;
 
 use super::*;
-use crate::support::terminal::confirmation_phrase;
 
 const WHEEL_DOWN: &str = "\x1b[<65;10;10M";
 

@@ -5,13 +5,13 @@ use std::fs;
 
 use krescue::demo::{write_broker, write_crashed};
 use tempfile::TempDir;
+use test_support::fake_broker::unreachable_cluster;
+use test_support::lock::{hold_lock, hold_lock_as_broker};
+use test_support::namespace::mount_tmpfs;
+use test_support::release::hide_release;
+use test_support::terminal::{confirmation_phrase, shows_whole};
 
 use super::*;
-use crate::support::fake_broker::unreachable_cluster;
-use crate::support::lock::{hold_lock, hold_lock_as_broker};
-use crate::support::namespace::mount_tmpfs;
-use crate::support::release::hide_release;
-use crate::support::terminal::{confirmation_phrase, shows_whole};
 
 const SIZE: (u16, u16) = (80, 24);
 const START: &str = "Next: start the broker";

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use test_support::fake_broker::unreachable_cluster;
+use test_support::terminal::confirmation_phrase;
+
 use super::demos::demo;
 use super::*;
-use crate::support::fake_broker::unreachable_cluster;
-use crate::support::terminal::confirmation_phrase;
 
 const SIZE: (u16, u16) = (160, 45);
 
@@ -39,7 +40,7 @@ fn size_after(text: &str, words: &str) -> String {
 #[ignore = "slow"]
 fn every_command_gives_the_cut_one_count() {
     let home = tempfile::tempdir().unwrap();
-    let tree = crate::support::demo::write_only_copy(home.path());
+    let tree = test_support::demo::write_only_copy(home.path());
     for command in
         ["preflight", "preflight --verbose", "recover", "recover --verbose", "recover --decide payments-1=like-kafka"]
     {
@@ -53,7 +54,7 @@ fn every_command_gives_the_cut_one_count() {
 #[ignore = "slow"]
 fn the_commands_and_the_dashboard_count_the_same_partitions() {
     let home = tempfile::tempdir().unwrap();
-    let tree = crate::support::demo::write_only_copy(home.path());
+    let tree = test_support::demo::write_only_copy(home.path());
     let config = tree.config.to_str().unwrap();
     for command in ["status", "scan", "recover"] {
         let out = run(home.path(), &["--config", config, "--kafka-version", "4.4.0", command]).out;
@@ -71,7 +72,7 @@ fn the_commands_and_the_dashboard_count_the_same_partitions() {
 #[ignore = "slow"]
 fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
     let home = tempfile::tempdir().unwrap();
-    let tree = crate::support::demo::write_only_copy(home.path());
+    let tree = test_support::demo::write_only_copy(home.path());
     let config = tree.config.to_str().unwrap();
     let [preflight, _, status] = ["preflight", "recover", "status"]
         .map(|it| run(home.path(), &["--config", config, "--kafka-version", "4.4.0", it]).out);
@@ -184,7 +185,7 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
 #[test]
 fn a_cleanup_and_the_verdict_count_the_same_expired_records() {
     let home = tempfile::tempdir().unwrap();
-    let tree = crate::support::demo::write_only_copy(home.path());
+    let tree = test_support::demo::write_only_copy(home.path());
     for command in [&["preflight"][..], &["cleanup", "--past-retention", "--quarantine", "none"]] {
         let options = ["--config", tree.config.to_str().unwrap(), "--kafka-version", "4.4.0"];
         let ran = run(home.path(), &[&options[..], command].concat());

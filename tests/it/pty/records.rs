@@ -4,10 +4,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use krescue::demo::write_crashed;
+use test_support::fixture::{BATCH, BatchSpec, aborted_transaction};
+use test_support::namespace::mount_tmpfs;
 
 use super::*;
-use crate::support::fixture::{BATCH, BatchSpec, aborted_transaction};
-use crate::support::namespace::mount_tmpfs;
 
 fn demo(temp: &Path) -> Terminal {
     let mut terminal = open_terminal(&["demo"], temp, (80, 24));

@@ -1,14 +1,14 @@
 //! Lasting and temporary changes of a topic's retention, against mock brokers.
 
 use krescue::demo::write_broker;
+use test_support::apply::copy_tree;
+use test_support::fixture::Tree;
+use test_support::lock::hold_lock_as_broker;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{open_terminal, run};
+use test_support::terminal::{Terminal, confirm};
 
 use crate::live::scripted::Scripted;
-use crate::support::apply::copy_tree;
-use crate::support::fixture::Tree;
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{open_terminal, run};
-use crate::support::terminal::{Terminal, confirm};
 
 /// Opens the plan for a time `limit`, while the other brokers have `usable` of 1,000,000 bytes free.
 fn plan(usable: i64, limit: &str) -> (Scripted, Terminal, impl Sized + use<>) {

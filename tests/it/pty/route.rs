@@ -1,8 +1,9 @@
 //! The whole route on one screen, and its run.
 
+use test_support::namespace::needs_privileges;
+
 use super::demos::demo;
 use super::*;
-use crate::support::namespace::needs_privileges;
 
 /// Opens the route, and confirms it. Returns its first screen.
 fn run_route(terminal: &mut Terminal, key: &str) -> String {

@@ -4,13 +4,14 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::path::Path;
 
+use test_support::fake_broker::FakeBroker;
+use test_support::namespace::{inside_with, mount_tmpfs, needs_root};
+use test_support::program::{program, run};
+use test_support::terminal::{Terminal, confirm, confirmation_phrase};
+use test_support::test_host::for_terminal;
+
 use crate::cli::preflight_stop::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say, say_as};
-use crate::support::fake_broker::FakeBroker;
-use crate::support::namespace::{inside_with, mount_tmpfs, needs_root};
-use crate::support::program::{program, run};
-use crate::support::terminal::{Terminal, confirm, confirmation_phrase};
-use crate::support::test_host::for_terminal;
 
 const PROGRAMS: &str = "/etc/supervisor/conf.d/all.conf";
 

@@ -1,8 +1,9 @@
 //! A broker that starts.
 
+use test_support::volumes::remount_tmpfs;
+
 use super::*;
 use crate::cli::startup_advice::{DISK_FULL, full_host, log_startups, start};
-use crate::support::volumes::remount_tmpfs;
 
 /// The release that wrote the log dirs. An older one could not start on them.
 const VERSION: [&str; 2] = ["--kafka-version", "4.4.0"];

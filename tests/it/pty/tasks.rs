@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use tempfile::TempDir;
-
-use crate::support::program::open_terminal;
-use crate::support::terminal::{TIMEOUT, Terminal, confirmation_phrase};
+use test_support::program::open_terminal;
+use test_support::terminal::{TIMEOUT, Terminal, confirmation_phrase};
 
 const ENTER: &str = "\r";
 
@@ -130,7 +129,7 @@ fn recovering_takes_at_most_8_keys() {
     user.recover();
     let config = user.broker().join("server.properties");
     let words = ["--config", config.to_str().unwrap(), "--kafka-version", "4.4.0", "preflight"];
-    let preflight = crate::support::program::run(user.temp.path(), &words);
+    let preflight = test_support::program::run(user.temp.path(), &words);
     assert!(preflight.out.contains("SAFE TO START"), "{}", preflight.out);
     user.finish_within(8);
 }

@@ -1,11 +1,11 @@
 //! The verdict and the checks behind it.
 
 use krescue::demo::write_broker;
+use test_support::fake_broker::unreachable_cluster;
+use test_support::fixture::file_name;
+use test_support::lock::hold_lock;
 
 use super::*;
-use crate::support::fake_broker::unreachable_cluster;
-use crate::support::fixture::file_name;
-use crate::support::lock::hold_lock;
 
 /// The demo's broker in a folder of its own. Its cluster answers from a recording, so nothing opens a connection.
 struct Host(tempfile::TempDir);
@@ -36,7 +36,7 @@ impl Host {
         options.map(str::to_owned).to_vec()
     }
 
-    fn run(&self, command: &[&str]) -> crate::support::program::RunOutput {
+    fn run(&self, command: &[&str]) -> test_support::program::RunOutput {
         let options = self.options();
         let options = options.iter().map(String::as_str);
         run(self.0.path(), &options.chain(command.iter().copied()).collect::<Vec<_>>())
@@ -110,7 +110,7 @@ fn dashboard_and_preflight_agree_on_a_torn_tail() {
 #[test]
 fn dashboard_and_preflight_agree_on_a_corrupt_batch() {
     let folder = tempfile::tempdir().unwrap();
-    crate::support::demo::write_only_copy(folder.path());
+    test_support::demo::write_only_copy(folder.path());
     Host(folder).assert_both_say("DO NOT START");
 }
 
@@ -203,7 +203,7 @@ fn a_recovery_uses_the_plan_of_the_check() {
 /// Returns a log dir whose scan takes far longer than a test: its 2,048 partitions are links to one large segment.
 fn endless_scan() -> (Tree, Terminal) {
     let tree = Tree::t4();
-    let batches = (0..400).map(|it| crate::support::fixture::segment(it * 1000));
+    let batches = (0..400).map(|it| test_support::fixture::segment(it * 1000));
     tree.write("large", batches.collect::<Vec<_>>().concat());
     for number in 0..2048 {
         let dir = tree.path(&format!("d1/u-{number}"));

@@ -7,10 +7,9 @@
 use krescue::log::FindingCode;
 use krescue::plan::{HandOver, LossDecision, OnLoss, PartitionPlan, RecoveryInputs, StopState, Verdict};
 use krescue::terms::Offset;
-
-use crate::support::fixture::{BATCH, SEGMENT, segment};
-use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};
+use test_support::fixture::{BATCH, SEGMENT, segment};
+use test_support::memory_dir::MemoryDir;
+use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};
 
 fn decided(on_loss: OnLoss, hand_over: HandOver) -> RecoveryInputs {
     RecoveryInputs { on_loss, hand_over, ..inputs(0) }

@@ -7,9 +7,8 @@ use krescue::engine::{JobOutcome, PlanSpec, start_plan};
 use krescue::log::{Finding, FindingCode, Severity};
 use krescue::plan::{HandOver, LogDirPlan, Verdict};
 use krescue::terms::{KafkaVersion, Timestamp};
-
-use crate::support::apply::{apply, contents, stored};
-use crate::support::fixture::{SEGMENT, Tree, segment};
+use test_support::apply::{apply, contents, stored};
+use test_support::fixture::{SEGMENT, Tree, segment};
 
 const DELETED: &str = "t-9.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete";
 const STRAY: &str = "t-1.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-stray";

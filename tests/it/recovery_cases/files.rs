@@ -4,10 +4,9 @@ use krescue::format::file_name::{FileKind, segment_file_name};
 use krescue::log::FindingCode;
 use krescue::plan::{OnLoss, RecoveryInputs, Verdict};
 use krescue::terms::{KafkaVersion, Offset};
-
-use crate::support::fixture::{BATCH, BatchSpec, indexes, segment};
-use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, open_transaction, run, t4, wrong_prefixes};
+use test_support::fixture::{BATCH, BatchSpec, indexes, segment};
+use test_support::memory_dir::MemoryDir;
+use test_support::memory_t4::{bytes_of, codes, inputs, log_name, open_transaction, run, t4, wrong_prefixes};
 
 fn name(base: i64, kind: FileKind) -> String {
     segment_file_name(Offset(base), kind)

@@ -4,10 +4,9 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 
 use serde_json::{Value, json};
-
-use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, indexes, segment};
-use crate::support::program::{RunOutput, run};
+use test_support::apply::contents;
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, indexes, segment};
+use test_support::program::{RunOutput, run};
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 

@@ -4,10 +4,9 @@
 use krescue::format::producer_snapshot;
 use krescue::plan::{OnLoss, RecoveryInputs};
 use krescue::terms::Offset;
-
-use crate::support::fixture::{BATCH, BatchSpec, aborted_transaction, file_name};
-use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{bytes_of, inputs, log_name, open_transaction, run, t4, wrong_prefixes};
+use test_support::fixture::{BATCH, BatchSpec, aborted_transaction, file_name};
+use test_support::memory_dir::MemoryDir;
+use test_support::memory_t4::{bytes_of, inputs, log_name, open_transaction, run, t4, wrong_prefixes};
 
 /// An offset too large for any segment of `T4`.
 const FAR: i64 = 1 << 32;

@@ -4,10 +4,9 @@ use krescue::format::file_name::{FileKind, segment_file_name};
 use krescue::log::FindingCode;
 use krescue::plan::{LossReason, OnLoss, RecoveryInputs, StepAction, StopState, Verdict};
 use krescue::terms::{KafkaVersion, Offset};
-
-use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, indexes, segment};
-use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT, indexes, segment};
+use test_support::memory_dir::MemoryDir;
+use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};
 
 /// An offset just above the range that a segment with base offset 0 can index.
 const FAR: i64 = (1 << 31) + 5;

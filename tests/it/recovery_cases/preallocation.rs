@@ -3,9 +3,8 @@
 use krescue::log::FindingCode;
 use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, StepAction, StopState, Verdict};
 use krescue::terms::{Offset, Position};
-
-use crate::support::fixture::{SEGMENT, segment};
-use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
+use test_support::fixture::{SEGMENT, segment};
+use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
 
 fn preallocated(recovery_point: i64) -> RecoveryInputs {
     RecoveryInputs {

@@ -2,9 +2,8 @@
 //! step.
 
 use krescue::plan::{OnLoss, RecoveryInputs};
-
-use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{bytes_of, inputs, t4, wrong_prefixes};
+use test_support::memory_dir::MemoryDir;
+use test_support::memory_t4::{bytes_of, inputs, t4, wrong_prefixes};
 
 const KINDS: [&str; 4] = ["log", "index", "timeindex", "txnindex"];
 

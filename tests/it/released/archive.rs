@@ -9,11 +9,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use krescue::cli::Recording;
 use serde_json::Value;
-
-use crate::support::apply::contents;
-use crate::support::golden_archive::{Files, unpack};
-use crate::support::namespace::mount_tmpfs;
-use crate::support::program::{RunOutput, run};
+use test_support::apply::contents;
+use test_support::golden_archive::{Files, unpack};
+use test_support::namespace::mount_tmpfs;
+use test_support::program::{RunOutput, run};
 
 /// Where the files were written.
 pub(super) const ROOT: &str = "/srv";

@@ -15,5 +15,5 @@ mod unnamed;
 
 /// Reruns the calling test where it sees no process of another test, which may have files of the same paths open.
 fn inside_alone() -> bool {
-    crate::support::namespace::inside_with(&["--pid", "--fork", "--mount-proc"])
+    test_support::namespace::inside_with(&["--pid", "--fork", "--mount-proc"])
 }

@@ -5,10 +5,10 @@ use std::sync::LazyLock;
 
 use krescue::engine::LiveStore;
 use serde_json::Value;
+use test_support::program::{RunOutput, run};
 
 use super::archive::{Archive, ROOT};
 use crate::released::inside_alone;
-use crate::support::program::{RunOutput, run};
 
 static ARCHIVE: LazyLock<Archive> = LazyLock::new(|| Archive::open("format-1"));
 

@@ -5,9 +5,8 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
-
-use crate::support::fixture::Tree;
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::Tree;
+use test_support::program::{RunOutput, run};
 
 const DAY_S: u64 = 86_400;
 /// The time of the fixture's first record, in seconds. Its last one is 400 s later.

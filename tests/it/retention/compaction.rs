@@ -5,10 +5,9 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-
-use crate::support::fixture::{BatchSpec, Tree};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{BatchSpec, Tree};
+use test_support::lock::hold_lock_as_broker;
+use test_support::program::{RunOutput, run};
 
 /// A batch with a key of 8 bytes and a value of 1,000: a header of 61 bytes, and 9 that frame the record.
 const VALUE: u64 = 1078;
@@ -44,7 +43,7 @@ fn broker(segments: &[Segment], cleaned: i64, end: i64) -> Tree {
     tree.write("d1/cleaner-offset-checkpoint", format!("0\n1\nt 0 {cleaned}\n"));
     // A checkpoint from long after the records would show that the cleaner has skipped the partition.
     let written = std::time::UNIX_EPOCH + Duration::from_secs(1_700_000_000);
-    crate::support::fixture::set_modified(&tree.path("d1/cleaner-offset-checkpoint"), written);
+    test_support::fixture::set_modified(&tree.path("d1/cleaner-offset-checkpoint"), written);
     tree
 }
 

@@ -13,8 +13,7 @@ use krescue::plan::retention::{
 };
 use krescue::terms::Timestamp;
 use serde_json::Value;
-
-use crate::support::golden_archive::{Files, below, unpack};
+use test_support::golden_archive::{Files, below, unpack};
 
 const PACKED: &[u8] = include_bytes!("../../golden/retention/cases.tar.zst");
 

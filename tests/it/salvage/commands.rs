@@ -4,11 +4,11 @@ use std::fs;
 
 use krescue::demo::{DemoTree, write_broker, write_crashed};
 use serde_json::json;
+use test_support::apply::contents;
+use test_support::fixture::{BATCH, BatchSpec, Tree, indexes, segment};
+use test_support::program::{RunOutput, run};
 
 use super::{APPLY, damaged, krescue, ranges, read, salvage};
-use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, BatchSpec, Tree, indexes, segment};
-use crate::support::program::{RunOutput, run};
 
 fn on_demo(home: &std::path::Path, broker: &DemoTree, words: &[&str]) -> RunOutput {
     let version = broker.kafka_version.to_string();

@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use test_support::fixture::{BatchSpec, Tree};
+
 use super::{krescue, read, salvage};
-use crate::support::fixture::{BatchSpec, Tree};
 
 /// Returns a batch of one record. Leader epoch 3 starts at offset 60.
 fn batch(base: i64) -> Vec<u8> {

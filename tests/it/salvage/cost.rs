@@ -5,11 +5,11 @@ use std::os::unix::fs::FileExt as _;
 
 use krescue::engine::{JobEvent, Phase, start_plan};
 use krescue::format::producer_snapshot;
+use test_support::fixture::{BatchSpec, Tree};
+use test_support::program::{RunOutput, run_output};
+use test_support::{BINARY, test_host};
 
 use super::{APPLY, krescue, read, salvage, spec};
-use crate::support::fixture::{BatchSpec, Tree};
-use crate::support::program::{RunOutput, run_output};
-use crate::support::test_host::{self, BINARY};
 
 /// Each segment has 100 batches of 10 records, and about this many bytes.
 const SIZE: u64 = 8_000_000;

@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::apply::contents;
+use test_support::fixture::{BATCH, BatchSpec, Tree, file_name, segment};
 
 use super::{APPLY, krescue, ranges, read, salvage};
-use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, BatchSpec, Tree, file_name, segment};
 
 /// Returns `T4` with zeros in batches 7 to 10 of its second segment, and an intact copy in `d2`.
 fn with_donor() -> Tree {

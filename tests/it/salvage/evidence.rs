@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::apply::contents;
+use test_support::fixture::{BATCH, BatchSpec, Tree, segment};
 
 use super::{krescue, ranges, read, salvage};
-use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, BatchSpec, Tree, segment};
 
 /// Returns `T4` with a sector of another log in its second segment. Two of its batches are whole, and their offsets fit.
 fn with_foreign_sector() -> Tree {
@@ -84,7 +84,7 @@ fn the_next_step_keeps_ambiguous_batches_and_export_prints_them_on_request() {
     let home = tempfile::tempdir().unwrap();
     let broker = krescue::demo::write_crashed(home.path()).unwrap();
     let global = ["--config", broker.config.to_str().unwrap(), "--kafka-version", "4.4.0"];
-    let run = |words: &[&[&str]]| crate::support::program::run(home.path(), &words.concat());
+    let run = |words: &[&[&str]]| test_support::program::run(home.path(), &words.concat());
     let path = home.path().join("data2/orders-0/00000000000000000198.log");
     let mut bytes = fs::read(&path).unwrap();
     let mut starts = vec![0];
@@ -130,7 +130,7 @@ fn verify_reports_a_magic_that_only_consumers_reject_and_salvage_corrects_it() {
 fn verify_names_a_log_dir_that_it_cannot_read() {
     let tree = Tree::t4();
     let words = ["--log-dirs", "d1,gone", "--kafka-version", "4.4.0", "verify", "--json"];
-    let ran = crate::support::program::run(&tree.path("."), &words).exits(3);
+    let ran = test_support::program::run(&tree.path("."), &words).exits(3);
     assert!(ran.finding("log_dir").to_string().contains("gone"));
 }
 

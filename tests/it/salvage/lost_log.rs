@@ -3,11 +3,11 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::apply::contents;
+use test_support::fixture::{BATCH, SEGMENT, Tree, indexes, segment};
+use test_support::program::RunOutput;
 
 use super::{APPLY, krescue, ranges, read, salvage};
-use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, SEGMENT, Tree, indexes, segment};
-use crate::support::program::RunOutput;
 
 /// The ways to lose the only segment.
 const LOSSES: [fn(&Tree); 3] = [

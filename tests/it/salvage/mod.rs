@@ -19,9 +19,8 @@ use krescue::engine::PlanSpec;
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
 use serde_json::Value;
-
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::program::{RunOutput, run};
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
 const APPLY: [&str; 2] = ["--apply", "--yes-to-all"];

@@ -3,10 +3,10 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::apply::contents;
+use test_support::fixture::{BATCH, Tree, segment};
 
 use super::{krescue, ranges, read, salvage};
-use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, Tree, segment};
 
 fn remove_segment(tree: &Tree, base: i64) {
     for suffix in ["log", "index", "timeindex"] {

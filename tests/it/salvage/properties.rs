@@ -2,12 +2,12 @@
 
 use krescue::engine::{JobOutcome, PlanStore, plan_here};
 use proptest::prelude::*;
+use test_support::apply::apply;
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::fixture::{BATCH, SEGMENT, Tree, segment};
+use test_support::sweep;
 
 use super::{read, spec};
-use crate::support::apply::apply;
-use crate::support::faults::{Fault, FaultyStorage};
-use crate::support::fixture::{BATCH, SEGMENT, Tree, segment};
-use crate::support::sweep;
 
 #[derive(Debug, Clone)]
 enum Damage {

@@ -5,15 +5,14 @@ use std::fs;
 use krescue::disk::{DiskAction, RealStorage};
 use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_here, plan_undo};
 use krescue::terms::Offset;
+use test_support::apply::{apply, contents};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::fixture::{BATCH, Tree, segment};
+use test_support::preload::FAILING_LIBC;
+use test_support::program::{program, run_output};
+use test_support::test_host::preload;
 
 use super::{NOW, read, spec};
-use crate::support::preload::FAILING_LIBC;
-use crate::support::test_host::preload;
-
-use crate::support::apply::{apply, contents};
-use crate::support::faults::{Fault, FaultyStorage};
-use crate::support::fixture::{BATCH, Tree, segment};
-use crate::support::program::{program, run_output};
 
 /// Returns storage in which reads of the second segment have this fault.
 fn faulty(tree: &Tree, fault: Fault) -> FaultyStorage {

@@ -3,11 +3,11 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::fixture::{BATCH, BatchSpec, Tree, indexes};
+use test_support::random::Random;
+use test_support::sweep;
 
 use super::{APPLY, krescue, ranges, read, salvage};
-use crate::support::fixture::{BATCH, BatchSpec, Tree, indexes};
-use crate::support::random::Random;
-use crate::support::sweep;
 
 #[track_caller]
 fn assert_nothing_lost(tree: &Tree, records: usize, what: &str) {

@@ -6,10 +6,10 @@ use krescue::format::producer_snapshot::{self, SnapshotEntry};
 use krescue::format::txn_index::{self, AbortedTxn};
 use krescue::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use serde_json::{Value, json};
+use test_support::fixture::{Tree, aborted_transaction};
+use test_support::program::RunOutput;
 
 use super::{krescue, ranges, read, salvage};
-use crate::support::fixture::{Tree, aborted_transaction};
-use crate::support::program::RunOutput;
 
 /// Each batch has this size and one offset.
 const SIZE: usize = 78;

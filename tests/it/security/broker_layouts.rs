@@ -3,16 +3,12 @@
 use std::os::unix::fs::chown;
 
 use serde_json::json;
+use test_support::program::RunOutput;
+use test_support::security::{PASSWORD, PROVIDERS, leaked, login_module};
 
-use self::host::{Host, KAFKA, ROOT, log_dirs_in};
 use super::broker_login::{inline_login, listener, logins, plain};
-use super::fixtures::{PASSWORD, PROVIDERS, leaked, login_module};
 use super::mock::MockBroker;
-use crate::support::program::RunOutput;
-
-#[expect(dead_code, clippy::duplicate_mod, reason = "the tests of the layouts use the rest")]
-#[path = "../launch/host.rs"]
-mod host;
+use crate::launch::host::{Host, KAFKA, ROOT, log_dirs_in};
 
 const CONFIG: &str = "/opt/kafka/config/server.properties";
 const START: &str = "/opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";

@@ -2,10 +2,13 @@
 
 use std::fs;
 
-use super::fixtures::{CLIENT_SECRET, MODULES, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, login_module};
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::RunOutput;
+use test_support::security::{
+    CLIENT_SECRET, MODULES, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, login_module,
+};
+
 use super::mock::{Host, MockBroker, TOKEN, tls, tls_with_key, token_endpoint};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::RunOutput;
 
 const REPLICAS: &str = "--config server.properties replicas --json";
 const WITH_LOGIN: &str = "--config server.properties --broker-login replicas --json";
@@ -211,7 +214,7 @@ fn the_dashboard_keeps_its_offer_until_the_login_can_be_read() {
     let settings = [PROVIDERS, &listener(&mock, "SASL_PLAINTEXT"), &inline_login("${dir:@/mount:password}")].concat();
     configure(&host, &settings);
     let words = ["--config", "server.properties"];
-    let mut terminal = crate::support::program::open_terminal(&words, host.folder.path(), (120, 30));
+    let mut terminal = test_support::program::open_terminal(&words, host.folder.path(), (120, 30));
     terminal.see("READ-ONLY");
     terminal.type_keys("5");
     terminal.see("Press L");

@@ -1,6 +1,7 @@
 //! The forms of a broker's certificate that are accepted, and the faults that are refused.
 
-use super::fixtures::TRUST;
+use test_support::security::TRUST;
+
 use super::mock::{Host, MockBroker, tls, tls_with_key};
 
 const VERSIONS: [&str; 2] = ["TLSv1.2", "TLSv1.3"];

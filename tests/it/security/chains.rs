@@ -1,8 +1,9 @@
 //! Certificate chains, each with the recorded answer of Kafka's Java client.
 
+use test_support::golden_archive::unpack;
+use test_support::sweep;
+
 use super::mock::{Host, MockBroker, tls_with_chain};
-use crate::support::golden_archive::unpack;
-use crate::support::sweep;
 
 /// A row for each chain: its name, `accepted` or `refused`, and Java's reason.
 const JAVA: &str = include_str!("../../golden/tls/java.tsv");

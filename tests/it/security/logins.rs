@@ -1,6 +1,7 @@
 //! JAAS files, OAUTHBEARER and the settings of Kerberos.
 
-use super::fixtures::{CLIENT_SECRET, MODULES, PASSWORD, login, login_module, oauth};
+use test_support::security::{CLIENT_SECRET, MODULES, PASSWORD, login, login_module, oauth};
+
 use super::mock::{Host, MockBroker, TOKEN, tls, token_endpoint};
 
 const PLAIN: &str = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n";

@@ -7,15 +7,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
 use tempfile::TempDir;
+use test_support::program::{RunOutput, program, run_output};
+use test_support::security::{leaked, stores, token_response, write_stores};
 use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
-
-use super::fixtures::{leaked, stores, token_response, write_stores};
-use crate::support::program::{RunOutput, program, run_output};
 
 pub(super) const METADATA: i16 = 3;
 const SASL_HANDSHAKE: i16 = 17;

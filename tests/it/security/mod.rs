@@ -4,7 +4,6 @@ mod broker_layouts;
 mod broker_login;
 mod certificates;
 mod chains;
-mod fixtures;
 mod logins;
 mod mock;
 mod providers;

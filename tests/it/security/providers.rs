@@ -1,6 +1,7 @@
 //! Config providers in the properties of clients, brokers and MirrorMaker 2.
 
-use super::fixtures::{PASSWORD, PROVIDERS, login};
+use test_support::security::{PASSWORD, PROVIDERS, login};
+
 use super::mock::{Host, MockBroker};
 
 fn host() -> Host {

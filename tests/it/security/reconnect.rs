@@ -7,8 +7,8 @@ use kafka_protocol::messages::AlterReplicaLogDirsRequest;
 use krescue::client::{Address, Client, ClientError, Recipient};
 use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
+use test_support::security::{PASSWORD, login};
 
-use super::fixtures::{PASSWORD, login};
 use super::mock::{Host, METADATA, MOVE, MockBroker};
 
 const TIMEOUT: Duration = Duration::from_mins(2);

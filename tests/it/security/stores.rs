@@ -1,8 +1,8 @@
 //! Key stores and trust stores, as `keytool` and `openssl` write them.
 
 use krescue::client::fuzzing;
+use test_support::security::{TRUST, inline_pem, key_store, stores};
 
-use super::fixtures::{TRUST, inline_pem, key_store, stores};
 use super::mock::{Host, MockBroker, tls, tls_with_key};
 
 fn mutual() -> MockBroker {

@@ -1,6 +1,7 @@
 //! A token endpoint that fails for a while, or sends interim responses.
 
-use super::fixtures::{CLIENT_SECRET, oauth};
+use test_support::security::{CLIENT_SECRET, oauth};
+
 use super::mock::{Host, MockBroker, TOKEN, scripted_endpoint};
 
 /// Settings with which only a permanent failure ends the attempts.

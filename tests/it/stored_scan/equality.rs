@@ -2,12 +2,12 @@
 
 use std::fs;
 
+use test_support::apply::contents;
+use test_support::random::Random;
+use test_support::sweep;
+
 use super::model::{next_offset, random_batch};
 use super::{APPLY, Host, MIB, edit, len_of};
-use crate::support::apply::contents;
-use crate::support::sweep;
-
-use crate::support::random::Random;
 
 /// Returns a segment with producers, transactions, leader epochs, gaps and unordered timestamps.
 fn random_segment(random: &mut Random) -> Vec<u8> {

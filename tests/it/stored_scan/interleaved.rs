@@ -8,15 +8,16 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use test_support::apply::{contents, copy_tree};
+use test_support::namespace::{inside, mount, needs_root};
+use test_support::random::Random;
+use test_support::sweep;
+use test_support::tools::can_mount_image;
+use test_support::volumes::{fast_temp_root, fast_tempdir};
+
 use super::APPLY;
 use super::model::{Change, Partition, Refetch};
 use super::node::{Node, run_in};
-use crate::support::apply::{contents, copy_tree};
-use crate::support::namespace::{inside, mount, needs_root};
-use crate::support::random::Random;
-use crate::support::sweep;
-use crate::support::tools::can_mount_image;
-use crate::support::volumes::{fast_temp_root, fast_tempdir};
 
 const CRASHES: usize = 5;
 const CHANGES: [Change; 11] = [

@@ -15,12 +15,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use krescue::format::producer_snapshot;
-
-use crate::support::fixture::{BatchSpec, Tree};
-use crate::support::memory_t4::open_transaction;
-use crate::support::program::{RunOutput, run_output};
-use crate::support::test_host::{self, BINARY};
-use crate::support::tools::can_trace;
+use test_support::fixture::{BatchSpec, Tree};
+use test_support::memory_t4::open_transaction;
+use test_support::program::{RunOutput, run_output};
+use test_support::tools::can_trace;
+use test_support::{BINARY, test_host};
 
 const MIB: u64 = 1 << 20;
 const STRACE: &str = "-ff -y -s0 -e trace=pread64 -o calls/thread";
@@ -163,8 +162,8 @@ fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
     let Some(host) = Host::new() else { return };
     for expected in [len_of(&host.segment), 0] {
         let command = test_host::for_terminal(&host.tracer(&["--seccomp-bpf"]));
-        let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
-        terminal.wait_for("verdict", crate::growth::reads::shows_verdict);
+        let mut terminal = test_support::terminal::Terminal::open(command, (200, 50));
+        terminal.wait_for("verdict", test_support::growth::reads::shows_verdict);
         terminal.type_keys("q");
         assert!(terminal.end());
         assert_eq!(host.bytes_read() / MIB, expected / MIB);

@@ -7,10 +7,10 @@ use std::path::PathBuf;
 
 use krescue::format::producer_snapshot;
 use rustix::fs::{FallocateFlags, fallocate};
+use test_support::fixture::{BatchSpec, aborted_transaction, file_name};
+use test_support::random::Random;
 
 use super::{edit, len_of};
-use crate::support::fixture::{BatchSpec, aborted_transaction, file_name};
-use crate::support::random::Random;
 
 /// Returns a batch or a transaction marker of one of 40 producers. The timestamps of such batches are unordered.
 pub(super) fn random_batch(random: &mut Random, base: i64, epoch: i32, max_value_len: usize) -> Vec<u8> {

@@ -5,13 +5,13 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::program::RunOutput;
+use test_support::random::Random;
+use test_support::sweep;
+use test_support::volumes::fast_temp_root;
 
 use super::model::Change;
 use super::node::{Node, run_in};
-use crate::support::program::RunOutput;
-use crate::support::random::Random;
-use crate::support::sweep;
-use crate::support::volumes::fast_temp_root;
 
 const MAGIC_LEN: usize = 8;
 

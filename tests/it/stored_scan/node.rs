@@ -13,12 +13,12 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
+use test_support::fixture::Tree;
+use test_support::program::{RunOutput, program, run_output};
+use test_support::random::Random;
 
 use super::GLOBAL;
 use super::model::Partition;
-use crate::support::fixture::Tree;
-use crate::support::program::{RunOutput, program, run_output};
-use crate::support::random::Random;
 
 const PARTITIONS: usize = 12;
 

@@ -7,12 +7,12 @@ use std::process::Stdio;
 
 use krescue::format::producer_snapshot;
 use rustix::fs::{FallocateFlags, fallocate};
+use test_support::fixture::BatchSpec;
+use test_support::namespace::needs_root;
+use test_support::program::{program, run, run_output};
+use test_support::test_host::program_as;
 
 use super::{APPLY, GLOBAL, Host, MIB, edit, len_of};
-use crate::support::fixture::BatchSpec;
-use crate::support::namespace::needs_root;
-use crate::support::program::{program, run, run_output};
-use crate::support::test_host::program_as;
 
 impl Host {
     /// Lets the service make one pass. Returns the length of the segment.
@@ -226,7 +226,7 @@ fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
     edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
     host.grow(13_000);
     let words: Vec<&str> = GLOBAL.split(' ').collect();
-    let mut terminal = crate::support::program::open_terminal(&words, &host.tree.path("."), (200, 50));
+    let mut terminal = test_support::program::open_terminal(&words, &host.tree.path("."), (200, 50));
     terminal.wait_for("the verdict", |it| it.contains("or start the broker"));
     terminal.type_keys("d");
     terminal.wait_for("the skipped bytes", |it| it.contains("Skipped"));

@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::volumes::remount_tmpfs;
+
 use super::{APPLY, Host, MIB, len_of};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::volumes::remount_tmpfs;
 
 fn with_state_volume(size: &str) -> Option<Host> {
     let host = inside().then(Host::new)??;

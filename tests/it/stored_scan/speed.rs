@@ -5,10 +5,10 @@ use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
+use test_support::fixture::{BatchSpec, aborted_transaction};
+use test_support::program::run;
 
 use super::{APPLY, GLOBAL, Host, MIB, edit, len_of};
-use crate::support::fixture::{BatchSpec, aborted_transaction};
-use crate::support::program::run;
 
 impl Host {
     fn saved_record(&self) -> PathBuf {

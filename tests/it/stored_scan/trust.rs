@@ -5,10 +5,11 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _, cho
 use std::path::Path;
 use std::process::Command;
 
+use test_support::apply::copy_tree;
+use test_support::namespace::{inside, mount, needs_root};
+use test_support::program::run_output;
+
 use super::{Host, MIB, edit, len_of};
-use crate::support::apply::copy_tree;
-use crate::support::namespace::{inside, mount, needs_root};
-use crate::support::program::run_output;
 
 impl Host {
     /// Overwrites bytes of the last batch, and keeps the length and the modification time.

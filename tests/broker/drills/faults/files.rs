@@ -4,10 +4,11 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
+use test_support::real_kafka::batches::batches;
+
 use super::Scene;
 use crate::drills::intact::{base_offset, segments, unflushed};
 use crate::drills::moments::truth::Cause;
-use crate::support::batches::batches;
 
 /// What happens to one partition.
 #[derive(Debug, Clone, Copy)]

@@ -5,6 +5,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use test_support::real_kafka::batches::batches;
+
 use super::files::filled_segments;
 use super::spill::Spill;
 use super::volume::Volume;
@@ -14,7 +16,6 @@ use crate::drills::judge::{Check, FLOOD, Failures, Unavoidable};
 use crate::drills::moments::space::ALERT_PERCENT;
 use crate::drills::moments::truth::{Cause, Truth};
 use crate::drills::node::{Node, POLL_INTERVAL};
-use crate::support::batches::batches;
 
 /// The flood fills the last 5% of this size in about a minute.
 const SIZE: u64 = 128 << 20;

@@ -13,11 +13,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Instant;
 
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::random::Random;
+
 use super::cluster::{Cluster, Shape};
 use super::judge::Unavoidable;
 use super::moments::truth::Cause;
-use crate::support::process::Process;
-use crate::support::random::Random;
 pub(super) use files::Damage;
 pub(super) use growth::{COMPACTED, GROWING};
 use load::Load;

@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rustix::fs::{major, minor};
-
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::run;
-use crate::support::process::Process;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::process::Process;
 
 pub(super) const SECTOR: usize = 4096;
 pub(super) const SIZE: u64 = 24 << 20;

@@ -10,6 +10,9 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use portable_pty::CommandBuilder;
+use test_support::real_kafka::kafka::run;
+use test_support::real_kafka::krescue::Answer;
+use test_support::terminal::Terminal;
 
 use super::judge::{GRACE, Judge, Moment, Recording};
 use super::space::{Producer, Space, Usage};
@@ -17,9 +20,6 @@ use super::statement::Statement;
 use super::timeline::{Tally, Timeline};
 use super::truth::{Cause, Period, Truth};
 use crate::drills::operator::binary;
-use crate::support::kafka::run;
-use crate::support::krescue::Answer;
-use crate::support::terminal::Terminal;
 
 /// The overview has room for the table of brokers at this size.
 const SIZE: (u16, u16) = (180, 48);

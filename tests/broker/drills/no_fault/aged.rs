@@ -9,12 +9,12 @@ use std::sync::Arc;
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
 use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::kafka::{JvmExtras, Kafka};
 
 use crate::drills::cluster::{Cluster, Shape};
 use crate::drills::node::{Node, Role};
-use crate::support::admin::Admin;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::{JvmExtras, Kafka};
 
 const SETTINGS: &str = "\
 broker.session.timeout.ms=12000

@@ -5,8 +5,6 @@
 //! cluster's place. A failed run keeps them in `states`, and krescue's output in `answers`.
 
 mod aged;
-#[path = "../../../it/support/alarms.rs"]
-mod alarms;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -15,16 +13,16 @@ use std::time::UNIX_EPOCH;
 
 use nix::sys::signal::Signal;
 use serde_json::json;
+use test_support::alarms::Moment;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::random::Random;
+use test_support::real_kafka::{isolation, tree};
 
-use self::alarms::Moment;
 use super::cluster::{Cluster, client_jar};
 use super::harness::{folder, run_in_namespaces};
 use super::judge::{Evidence, judge};
 use super::node::Node;
 use super::operator::binary;
-use crate::support::kafka::Kafka;
-use crate::support::random::Random;
-use crate::support::{isolation, tree};
 
 /// The names that appear during a roll, a compaction, a deletion, the creation of a topic and a move.
 const TRIGGERS: [&str; 10] = [

@@ -4,14 +4,14 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::krescue::Answer;
 
 use super::{Shift, binary};
 use crate::drills::faults::{COMPACTED, GROWING};
 use crate::drills::judge::Check;
 use crate::drills::moments::space::{ALARM_ENDS, ALERT_PERCENT};
 use crate::drills::node::POLL_INTERVAL;
-use crate::support::admin::Admin;
-use crate::support::krescue::Answer;
 
 const MAX_PLANS: usize = 3;
 /// Each growing topic fills a segment within this time.

@@ -3,11 +3,11 @@
 use std::process::Command;
 
 use serde_json::Value;
+use test_support::real_kafka::krescue::Answer;
 
 use super::{DeadEnd, Operator, Shift, binary, next_command};
 use crate::drills::dashboard::Dashboard;
 use crate::drills::judge::{Check, Unavoidable};
-use crate::support::krescue::Answer;
 
 /// The most keys that may free a running broker without a loss.
 const MAX_KEYS: usize = 6;

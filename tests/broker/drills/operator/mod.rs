@@ -22,12 +22,12 @@ use super::moments::Tally;
 use super::moments::truth::Truth;
 use super::node::POLL_INTERVAL;
 use super::passes::{Environment, Meter};
-use crate::examples::commands_under;
-use crate::support::admin::Admin;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::krescue::Answer;
-pub(super) use crate::support::krescue::binary;
-use crate::support::tree;
+use test_support::examples::commands_under;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::krescue::Answer;
+pub(super) use test_support::real_kafka::krescue::binary;
+use test_support::real_kafka::tree;
 
 const MAX_STEPS: usize = 8;
 /// The commands whose job is to read or copy segments, whatever was scanned before.

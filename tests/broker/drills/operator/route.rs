@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 use portable_pty::CommandBuilder;
+use test_support::terminal::{Terminal, confirmation_phrase};
 
 use super::{DeadEnd, Shift, binary};
 use crate::drills::account::{Account, Copies, Count, Entry, Occasion};
 use crate::drills::judge::{Check, FLOOD};
 use crate::drills::node::POLL_INTERVAL;
-use crate::support::terminal::{Terminal, confirmation_phrase};
 
 /// This covers two retention checks at Kafka's default interval.
 const RUN_TIMEOUT: Duration = Duration::from_mins(15);

@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 use serde_json::Value;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 
 use super::{DeadEnd, Operator, Shift};
 use crate::drills::judge::{Check, FLOOD, Unavoidable};
 use crate::drills::moments::truth::Truth;
 use crate::drills::node::POLL_INTERVAL;
-use crate::support::broker::STARTUP_TIMEOUT;
 
 impl Shift<'_> {
     /// Watches each broker in a restart loop until krescue says to stop it, or its supervisor gives up.

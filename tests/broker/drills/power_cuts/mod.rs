@@ -15,19 +15,19 @@ use std::sync::Arc;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{JvmExtras, Kafka, run};
+use test_support::real_kafka::krescue::{Answer, binary};
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::random::Random;
 
 use super::faults::Volume;
 use super::intact::{HIGH_WATERMARKS, checkpoint};
 use crate::broker_operations::eventually;
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::isolation;
-use crate::support::kafka::{JvmExtras, Kafka, run};
-use crate::support::krescue::{Answer, binary};
-use crate::support::process::Process;
-use crate::support::random::Random;
 use survey::{Survey, unflushed_segments};
 
 const VERSION: &str = "4.4.0";

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::real_kafka::batches::{Batch, batches};
+
 use crate::drills::intact::{
     HIGH_WATERMARKS, add_valid_batches, base_offset, checkpoint, entries, segments, unflushed,
 };
-use crate::support::batches::{Batch, batches};
 
 #[derive(Debug, Default)]
 pub(super) struct Survey {

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::trio::RunOutput;
 
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
-use crate::support::kafka::Kafka;
-use crate::support::trio::RunOutput;
 
 const VERSION: &str = "4.4.0";
 const RECORDS: i64 = 2500;

@@ -3,18 +3,16 @@
 //! Each test damages a copy of a 4.4.0 node that is its own only voter, asks `preflight`, and then
 //! starts the node.
 
-#[path = "../../../it/safety/metadata/log.rs"]
-mod log;
-
 use std::fs;
 
 use serde_json::Value;
 use tempfile::TempDir;
-
-use self::log::{EPOCH, Log, MAGIC, PAYLOAD, SNAPSHOT_193, feature, orphan_partition, segment, topic, unpack};
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Target;
+use test_support::metadata_log::{
+    EPOCH, Log, MAGIC, PAYLOAD, SNAPSHOT_193, feature, orphan_partition, segment, topic, unpack,
+};
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Target;
 
 const VERSION: &str = "4.4.0";
 const STARTED: &str = "Kafka Server started";

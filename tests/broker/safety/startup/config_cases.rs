@@ -5,9 +5,10 @@
 
 use std::fs;
 
+use test_support::real_kafka::random::Random;
+
 use super::node::Node;
 use super::{Case, Kind};
-use crate::support::random::Random;
 
 const NUMERIC_KEYS: [&str; 6] = [
     "log.retention.bytes",

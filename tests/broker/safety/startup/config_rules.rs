@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use krescue::settings::{ConfigCheck, ConfigIssueKind};
+use test_support::real_kafka::kafka::rows_of;
 
 use crate::reference_loader::work_folder;
-use crate::support::kafka::rows_of;
 
 const COMBINED: &str = "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@host:9093\n\
     listeners=PLAINTEXT://host:9092,CONTROLLER://host:9093\ncontroller.listener.names=CONTROLLER\nlog.dirs=/a,/b\n";

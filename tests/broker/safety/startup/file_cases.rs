@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::real_kafka::random::Random;
+
 use super::node::Node;
 use super::{Case, Kind};
-use crate::support::random::Random;
 
 const METADATA: &str = "data1/__cluster_metadata-0";
 

@@ -10,8 +10,9 @@ mod node;
 
 use std::fmt::Write as _;
 
+use test_support::real_kafka::random::Random;
+
 use self::node::{Node, Verdict};
-use crate::support::random::Random;
 
 /// What is known about a case before the broker starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

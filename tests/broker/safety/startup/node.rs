@@ -8,13 +8,13 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::tree;
 
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
-use crate::support::kafka::Kafka;
-use crate::support::process::Process;
-use crate::support::tree;
 
 /// The topics that a snapshot covers, and those that are only in the metadata log after the newest snapshot.
 const OLD_TOPICS: [&str; 3] = ["old-a", "old-b", "old-c"];

@@ -452,7 +452,7 @@ fn every_setting_of_a_topic_is_shown_with_the_level_that_set_it() {
         "file.delete.delay.ms 60000 default",
     ] {
         let screen = session.screen(200, 60);
-        assert!(super::screen_text::shows_whole(&screen, text), "{text}\n{screen}");
+        assert!(test_support::screen_text::shows_whole(&screen, text), "{text}\n{screen}");
     }
     session.press(KeyCode::Esc);
     assert!(!session.screen(200, 50).contains("Settings of orders"));

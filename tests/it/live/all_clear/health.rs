@@ -4,11 +4,11 @@ use std::fs;
 use std::time::{Duration, Instant, SystemTime};
 
 use serde_json::json;
+use test_support::fixture::set_modified;
+use test_support::namespace::{inside, list_in_fstab, mount_tmpfs};
 
 use super::host::{Blindness, METADATA_LOG, SERVER_LOG, TestHost, WATERMARKS, file};
 use super::{AllClear, Fault};
-use crate::support::fixture::set_modified;
-use crate::support::namespace::{inside, list_in_fstab, mount_tmpfs};
 
 /// Makes the host that of the mock broker 2, with all replicas in sync.
 pub(super) fn serve_as_broker_2(host: &mut TestHost) {
@@ -87,7 +87,7 @@ fn without_a_login_only_a_broker_that_has_stopped_both_of_its_writers_fails_the_
     assert!(begin.elapsed() >= Duration::from_secs(20));
     host.run("status").exits(3);
     for name in [METADATA_LOG, WATERMARKS] {
-        let old = crate::support::fixture::modified(&host.path(name));
+        let old = test_support::fixture::modified(&host.path(name));
         touch(name);
         assert!(!is_hung(), "{name}");
         set_modified(&host.path(name), old);
@@ -115,7 +115,7 @@ fn a_filling_disk_fails_the_status_and_leads_the_fleet_table() {
     let mut host = TestHost::stopped();
     fs::rename(host.path("d1"), host.path("source")).unwrap();
     mount_tmpfs(&host.path("d1"), "size=256m");
-    crate::support::apply::copy_tree(&host.path("source/."), &host.path("d1"));
+    test_support::apply::copy_tree(&host.path("source/."), &host.path("d1"));
     serve_as_broker_2(&mut host);
     let healthy = host.run("status --json").exits(0).kind("status").remove(0);
     host.cluster.tree.write("d1/archive.tar", vec![1; 244 << 20]);

@@ -8,13 +8,14 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
+use test_support::fake_broker::FakeBroker;
+use test_support::fixture::set_modified;
+use test_support::preload::FAILING_LIBC;
+use test_support::program::{RunOutput, program, run_output};
+use test_support::test_host::preload;
+
 use crate::live::leaders::assign;
 use crate::live::scripted::{Scripted, int, list, long, metadata_batch, short, text};
-use crate::support::fake_broker::FakeBroker;
-use crate::support::fixture::set_modified;
-use crate::support::preload::FAILING_LIBC;
-use crate::support::program::{RunOutput, program, run_output};
-use crate::support::test_host::preload;
 
 pub(super) const CONFIG: &str = "config/server.properties";
 pub(super) const SERVER_LOG: &str = "logs/server.log";
@@ -64,7 +65,7 @@ impl TestHost {
         let host = Self { cluster, process: None, controllers: Vec::new(), options: String::new() };
         host.configure(&format!(
             "process.roles=broker\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters=9@{}",
-            crate::support::ports::closing_port()
+            test_support::ports::closing_port()
         ));
         host.log("INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)");
         host

@@ -5,9 +5,10 @@ mod host;
 mod start;
 mod stop;
 
+use test_support::random::Random;
+use test_support::sweep;
+
 use self::host::{Blindness, TestHost};
-use crate::support::random::Random;
-use crate::support::sweep;
 
 /// A fault, and the sources that show it. Each of them is blinded in turn, and then others by chance.
 struct Fault {

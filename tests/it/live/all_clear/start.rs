@@ -4,9 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use test_support::namespace::{inside, mount, needs_root};
+
 use super::host::{Blindness, CONFIG, METADATA_LOG, SERVER_LOG, TestHost, WATERMARKS, file};
 use super::{AllClear, Fault};
-use crate::support::namespace::{inside, mount, needs_root};
 
 const ACTIVE_SEGMENT: &str = "d1/t-0/00000000000000003000.log";
 const EPOCHS: &str = "d1/t-0/leader-epoch-checkpoint";

@@ -5,12 +5,12 @@ use std::net::{TcpListener, TcpStream};
 use std::time::{Duration, SystemTime};
 
 use krescue::terms::Uuid;
+use test_support::fixture::{TOPIC_ID, set_modified};
+use test_support::ports::stop_listening;
 
 use super::host::{Blindness, CONFIG, METADATA_LOG, TestHost, WATERMARKS, file};
 use super::{AllClear, Fault};
 use crate::live::scripted::{int, list, long, metadata_batch, short, text};
-use crate::support::fixture::{TOPIC_ID, set_modified};
-use crate::support::ports::stop_listening;
 
 const API_VERSIONS: i16 = 18;
 const DESCRIBE_QUORUM: i16 = 55;

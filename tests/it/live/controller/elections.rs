@@ -9,10 +9,10 @@ use std::thread;
 
 use serde_json::json;
 use tempfile::TempDir;
+use test_support::program::{RunOutput, run};
 
 use super::{ELECT, QUORUM, REASSIGN, REASSIGNMENTS};
 use crate::live::scripted::{body, int, list, long, short, text};
-use crate::support::program::{RunOutput, run};
 
 const APPLY: &str = "elect --apply --yes-to-all";
 const ASSIGNMENT: [i32; 4] = [1, 2, 3, 4];

@@ -2,10 +2,10 @@
 
 use krescue::engine::LiveStore;
 use serde_json::Value;
+use test_support::namespace::inside_with;
+use test_support::program::run;
 
 use super::{archives, archives_since, assert_includes};
-use crate::support::namespace::inside_with;
-use crate::support::program::run;
 
 #[test]
 fn every_kind_of_admin_plan_is_found_by_its_hash() {

@@ -13,9 +13,9 @@ use krescue::engine::PlanStore;
 use krescue::plan::RecoveryPlan;
 use lz4_flex::frame::FrameDecoder;
 use serde_json::Value;
+use test_support::program::{RunOutput, run};
 
 use super::archive::{Archive, ROOT};
-use crate::support::program::{RunOutput, run};
 
 /// The released commits, oldest first.
 const RELEASES: [&str; 4] = ["1abdcf8b", "753c681c", "fc862af5", "b715774f"];

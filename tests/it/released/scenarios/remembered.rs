@@ -8,11 +8,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use serde_json::Value;
+use test_support::fake_broker::FakeBroker;
+use test_support::namespace::inside_with;
 
 use super::{archives_since, assert_done, assert_includes, assert_log_dirs, folder, on_host};
 use crate::released::inside_alone;
-use crate::support::fake_broker::FakeBroker;
-use crate::support::namespace::inside_with;
 
 /// Replaces the value at `pointer` in a JSON file, and returns the earlier content.
 fn replace_value(file: &Path, pointer: &str, value: Value) -> Value {

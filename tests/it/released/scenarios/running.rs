@@ -2,11 +2,11 @@
 
 use krescue::engine::LiveStore;
 use serde_json::Value;
+use test_support::program::run;
 
 use super::{archives_since, assert_includes, folder, on_host};
 use crate::released::archive::Archive;
 use crate::released::inside_alone;
-use crate::support::program::run;
 
 const HOST: &str = "broker";
 

@@ -2,10 +2,11 @@
 
 use std::fs;
 
+use test_support::golden_archive::unpack;
+use test_support::sweep;
+
 use super::watch::{outcome, watch_with};
 use crate::cli::last_stop::Host;
-use crate::support::golden_archive::unpack;
-use crate::support::sweep;
 
 const VERSIONS: [&str; 2] = ["3.9.1", "4.4.0"];
 /// Each fault, a part of Kafka's output that must be quoted, and a part of the step.

@@ -3,8 +3,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 const IDENTITY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 const POLICY: &str = "replication.policy.class";

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 const JOB: &str = "20261130T101500-7f3a91c2";
 

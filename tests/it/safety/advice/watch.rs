@@ -5,10 +5,10 @@ use std::io::Write as _;
 use std::process::Stdio;
 
 use krescue::observe::server_log::{BootEnd, Boots, LogReader};
+use test_support::golden_archive::unpack;
+use test_support::program::{RunOutput, program, run_output};
 
 use crate::server_log::logs;
-use crate::support::golden_archive::unpack;
-use crate::support::program::{RunOutput, program, run_output};
 
 const BEGIN: &str = "INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)";
 const LOADING: &str = "INFO Loading logs from log dirs ArrayBuffer(/data) (kafka.log.LogManager)";

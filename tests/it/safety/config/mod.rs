@@ -8,8 +8,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use serde_json::Value;
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 /// The demo's crashed node, which is broker and controller, with listeners on ports that are always free.
 struct Node(tempfile::TempDir);

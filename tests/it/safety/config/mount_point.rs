@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use test_support::apply::contents;
+
 use super::{Node, text_of};
-use crate::support::apply::contents;
 
 /// Returns a node whose second log dir is `mount/NAME`, beside an empty `lost+found`.
 fn mounted(name: &str, lines: &str) -> Node {

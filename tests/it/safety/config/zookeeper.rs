@@ -2,10 +2,11 @@
 
 use std::fs;
 
+use test_support::fake_zookeeper::FakeZooKeeper;
+use test_support::fixture::Tree;
+use test_support::program::{RunOutput, run};
+
 use super::{config_findings, text_of};
-use crate::support::fake_zookeeper::FakeZooKeeper;
-use crate::support::fixture::Tree;
-use crate::support::program::{RunOutput, run};
 
 const META: &str = "version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n";
 

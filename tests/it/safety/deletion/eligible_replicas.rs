@@ -4,10 +4,10 @@ use std::fs;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::golden_archive::unpack;
+use test_support::program::{RunOutput, run};
 
 use super::host::verdicts;
-use crate::support::golden_archive::unpack;
-use crate::support::program::{RunOutput, run};
 
 const NODE: &[u8] = include_bytes!("../../../golden/retention/node-4.4.0-clean.tar.zst");
 

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use tempfile::TempDir;
-
-use crate::support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run};
 
 pub(super) const DAY_MS: i64 = 86_400_000;
 pub(super) const CONFIG: &str = "--config server.properties";

@@ -3,10 +3,10 @@
 use std::fs;
 use std::io::Write as _;
 
-use crate::support::apply::copy_tree;
-use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{RunOutput, run};
+use test_support::apply::copy_tree;
+use test_support::fixture::Tree;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::{RunOutput, run};
 
 const PAGE: usize = 4096;
 

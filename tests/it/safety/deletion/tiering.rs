@@ -93,7 +93,7 @@ fn emptying_the_index_cache_keeps_the_sign() {
     host.write(&index, "cached");
     let command = format!("{DIRS_ONLY} --kafka-version 4.4.0 cleanup --leftovers --apply --yes-to-all");
     let words: Vec<_> = command.split(' ').collect();
-    crate::support::program::run(&host.path("."), &words).exits(0);
+    test_support::program::run(&host.path("."), &words).exits(0);
     assert!(!host.path(&index).exists());
     assert_eq!(deletes_orders(&host, DIRS_ONLY, ""), [false; 2]);
 }

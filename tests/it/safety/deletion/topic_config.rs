@@ -1,7 +1,8 @@
 //! Every line of `--topic-config` is used or reported, and a mistake never falls back to the default.
 
+use test_support::program::RunOutput;
+
 use super::host::{CONFIG, Host, PAST_RETENTION, topics_deleted_from};
-use crate::support::program::RunOutput;
 
 /// Longer than the age of the records, which is longer than the default.
 const NINETY_DAYS: i64 = 7_776_000_000;

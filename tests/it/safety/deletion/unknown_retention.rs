@@ -5,10 +5,11 @@ use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use test_support::fake_broker::FakeBroker;
+use test_support::program::program;
+
 use super::host::{CONFIG, DIRS_ONLY, FREE_ALL, Host, PAST_RETENTION, topics_deleted_from, verdicts};
 use crate::cli::watch::{BEGUN, say};
-use crate::support::fake_broker::FakeBroker;
-use crate::support::program::program;
 
 #[test]
 fn past_retention_without_server_properties_deletes_nothing_and_names_the_remedy() {

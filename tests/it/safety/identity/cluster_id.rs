@@ -1,9 +1,10 @@
 //! The cluster id of the local log dirs is compared with the brokers' before every read and change.
 
+use test_support::fake_broker::FakeBroker;
+use test_support::program::{RunOutput, run};
+
 use super::{OTHER_ID, OUR_ID, assert_names_both_clusters};
 use crate::live::scripted::Scripted;
-use crate::support::fake_broker::FakeBroker;
-use crate::support::program::{RunOutput, run};
 
 const DELETE: &str = "delete-records t-0 --to-offset 100";
 

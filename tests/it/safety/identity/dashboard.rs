@@ -1,9 +1,10 @@
 //! The dashboard passes the same checks as the commands.
 
+use test_support::program::open_terminal;
+use test_support::terminal::Terminal;
+
 use super::{OTHER_ID, OUR_ID};
 use crate::live::scripted::Scripted;
-use crate::support::program::open_terminal;
-use crate::support::terminal::Terminal;
 
 /// Opens the replicas pane on the host of `cluster` and records the session.
 fn replicas_pane(cluster: &Scripted) -> Terminal {

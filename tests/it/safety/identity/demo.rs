@@ -6,9 +6,8 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
-
-use crate::support::program::{RunOutput, open_terminal, run};
-use crate::support::terminal::Terminal;
+use test_support::program::{RunOutput, open_terminal, run};
+use test_support::terminal::Terminal;
 
 const REFUSAL: &str = "a demo never opens a network connection";
 

@@ -1,8 +1,9 @@
 //! `mirror` talks to other clusters on purpose. It compares ids only between the sources of one alias.
 
+use test_support::program::RunOutput;
+
 use super::{OTHER_ID, OUR_ID, assert_names_both_clusters};
 use crate::live::scripted::Scripted;
-use crate::support::program::RunOutput;
 
 /// Runs `mirror facts` with `sources`, in which `LIVE` stands for a broker of the cluster `id`.
 fn facts(cluster: &Scripted, id: &'static str, sources: &str) -> RunOutput {

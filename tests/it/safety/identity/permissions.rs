@@ -5,11 +5,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use serde_json::{Value, json};
-
-use crate::support::fixture::Tree;
-use crate::support::program::{RunOutput, run, run_output};
-use crate::support::skip::skip;
-use crate::support::test_host::{NOBODY, unprivileged_program};
+use test_support::fixture::Tree;
+use test_support::program::{RunOutput, run, run_output};
+use test_support::skip::skip;
+use test_support::test_host::{NOBODY, unprivileged_program};
 
 /// A broker with the log dirs `d1` and `d2`, of which some paths are closed to the user who runs krescue.
 struct Host {
@@ -191,10 +190,10 @@ fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
     let Some(host) = Host::of_another_user(&["d2"]) else {
         return;
     };
-    let mut command = crate::support::test_host::for_terminal(&unprivileged_program(&host.tree.path(".")));
+    let mut command = test_support::test_host::for_terminal(&unprivileged_program(&host.tree.path(".")));
     command.args(["--log-dirs", "d1,d2", "--state-dir", "out/state"]);
 
-    let mut terminal = crate::support::terminal::Terminal::open(command, (200, 40));
+    let mut terminal = test_support::terminal::Terminal::open(command, (200, 40));
     terminal.see("t-0");
     let screen = terminal.see("d2 cannot be read");
     assert!(!screen.contains("fail") && !screen.contains("missing"), "{screen}");

@@ -4,11 +4,12 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, lchown};
 use std::path::Path;
 
-use super::log::{Log, PAYLOAD, segment};
+use test_support::lock::hold_lock;
+use test_support::metadata_log::{Log, PAYLOAD, segment};
+use test_support::program::{RunOutput, run_output};
+use test_support::test_host::{NOBODY, unprivileged_program};
+
 use super::node::{Found, Node};
-use crate::support::lock::hold_lock;
-use crate::support::program::{RunOutput, run_output};
-use crate::support::test_host::{NOBODY, unprivileged_program};
 
 const DAMAGED: &str = "metadata_damaged";
 

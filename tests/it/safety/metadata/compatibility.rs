@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use super::log::{SNAPSHOT_193, feature, orphan_partition, segment, topic};
+use test_support::metadata_log::{SNAPSHOT_193, feature, orphan_partition, segment, topic};
+
 use super::node::Node;
 
 const INCOMPATIBLE: &str = "metadata_incompatible";
@@ -20,7 +21,7 @@ fn broker_of_3_7() -> Node {
     node.remove_all_partitions();
     node.log.remove_where(|_, _| true);
     node.log.remove("leader-epoch-checkpoint");
-    node.log.write(&segment(0), super::log::batch(0, 1, &feature("metadata.version", 19)));
+    node.log.write(&segment(0), test_support::metadata_log::batch(0, 1, &feature("metadata.version", 19)));
     fs::remove_file(node.path("data1/bootstrap.checkpoint")).unwrap();
     node
 }

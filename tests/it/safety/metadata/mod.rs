@@ -5,7 +5,6 @@
 
 mod commands;
 mod compatibility;
-mod log;
 mod node;
 mod roles;
 mod segments;

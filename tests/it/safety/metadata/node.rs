@@ -5,11 +5,10 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 use tempfile::TempDir;
+use test_support::metadata_log::{Log, unpack};
+use test_support::ports::closing_port;
+use test_support::program::{RunOutput, run};
 use tokio::net::TcpSocket;
-
-use super::log::{Log, unpack};
-use crate::support::ports::closing_port;
-use crate::support::program::{RunOutput, run};
 
 /// The listeners use port 0, so that parallel tests never compete for a port.
 const BROKER_LISTENER: &str = "PLAINTEXT://127.0.0.1:0";

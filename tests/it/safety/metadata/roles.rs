@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use super::log::{EPOCH, PAYLOAD, SNAPSHOT_193, segment};
+use test_support::metadata_log::{EPOCH, PAYLOAD, SNAPSHOT_193, segment};
+
 use super::node::{Found, Node};
 
 const DAMAGED: &str = "metadata_damaged";

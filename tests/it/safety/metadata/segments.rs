@@ -1,6 +1,7 @@
 //! Damaged segments on a node that is the only voter.
 
-use super::log::{EPOCH, MAGIC, PAYLOAD, batch, segment};
+use test_support::metadata_log::{EPOCH, MAGIC, PAYLOAD, batch, segment};
+
 use super::node::Node;
 
 const DAMAGED: &str = "metadata_damaged";
@@ -125,7 +126,7 @@ fn a_flipped_bit_among_the_final_no_ops_loses_nothing() {
 #[test]
 fn a_corrupt_last_batch_that_is_not_a_no_op_is_a_loss() {
     let node = Node::only_voter();
-    node.log.append(&super::log::topic("new", 0));
+    node.log.append(&test_support::metadata_log::topic("new", 0));
     node.log.flip(&segment(347), 360 + PAYLOAD, 1);
     node.finding().is(DAMAGED, "loss").at(&segment(347), 360, 352);
 }
@@ -194,7 +195,7 @@ fn a_length_beyond_the_end_of_the_file_is_not_taken_for_a_torn_tail() {
 #[test]
 fn a_wrong_length_of_the_last_batch_is_not_taken_for_a_torn_tail() {
     let node = Node::only_voter();
-    node.log.append(&super::log::topic("new", 0));
+    node.log.append(&test_support::metadata_log::topic("new", 0));
     node.log.flip(&segment(347), 360 + 9, 1);
     node.finding().is(DAMAGED, "loss").at(&segment(347), 360, 352).says("wrong length field");
 }

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use super::log::{MAGIC, SNAPSHOT_193, segment};
+use test_support::metadata_log::{MAGIC, SNAPSHOT_193, segment};
+
 use super::node::Node;
 
 const DAMAGED: &str = "metadata_damaged";

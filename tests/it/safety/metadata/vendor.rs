@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use super::log::{PAYLOAD, batch, feature, segment, topic};
+use test_support::apply::contents;
+use test_support::metadata_log::{PAYLOAD, batch, feature, segment, topic};
+
 use super::node::Node;
-use crate::support::apply::contents;
 
 const FEATURE: &str = "confluent.metadata.version";
 

@@ -6,10 +6,10 @@ use krescue::engine::{PlanSpec, Reading, start_plan};
 use krescue::log::{Finding, FindingCode, Severity};
 use krescue::terms::{KafkaVersion, Offset, Position, Timestamp};
 use serde_json::json;
+use test_support::fixture::{BATCH, BatchSpec, Tree, aborted_transaction};
+use test_support::program::run;
 
 use super::{Crashed, damage, first_line, run_on};
-use crate::support::fixture::{BATCH, BatchSpec, Tree, aborted_transaction};
-use crate::support::program::run;
 
 /// Returns a crashed log with these segments, each given by its batches' base offsets. The first one names the segment.
 fn log_of(segments: &[&[i64]], recovery_point: i64) -> Tree {

@@ -1,9 +1,10 @@
 //! In the dashboard, only a scan or an applied plan changes the host's verdict and the partitions' numbers.
 
+use test_support::fake_broker::unreachable_cluster;
+use test_support::program::open_terminal;
+use test_support::terminal::{Terminal, confirm};
+
 use super::Crashed;
-use crate::support::fake_broker::unreachable_cluster;
-use crate::support::program::open_terminal;
-use crate::support::terminal::{Terminal, confirm};
 
 const LOSS: &str = "DO NOT START  Kafka would delete at least 208 records of payments-1 and orders-2";
 const PARTITIONS: [&str; 2] = ["payments-1 ", "notifications-0 "];

@@ -1,10 +1,11 @@
 //! `preflight --fail-on` lets a script tell "do not start" from a warning.
 
+use test_support::fixture::{SEGMENT, Tree};
+use test_support::lock::hold_lock;
+use test_support::program::RunOutput;
+
 use super::known_damage::left;
 use super::{Crashed, run_on};
-use crate::support::fixture::{SEGMENT, Tree};
-use crate::support::lock::hold_lock;
-use crate::support::program::RunOutput;
 
 /// Returns the exit codes without the flag, with `loss` and with `warning`. The verdict must not depend on the flag.
 #[track_caller]

@@ -8,11 +8,11 @@ use std::time::{Duration, UNIX_EPOCH};
 use krescue::engine::{BrokerActivity, JobEvent, PlanSpec, Reading, start_plan};
 use krescue::log::{FindingCode, Severity};
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
+use test_support::fixture::{BatchSpec, Tree, set_modified};
+use test_support::lock::hold_lock_as_broker;
+use test_support::program::program;
 
 use super::{corrupt, run_on};
-use crate::support::fixture::{BatchSpec, Tree, set_modified};
-use crate::support::lock::hold_lock_as_broker;
-use crate::support::program::program;
 
 /// Returns the codes of the findings that are more than notes.
 fn alarms(tree: &Tree) -> Vec<String> {

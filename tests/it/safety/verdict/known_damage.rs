@@ -3,9 +3,9 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::fixture::{BatchSpec, Tree, segment};
 
 use super::{Crashed, corrupt, damage, first_line, run_on};
-use crate::support::fixture::{BatchSpec, Tree, segment};
 
 /// Returns a log whose batch at offset 1500 is corrupt, after `--decide t-0=leave` was applied.
 pub(super) fn left(hand_over: &str) -> Tree {
@@ -99,7 +99,7 @@ fn damage_stays_visible_when_its_segment_grows() {
 fn damage_follows_a_partition_to_another_log_dir() {
     let tree = verified();
     fs::rename(tree.path("d1"), tree.path("d2")).unwrap();
-    let ran = crate::support::program::run(&tree.path("."), &["--log-dirs", "d2", "preflight", "--json"]);
+    let ran = test_support::program::run(&tree.path("."), &["--log-dirs", "d2", "preflight", "--json"]);
     assert_eq!(damage(&ran), [json!([1500, 1509, 1510])]);
 }
 

@@ -1,7 +1,8 @@
 //! A power cut can take acknowledged records that no checkpoint shows.
 
+use test_support::fixture::SEGMENT;
+
 use super::*;
-use crate::support::fixture::SEGMENT;
 
 fn warns(tree: &Tree, arguments: &[&str]) -> bool {
     let summary = run_on(tree, &[arguments, &["--json"]].concat()).summary();

@@ -18,10 +18,9 @@ use std::net::TcpListener;
 use krescue::demo::write_crashed;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use crate::support::fixture::{BATCH, Tree};
-use crate::support::ports::stop_listening;
-use crate::support::program::{RunOutput, run};
+use test_support::fixture::{BATCH, Tree};
+use test_support::ports::stop_listening;
+use test_support::program::{RunOutput, run};
 
 /// The log dirs of a real broker that was killed, with a configuration.
 ///

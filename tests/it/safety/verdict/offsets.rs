@@ -1,9 +1,9 @@
 //! A corrupt batch is reported with the offsets that it covered and the offset where consumers can resume.
 
 use serde_json::json;
+use test_support::fixture::{BATCH, Tree};
 
 use super::{Crashed, corrupt, damage, run_on};
-use crate::support::fixture::{BATCH, Tree};
 
 #[test]
 fn every_command_gives_the_offsets_in_json() {

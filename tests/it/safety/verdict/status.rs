@@ -1,10 +1,10 @@
 //! `status` gives the verdict of `preflight` and shows known damage.
 
 use serde_json::Value;
+use test_support::fixture::Tree;
 
 use super::known_damage::{left, verified};
 use super::{corrupt, run_on};
-use crate::support::fixture::Tree;
 
 fn status(tree: &Tree, exit: i32) -> Value {
     let mut lines = run_on(tree, &["status", "--json"]).exits(exit).lines();

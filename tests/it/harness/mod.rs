@@ -1,0 +1,3 @@
+//! Tests of the support library in `tests/support`.
+
+mod helpers;
