@@ -1,4 +1,4 @@
-//! The size limits of `docs/input.md`. `tests/it/limits.rs` compares the two.
+//! The size limits of `docs/input.md`. `tests/it/input/limits.rs` compares the two.
 
 use std::fmt;
 

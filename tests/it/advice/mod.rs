@@ -16,6 +16,7 @@ mod free_while_running;
 mod freed_space;
 mod full_broker;
 mod hand_over;
+mod host;
 mod indexes;
 mod judge;
 mod logs;

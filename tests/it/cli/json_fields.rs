@@ -12,7 +12,7 @@ fn shapes(runs: &[RunOutput]) -> String {
     for line in runs.iter().flat_map(|ran| ran.out.lines()) {
         let keys: Vec<String> = keys_of(line);
         let kind = serde_json::from_str::<serde_json::Value>(line).unwrap()["kind"].as_str().unwrap().to_owned();
-        // A progress line appears only after 10 s, so the tests in `killed` cover it.
+        // A progress line appears only after 10 s, so the tests in `jobs::killed` cover it.
         if kind == "progress" {
             continue;
         }

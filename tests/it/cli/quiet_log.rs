@@ -9,7 +9,7 @@ use test_support::program::run;
 
 use super::last_stop::Host;
 use super::watch::BEGUN;
-use crate::server_log::logs;
+use crate::input::server_log::logs;
 
 #[test]
 fn a_real_log_has_the_same_outcome_without_the_info_lines_of_kafka_server() {

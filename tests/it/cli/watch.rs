@@ -10,7 +10,7 @@ use test_support::lock::hold_lock;
 use test_support::program::{RunOutput, program, run, run_output as finished};
 use test_support::sweep;
 
-use crate::server_log::logs;
+use crate::input::server_log::logs;
 
 fn watch(name: &str, arguments: &[&str]) -> RunOutput {
     let tmp = tempfile::tempdir().unwrap();

@@ -14,7 +14,7 @@ use super::layouts::{
     ENCODINGS, Event, JSON_LAYOUTS, KAFKA, PATTERNS, PREFIXES, STRIMZI, WRAPPERS, events_of, with_encoding, with_json,
     with_pattern, with_prefix, with_wrapper,
 };
-use crate::server_log::logs;
+use super::server_log::logs;
 
 /// A real log, and its events with their second of the day.
 struct Sample {

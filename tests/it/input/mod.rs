@@ -1,13 +1,18 @@
 //! Files and arguments as operators have them give the same result as clean ones.
 
 mod arguments;
+mod fuzz;
 mod hosts;
 mod layouts;
+mod limits;
 mod log_layouts;
 mod mm2;
+mod odd_names;
 mod properties;
 mod running_log;
+pub(crate) mod server_log;
 mod topic_config;
+mod users_text;
 mod watch;
 
 use std::fs;

@@ -3,7 +3,7 @@
 use test_support::program::{RunOutput, run};
 
 use super::piped;
-use crate::server_log::logs;
+use super::server_log::logs;
 
 const UNKNOWN_HOST: &str = include_str!("../../golden/server-logs/running/unknown-host.txt");
 const MIN_ISR: &str = include_str!("../../golden/server-logs/running/min-isr.txt");

@@ -9,8 +9,8 @@ use test_support::program::{RunOutput, run, run_output};
 use super::layouts::{
     KAFKA, PREFIXES, STRIMZI, events_of, with_encoding, with_json, with_pattern, with_prefix, with_wrapper,
 };
+use super::server_log::logs;
 use super::{piped, with_open_pipe};
-use crate::server_log::logs;
 
 const FROM_PIPE: [&str; 4] = ["watch", "--log", "-", "--json"];
 

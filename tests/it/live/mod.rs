@@ -6,6 +6,7 @@ macro_rules! fields {
 }
 
 mod all_clear;
+mod bad_peers;
 mod cluster_changes;
 mod combined;
 mod consequences;

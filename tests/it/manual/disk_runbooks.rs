@@ -8,8 +8,8 @@ use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::{inside, mount_tmpfs};
 
 use super::runbook::Runbook;
-use crate::balance::write_uneven_broker;
-use crate::tiered_storage::write_tiered_broker;
+use crate::retention::tiered_storage::write_tiered_broker;
+use crate::volumes::balance::write_uneven_broker;
 
 #[test]
 fn tiered_storage() {

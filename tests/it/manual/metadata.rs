@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::runbook::Runbook;
-use crate::metadata_repair::node::Node;
+use crate::metadata::node::Node;
 
 #[test]
 fn the_controller_will_not_start_or_all_topics_are_gone() {

@@ -12,7 +12,7 @@ use test_support::namespace::{inside, mount_tmpfs};
 use test_support::program::RunOutput;
 
 use super::runbook::Runbook;
-use crate::server_log::logs;
+use crate::input::server_log::logs;
 
 fn partition(ran: &RunOutput, name: &str) -> Value {
     let mut lines = ran.kind("partition").into_iter();
@@ -196,7 +196,7 @@ fn containers() {
     }
     let unknown_dir = home.path().join("data-0/kafka-log2/lost+found");
     fs::create_dir(&unknown_dir).unwrap();
-    let pod = crate::rescue_pod::strimzi().to_string();
+    let pod = crate::kubernetes::rescue_pod::strimzi().to_string();
     let pod = pod.replace("/var/lib/kafka", home.path().to_str().unwrap());
     let pod = pod.replace("4.1.1", &broker.kafka_version.to_string());
     fs::write(home.path().join("pod.json"), pod).unwrap();

@@ -25,8 +25,8 @@ use test_support::random::Random;
 use test_support::sweep;
 use test_support::volumes::fast_tempdir;
 
-use crate::golden::{PACKED, VERSIONS, applied, case, names};
-use crate::golden_on_disk::{spec, write};
+use crate::recovery::golden::{PACKED, VERSIONS, applied, case, names};
+use crate::recovery::golden_on_disk::{spec, write};
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 const POINTS: &str = "d1/recovery-point-offset-checkpoint";

@@ -10,7 +10,7 @@ use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
 use test_support::sweep;
 
 use super::boot_in;
-use crate::relocation::Host;
+use crate::volumes::relocation::Host;
 
 /// Returns the `.log` files of `t-0` in a log dir.
 fn logs(files: &Files, dir: &str) -> BTreeMap<String, Vec<u8>> {

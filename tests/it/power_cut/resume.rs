@@ -16,7 +16,7 @@ use test_support::storage::StoppingStorage;
 use test_support::sweep;
 use test_support::volumes::fast_tempdir;
 
-use crate::staging_dirs::three_logs;
+use crate::jobs::staging_dirs::three_logs;
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
 

@@ -13,8 +13,8 @@ use test_support::sweep;
 use test_support::volumes::fast_tempdir;
 
 use super::{Booted, MARKER, boot};
-use crate::golden::{PACKED, VERSIONS, applied, case, names};
-use crate::golden_on_disk::{spec, topic_of, write};
+use crate::recovery::golden::{PACKED, VERSIONS, applied, case, names};
+use crate::recovery::golden_on_disk::{spec, topic_of, write};
 
 /// Truncates to random offsets. The log never ends below the target and never has a hole.
 #[test]

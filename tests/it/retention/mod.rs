@@ -3,3 +3,4 @@
 mod advice;
 mod compaction;
 mod golden;
+pub(crate) mod tiered_storage;

@@ -5,6 +5,7 @@ mod interleaved;
 mod model;
 mod mutated;
 mod node;
+mod prescan;
 mod saved;
 mod space;
 mod speed;

@@ -8,7 +8,7 @@ use krescue::observe::server_log::{BootEnd, Boots, LogReader};
 use test_support::golden_archive::unpack;
 use test_support::program::{RunOutput, program, run_output};
 
-use crate::server_log::logs;
+use crate::input::server_log::logs;
 
 const BEGIN: &str = "INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)";
 const LOADING: &str = "INFO Loading logs from log dirs ArrayBuffer(/data) (kafka.log.LogManager)";

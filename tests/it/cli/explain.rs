@@ -18,7 +18,7 @@ fn explain(arguments: &[&str]) -> RunOutput {
 }
 
 fn assert_snapshot(name: &str, text: &str) {
-    insta::with_settings!({ snapshot_path => "../snapshots", prepend_module_to_snapshot => false }, {
+    insta::with_settings!({ snapshot_path => "../../snapshots", prepend_module_to_snapshot => false }, {
         insta::assert_snapshot!(name, text);
     });
 }
@@ -118,7 +118,7 @@ fn json_has_one_line_whose_fields_are_documented() {
     assert_eq!(lines.len(), 1);
     assert_eq!(lines[0]["code"], "index_corrupt");
     assert_eq!(lines[0]["commands"][0], "krescue verify --partition PARTITION --fix");
-    let reference = include_str!("../../docs/json.md");
+    let reference = include_str!("../../../docs/json.md");
     let (_, section) = reference.split_once("\n## explain\n").unwrap();
     let fields = lines[0].as_object().unwrap().keys();
     for field in fields.filter(|field| *field != "kind") {

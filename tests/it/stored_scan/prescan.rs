@@ -1,4 +1,4 @@
-//! The `prescan` service: its passes, its syncs, and what it survives. `stored_scan` tests the use of its scans.
+//! The `prescan` service: its passes, its syncs, and what it survives. The other files here test the use of its scans.
 
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, Lines, Write as _};

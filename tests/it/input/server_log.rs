@@ -7,7 +7,7 @@ use krescue::observe::server_log::{Boot, BootEnd, BootEvent, Boots, LogReader, T
 use regex::Regex;
 use test_support::golden_archive::unpack;
 
-const PACKED: &[u8] = include_bytes!("../golden/server-logs/logs.tar.zst");
+const PACKED: &[u8] = include_bytes!("../../golden/server-logs/logs.tar.zst");
 
 pub(crate) fn logs() -> &'static BTreeMap<String, Vec<u8>> {
     static LOGS: LazyLock<BTreeMap<String, Vec<u8>>> = LazyLock::new(|| {

@@ -10,7 +10,7 @@ use test_support::program::{RunOutput, run};
 /// Returns the log dirs of a real node, as after a crash.
 fn crashed() -> Tree {
     let tree = Tree::empty_in(tempfile::tempdir().unwrap());
-    for (name, bytes) in unpack(include_bytes!("../golden/retention/node-4.4.0-clean.tar.zst")) {
+    for (name, bytes) in unpack(include_bytes!("../../golden/retention/node-4.4.0-clean.tar.zst")) {
         if name.ends_with('/') {
             std::fs::create_dir_all(tree.path(&name)).unwrap();
         } else if !name.ends_with(".kafka_cleanshutdown") {

@@ -9,7 +9,7 @@ use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use test_support::golden_archive::{Files, below, unpack};
 use test_support::memory_dir::MemoryDir;
 
-pub(crate) const PACKED: &[u8] = include_bytes!("../golden/recovery/cases.tar.zst");
+pub(crate) const PACKED: &[u8] = include_bytes!("../../golden/recovery/cases.tar.zst");
 pub(crate) const VERSIONS: [KafkaVersion; 2] = [KafkaVersion::new(3, 9, 1), KafkaVersion::new(4, 4, 0)];
 const CLOCK: Timestamp = Timestamp(1_796_029_200_000);
 

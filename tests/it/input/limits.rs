@@ -1,7 +1,7 @@
 //! The size limits equal the manual, and input beyond one is refused for that reason.
 
 // The limits are private to the library. In this copy, the compiler reports a limit that `ROWS` lacks.
-#[path = "../../src/terms/limits.rs"]
+#[path = "../../../src/terms/limits.rs"]
 mod defined;
 
 use std::collections::BTreeSet;
@@ -78,7 +78,7 @@ fn sizes(cell: &str) -> Vec<u64> {
 #[test]
 fn every_size_in_the_manual_is_the_limit_in_the_code() {
     let mut seen = BTreeSet::new();
-    let page = include_str!("../../docs/input.md");
+    let page = include_str!("../../../docs/input.md");
     for line in page.split_once("\n## Limits\n").unwrap().1.lines() {
         let Some((name, cell)) = line.strip_prefix("| ").and_then(|it| it.split_once(" | ")) else {
             continue;

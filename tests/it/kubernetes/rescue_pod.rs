@@ -116,7 +116,7 @@ fn to_json(yaml: &Yaml) -> Value {
 /// The configuration has the keys and the placeholders that Strimzi's operator generates.
 #[test]
 fn the_rescue_pod_of_strimzi_has_the_configuration_for_a_metadata_repair() {
-    let node = crate::metadata_repair::node::Node::new();
+    let node = crate::metadata::node::Node::new();
     let root = node.root().to_str().unwrap();
     let mut pod = strimzi();
     assert!(answer(&pod, &[], 0)["warnings"][0].as_str().unwrap().contains("server.config"));
@@ -166,7 +166,7 @@ fn a_strimzi_broker_is_held_down_by_orphaning_its_pod_set() {
 
     let hold_down = calls(&answer, "hold_down");
     assert_eq!(hold_down[1], "delete strimzipodset my-cluster-brokers --cascade=orphan");
-    let page = include_str!("../../docs/runbooks/containers.md");
+    let page = include_str!("../../../docs/runbooks/containers.md");
     let documented = page.lines().filter_map(|line| line.strip_prefix("kubectl -n kafka "));
     assert_eq!(hold_down, documented.collect::<Vec<_>>());
     assert_eq!(
@@ -176,7 +176,7 @@ fn a_strimzi_broker_is_held_down_by_orphaning_its_pod_set() {
             "annotate kafkas.kafka.strimzi.io my-cluster strimzi.io/pause-reconciliation-"
         ]
     );
-    let reference = include_str!("../../docs/json.md");
+    let reference = include_str!("../../../docs/json.md");
     for field in answer.as_object().unwrap().keys() {
         assert!(reference.contains(&format!("`{field}`")), "{field}");
     }

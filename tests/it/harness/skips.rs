@@ -12,7 +12,7 @@ fn child_that_skips() {
 
 fn run_child(ci: &str) -> Output {
     Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "skips::child_that_skips", "--ignored"])
+        .args(["--exact", "harness::skips::child_that_skips", "--ignored"])
         .env("CI", ci)
         .output()
         .unwrap()

@@ -1,7 +1,8 @@
-//! `krescue metadata` on the files of real nodes. `tests/broker/metadata_repair/` starts Kafka on the results.
+//! The metadata log of real nodes, and its repair. `tests/broker/metadata_repair/` starts Kafka on the results.
 
 mod backups;
 mod copies;
+mod image;
 mod inputs;
 mod interrupted;
 mod mistakes;

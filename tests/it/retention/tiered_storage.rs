@@ -8,7 +8,7 @@ use test_support::apply::contents;
 use test_support::golden_archive::unpack;
 use test_support::program::{RunOutput, run};
 
-const PACKED: &[u8] = include_bytes!("../golden/tiered/3.9.1.tar.zst");
+const PACKED: &[u8] = include_bytes!("../../golden/tiered/3.9.1.tar.zst");
 const METADATA: &str = "data/__remote_log_metadata-0/00000000000000000000.log";
 /// The bytes of the two batches that record one upload.
 const UPLOAD_BYTES: usize = 307;

@@ -11,8 +11,8 @@ use serde_json::Value;
 use test_support::golden_archive::{Files, below, unpack};
 use test_support::sweep;
 
-const CASES: &[u8] = include_bytes!("../golden/recovery/cases.tar.zst");
-const NODES: &[u8] = include_bytes!("../golden/metadata/nodes.tar.zst");
+const CASES: &[u8] = include_bytes!("../../golden/recovery/cases.tar.zst");
+const NODES: &[u8] = include_bytes!("../../golden/metadata/nodes.tar.zst");
 
 fn dump_rows(path: &Path, depth: DumpDepth) -> (Exit, Vec<Value>) {
     let mut out = vec![];

@@ -14,7 +14,7 @@ use test_support::storage::StoppingStorage;
 use test_support::sweep;
 use test_support::volumes::fast_tempdir;
 
-use crate::golden::{PACKED, VERSIONS, applied, case, names};
+use super::golden::{PACKED, VERSIONS, applied, case, names};
 
 /// Writes a case's log dir.
 pub(crate) fn write(dir: &MemoryDir, files: &Files, name: &str, log_dir: &Path) {

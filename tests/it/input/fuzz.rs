@@ -8,7 +8,7 @@ use test_support::golden_archive::unpack;
 use test_support::random::Random;
 use test_support::sweep;
 
-use crate::golden::PACKED;
+use crate::recovery::golden::PACKED;
 
 fn fuzz_dir() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fuzz"))

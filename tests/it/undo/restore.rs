@@ -20,8 +20,8 @@ use test_support::storage::StoppingStorage;
 use test_support::sweep;
 use test_support::volumes::{fast_tempdir, on_another_volume};
 
-use crate::golden::{PACKED, VERSIONS, case, names};
-use crate::golden_on_disk;
+use crate::recovery::golden::{PACKED, VERSIONS, case, names};
+use crate::recovery::golden_on_disk;
 
 const NOW: Timestamp = Timestamp(1_700_000_200_000);
 

@@ -14,7 +14,7 @@ use serde_json::Value;
 use test_support::config_text::{as_text, source_number};
 use test_support::golden_archive::{Files, below, unpack};
 
-const NODES: &[u8] = include_bytes!("../golden/metadata/nodes.tar.zst");
+const NODES: &[u8] = include_bytes!("../../golden/metadata/nodes.tar.zst");
 
 /// A node's metadata dir and the recorded answers of its broker.
 struct Node {

@@ -1,0 +1,4 @@
+//! Undoing an applied plan.
+
+mod order;
+mod restore;
